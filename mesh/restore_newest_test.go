@@ -279,7 +279,7 @@ func TestRecover_RestoresEveryShareOfALongList(t *testing.T) {
 	})
 }
 
-func TestRecover_LimitsPolicyToRecoveredShares(t *testing.T) {
+func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 	withLostSource(t, func(f *cluster, b, c, d *member) {
 		d.newShare("private", map[string]string{"secret": "1"})
 		d.newShare("music", map[string]string{"mine": "1"})
@@ -287,7 +287,7 @@ func TestRecover_LimitsPolicyToRecoveredShares(t *testing.T) {
 		c.replace("nas-a", d)
 		plan, err := d.RecoveryPlan(d.ctx(), control.Recover{})
 		d.check(err)
-		if shown := strings.Join(say.Style{}.Recovery(plan), "\n"); !strings.Contains(shown, "everything: copy tank:photos to any 2") {
+		if shown := strings.Join(say.Style{}.Recovery(plan), "\n"); !strings.Contains(shown, "everything: copy all to any 2") {
 			f.t.Errorf("the plan does not show the policy:\n%s", shown)
 		}
 		wantCode(f.t, d.recoverAll(), control.CodeRunFailed)
@@ -297,14 +297,15 @@ func TestRecover_LimitsPolicyToRecoveredShares(t *testing.T) {
 		d.check(d.fake.RenameShare("music", "own-music"))
 		d.check(d.recoverAll())
 		time.Sleep(5 * time.Minute)
-		if exported := d.export(); !strings.Contains(exported, "tank:music") || !strings.Contains(exported, "tank:photos") {
-			f.t.Errorf("configuration:\n%s", exported)
-		}
 		for _, t := range d.overview().Send {
 			if t.Share != "photos" && t.Share != "music" {
 				f.t.Errorf("the share %s of this appliance is sent to %s", t.Share, t.Target)
 			}
 		}
+		d.wantMention("sudo btrmesh appliance trust nas-")
+		d.setTrust(b, true)
+		time.Sleep(5 * time.Minute)
+		b.wantFile(b.newestPath("private@nas-d"), "secret", "1")
 	})
 }
 

@@ -113,3 +113,19 @@ func TestWeb_SharePageLeadsThroughFailoverAndBack(t *testing.T) {
 		left.wantText(own, "Safe")
 	})
 }
+
+func TestWeb_FailsOverSharesWithAtSigns(t *testing.T) {
+	withRelay(t, func(f *cluster, a, b, c, _ *member) {
+		page := b.browse()
+		for _, name := range []string{"@home", "mail@nas-b"} {
+			a.newShare(name, map[string]string{"name": name})
+			a.add(name, b, 60)
+			time.Sleep(time.Minute)
+			page.move("/shares/"+name+"@nas-a", "Fail over")
+			b.wantFile(name, "name", name)
+		}
+		if regexp.MustCompile("Fail over…").Match(c.browse().get("/shares/photos@nas-a@nas-b").Body.Bytes()) {
+			f.t.Error("a relayed copy offers a failover")
+		}
+	})
+}

@@ -19,7 +19,7 @@ type Policy struct {
 	Settings     task.Settings  `cbor:"7,keyasint,omitzero" json:"settings,omitzero"`      // of new tasks
 	Disabled     bool           `cbor:"8,keyasint,omitzero" json:"disabled,omitzero"`
 
-	// Recovered means that a recovery stored the policy, and may add further recovered shares to it.
+	// Recovered means that a holder reported the policy to a recovery, so the version in a vault may replace it.
 	Recovered bool `cbor:"20,keyasint,omitzero" json:"-"`
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"syscall"
 	"time"
 
 	"btrmesh/btrfs"
@@ -20,6 +21,7 @@ type assembly struct {
 	fake    *Fake
 	crashes int
 	volumes map[string]*volume // by path
+	dirs    []string
 }
 
 // Assemble mirrors [receive.Target.Assemble].
@@ -58,11 +60,25 @@ func (a *assembly) add(at string, v *volume) (btrfs.UUID, error) {
 	return v.uuid, nil
 }
 
-// AddDir does nothing, because a Fake has no empty directories.
-func (a *assembly) AddDir(string) error { return nil }
+// AddDir fails if a file is at the path. The directory lasts only until Publish, because a Fake has no empty ones.
+func (a *assembly) AddDir(at string) error {
+	a.fake.mu.Lock()
+	defer a.fake.mu.Unlock()
+	for dir, v := range a.volumes {
+		for name := range v.files {
+			if path.Join(dir, name) == at {
+				return syscall.ENOTDIR
+			}
+		}
+	}
+	a.dirs = append(a.dirs, at)
+	return nil
+}
 
-// IsPlaceholder reports false, because a Fake has no empty directories.
-func (a *assembly) IsPlaceholder(string) (bool, error) { return false, nil }
+// IsPlaceholder knows only the directories of AddDir.
+func (a *assembly) IsPlaceholder(at string) (bool, error) {
+	return slices.Contains(a.dirs, at) && a.volumes[at] == nil, nil
+}
 
 func (a *assembly) Open(string) (*os.File, error) { return nil, errors.ErrUnsupported }
 

@@ -177,9 +177,9 @@ func testRestore(s *session) error {
 	if err != nil || s.json || done.Verified == nil {
 		return err
 	}
-	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.",
+	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.%s",
 		withNested(done), done.Verified.Compared,
-		s.Units.Size(done.Verified.ReadBytes), control.Duration(done.EndedAt.Sub(done.StartedAt)))
+		s.Units.Size(done.Verified.ReadBytes), control.Duration(done.EndedAt.Sub(done.StartedAt)), say.Prefixed(" Warning: ", done.Warning))
 }
 
 // withNested names the replica of a successful verification and counts the nested ones.

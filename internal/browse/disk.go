@@ -56,6 +56,26 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	return &Disk{Pool: pool, Replicas: replicas, target: target}, nil
 }
 
+// readAlarms returns the snapshots that precede an unacknowledged mass change, by local UUID.
+func readAlarms(pool *btrfs.Pool) (map[btrfs.UUID]bool, error) {
+	content, err := pool.ReadMeta(receive.PinsFile)
+	if err != nil || content == nil {
+		return nil, err
+	}
+	var pins []struct {
+		Snapshot btrfs.UUID `json:"snapshot"`
+		model.Pin
+	}
+	if err := json.Unmarshal(content, &pins); err != nil {
+		return nil, fmt.Errorf("read %s: %w", receive.PinsFile, err)
+	}
+	alarms := map[btrfs.UUID]bool{}
+	for _, pin := range pins {
+		alarms[pin.Snapshot] = alarms[pin.Snapshot] || pin.Alarm
+	}
+	return alarms, nil
+}
+
 // explainDisk says why dir yields no replicas. err is nil if it has none.
 func explainDisk(dir string, err error) error {
 	switch foreign, isForeign := errors.AsType[*btrfs.ForeignError](err); {
@@ -76,12 +96,17 @@ func (d *Disk) Close() error { return d.Pool.Close() }
 // Browser returns a browser for the replicas on d.
 func (d *Disk) Browser(now time.Time) *Browser {
 	b := &Browser{Pools: []string{d.Pool.Path()}, Root: true, Now: now, Disk: d.Pool.Path()}
+	alarms, alarmsErr := readAlarms(d.Pool)
 	for _, r := range d.Replicas {
 		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r), Subvolumes: SubvolumesOf(r)}
 		if id, err := certs.ParseID(r.Source); err == nil {
 			share.Addresses = []string{r.Share + "@" + id.Short()}
 		}
 		share.Addresses = append(share.Addresses, share.Name, path.Join(r.Path, "latest"))
+		share.alarmsErr = alarmsErr
+		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return alarms[s.UUID] }); i >= 0 {
+			share.BeforeMassChange = r.Snapshots[i].Dir
+		}
 		share.Locations = func(context.Context) []Location {
 			store := &Local{Open: d.Pool.OpenUUID}
 			for i, record := range d.Records(r) {

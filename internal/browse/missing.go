@@ -76,6 +76,9 @@ func (f *refilling) visitPart(ctx context.Context, p *part) error {
 		f.failures = append(f.failures, "no copy of the nested subvolume "+control.EscapePath(p.Path)+" can be read.")
 		return nil
 	}
+	if err := f.refillParentsOf(p); err != nil {
+		return err
+	}
 	if err := f.visit(ctx, p.Path, roots[0]); err != nil {
 		return err
 	}
@@ -186,7 +189,7 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 	if f.req.At != "" {
 		at = seen.snapshot.name
 	}
-	accept := tolerance{missing: f.req.AllowMissing, damage: f.req.SkipDamaged}
+	accept := tolerance{missing: f.req.AllowMissing, damage: f.req.SkipDamaged, uncopied: true}
 	t, err := h.selectTree(ctx, at, accept)
 	if err != nil || f.req.DryRun {
 		return err

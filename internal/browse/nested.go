@@ -3,10 +3,12 @@ package browse
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/filetree"
@@ -159,4 +161,55 @@ func (p *part) matches(ctx context.Context, q SearchQuery) ([]sighting, error) {
 		add(*next)
 	}
 	return found, nil
+}
+
+// lacks reports whether a part is missing, and the user has not accepted that.
+func (t *tree) lacks(p *part, accept tolerance) bool {
+	isExcused := accept.uncopied && p.Uncopied
+	return p.State == nesting.Missing && !accept.missing && !isExcused
+}
+
+// makeParentsOf creates the directories between the restored path and a part. No copy has those inside a read-only snapshot.
+func (r *restoring) makeParentsOf(p *part, open opener) error {
+	for _, dir := range nesting.Parents(p.Path) {
+		if nesting.Contains(dir, r.history.path) {
+			continue
+		}
+		dest, err := open(dir)
+		if err != nil {
+			return err
+		}
+		err = dest.MakeDir()
+		dest.Close()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refillParentsOf is like makeParentsOf for a restore of missing entries, after those of the outer share. A dry run
+// counts the part instead.
+func (f *refilling) refillParentsOf(p *part) error {
+	isPassed := slices.ContainsFunc(nesting.Parents(p.Path), func(dir string) bool { return f.passed[dir] })
+	if isPassed || p.Tentative || !slices.Contains(f.parts, p) {
+		return nil
+	}
+	rel, _ := filetree.Rel(f.history.path, p.Path)
+	dest, err := f.spelling.open(rel)
+	if errors.Is(err, filetree.ErrSymlink) || errors.Is(err, syscall.ENOTDIR) {
+		return nil // as in visit
+	}
+	if err != nil {
+		return err
+	}
+	defer dest.Close()
+	switch {
+	case dest.MissingParents == 0, dest.OtherMount && !f.browser.Root:
+		return nil
+	case f.req.DryRun:
+		f.noteRestored(p.Path, rel)
+		return nil
+	}
+	return f.makeParentsOf(p, f.openLive)
 }

@@ -31,7 +31,7 @@ func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send fun
 }
 
 func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error) error {
-	accept := tolerance{missing: req.AllowMissing, damage: req.SkipDamaged}
+	accept := tolerance{missing: req.AllowMissing, damage: req.SkipDamaged, uncopied: true}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
 		return err
@@ -69,7 +69,10 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly,
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
-	if before := h.share.BeforeMassChange; before != "" && req.At == "" {
+	if err := h.share.alarmsErr; err != nil {
+		r.warn("the mass-change alarms are unknown: " + err.Error())
+	}
+	if before := h.share.BeforeMassChange; before != "" && (req.At == "" || h.follows(t.root.snapshot, before)) {
 		r.warn("many files of this share were deleted or rewritten; for the version from before that, use --at " + before)
 	}
 	if err := r.report(filetree.Totals{}); err != nil {
@@ -298,7 +301,7 @@ func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 			r.stubs[p.Path] = true
 		}
 		switch {
-		case p.State == nesting.Missing && p.Tentative && !r.accept.missing:
+		case p.Tentative && r.lacks(p, r.accept):
 			return r.checkParts(r.accept, func(other *part) bool { return other == p })
 		case p.State == nesting.Missing:
 			r.warn(leftEmpty(p.Path))
@@ -323,6 +326,9 @@ func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 }
 
 func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err error) {
+	if err := r.makeParentsOf(p, open); err != nil {
+		return err
+	}
 	dest, err := open(p.Path)
 	if err != nil {
 		return err

@@ -13,7 +13,10 @@ import (
 )
 
 // tolerance lists the shortfalls that the user accepts.
-type tolerance struct{ missing, damage bool }
+type tolerance struct {
+	missing, damage bool
+	uncopied        bool // like missing, but only for a nested subvolume that was never replicated
+}
 
 // selection is a file or tree that can be read, without its nested subvolumes.
 type selection struct {
@@ -119,11 +122,11 @@ func passedOver(snapshot string) string {
 func (t *tree) checkParts(accept tolerance, existed func(*part) bool) error {
 	var missing []string
 	for _, p := range t.parts {
-		if p.State == nesting.Missing && existed(p) {
+		if t.lacks(p, accept) && existed(p) {
 			missing = append(missing, control.EscapePath(p.Path))
 		}
 	}
-	if len(missing) == 0 || accept.missing {
+	if len(missing) == 0 {
 		return nil
 	}
 	return fail.PartsMissing(t.history.subject(), t.root.snapshot.name, missing)
@@ -173,4 +176,9 @@ func (s selection) escape(paths []string) []string {
 		escaped = append(escaped, control.EscapePath(path.Join(s.at, name)))
 	}
 	return escaped
+}
+
+// follows reports whether s is newer than the snapshot with the given name.
+func (h *history) follows(s *snapshot, name string) bool {
+	return slices.ContainsFunc(h.snapshots, func(other *snapshot) bool { return other.name == name && other.age > s.age })
 }

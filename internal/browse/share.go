@@ -31,6 +31,7 @@ type Share struct {
 	LostFlags string
 	// BeforeMassChange names the snapshot that precedes an unacknowledged mass change, or is "".
 	BeforeMassChange string
+	alarmsErr        error // why that is unknown
 
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location

@@ -58,3 +58,10 @@ func naming(e *control.Error, label string, paths []string) *control.Error {
 	}
 	return e
 }
+
+// PartsNotPlaced reports a restore that left out the nested subvolumes at whose paths its snapshot has other data.
+func PartsNotPlaced(restored string, paths []string) *control.Error {
+	e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored without %s, because other data is in the way.",
+		restored, control.Count(int64(len(paths)), "nested subvolume"))
+	return naming(e, "left out", paths).Fact("each can be restored by itself under another name")
+}

@@ -58,6 +58,14 @@ type Part struct {
 	Passed string
 	// Tentative means that it was a part only if the snapshot around it has a placeholder at Path.
 	Tentative bool
+	// Uncopied means that it is Missing, and that nothing shows it to have been replicated at the time.
+	Uncopied bool
+}
+
+// NeverHadCopy reports whether p is Uncopied, and the reports of the mesh do not contradict that. isReplicated tells
+// whether they have a task or copy of a subvolume. The copies of a tentative part are known, and all are later.
+func (p Part) NeverHadCopy(isReplicated func(share btrfs.UUID) bool) bool {
+	return p.Uncopied && (p.Tentative || !isReplicated(p.Share))
 }
 
 // HasExactPath reports whether Path can be created. The record of a name that is not UTF-8 is only a label.
@@ -130,7 +138,9 @@ func (r *resolver) descend(outer Part) {
 			continue
 		}
 		history := r.library.History(outer.Snapshot, recorded)
-		r.add(r.choose(part, history, recorded.Snapshot))
+		part = r.choose(part, history, recorded.Snapshot)
+		part.Uncopied = part.State == Missing && recorded.Snapshot.IsZero() && len(history) == 0
+		r.add(part)
 	}
 }
 
@@ -162,12 +172,29 @@ func (r *resolver) descendByTime(outer Part) {
 		if !m.Current || !r.wants(part.Path) {
 			continue
 		}
-		history := m.History()
-		if len(history) > 0 {
-			part.Share = history[len(history)-1].Share
-		}
-		r.add(r.choose(part, history, btrfs.UUID{}))
+		r.add(r.chooseByTime(part, m.History(), outer.Snapshot.Taken))
 	}
+}
+
+// chooseByTime completes a part that had its own schedule. Without r.Newest, it gets its last snapshot up to a time.
+func (r *resolver) chooseByTime(part Part, history []model.Snapshot, until time.Time) Part {
+	if len(history) == 0 {
+		return part
+	}
+	part.Share = history[len(history)-1].Share
+	if r.Newest {
+		return r.choose(part, history, btrfs.UUID{})
+	}
+	earlier := slices.DeleteFunc(slices.Clone(history), func(s model.Snapshot) bool { return s.Taken.After(until) })
+	last, _, found := Newest(earlier, true)
+	if !found {
+		part.Uncopied = len(earlier) == 0
+		return part
+	}
+	part.Share = last.Share
+	part = r.choose(part, history, last.Origin)
+	part.Exact = false
+	return part
 }
 
 // choose completes a part, of which exact is the snapshot that was taken with the one around it.

@@ -105,3 +105,15 @@ func TestNewest_DoesNotFallBackToAStateThatWasRolledBack(t *testing.T) {
 		t.Errorf("without the good snapshot, chose %s, want the damaged b3", chosen.Name)
 	}
 }
+
+func TestParts_OlderReleaseUsesLastSnapshotUpToThatTime(t *testing.T) {
+	library := shelves{"disk": {
+		snapshot('d', 2, model.Intact), snapshot('d', 4, model.Intact), snapshot('d', 6, model.Modified), snapshot('d', 8, model.Intact),
+	}}
+	for taken, want := range map[int64]string{1: "disk=missing?", 3: "disk=d2?", 5: "disk=d4?", 7: "disk=d4?"} {
+		parts := Parts(model.Snapshot{Origin: btrfs.UUID{1}, Taken: time.Unix(taken, 0)}, library, Options{})
+		if got := describe(parts); got != want || parts[0].Exact {
+			t.Errorf("at %d: %s, exact %t; want %s", taken, got, parts[0].Exact, want)
+		}
+	}
+}

@@ -43,6 +43,11 @@ func describeVerification(status operation.Status, result *verify.Result) contro
 	shown := describeOperation(status)
 	if result != nil {
 		shown.Verified = view.Verification(*result)
+		var notices []recovery.Notice
+		for _, part := range result.LeftEmpty {
+			notices = append(notices, recovery.Notice{Kind: recovery.PartLeftEmpty, Part: part})
+		}
+		shown.Warning = joinNotices(notices)
 	}
 	return shown
 }

@@ -59,7 +59,9 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.PartOfOtherTime:
 		return subject + " is from snapshot " + n.Snapshot
 	case recovery.PartLeftEmpty:
-		return "the nested subvolume " + subject + " is left empty, because no copy of it was found"
+		return "the nested subvolume " + subject + " is left empty, because no copy of it was found for this snapshot"
+	case recovery.PartNotPlaced:
+		return "the nested subvolume " + subject + " is left out, because the snapshot has other data at its path"
 	case recovery.PartInHandover:
 		return fmt.Sprintf("the handover of the nested subvolume %s had not finished, so %s may have later changes", subject, n.Appliance)
 	case recovery.NotAnAncestor:
@@ -90,8 +92,6 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.HolderUntrusted:
 		return fmt.Sprintf("%s is not trusted with this appliance's files, so its copies of %s do not continue. If it is your holder: %s",
 			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))
-	case recovery.PolicyLimited:
-		return shell.Command("policy %s covers only the recovered shares. To review it: btrmesh policy show %[1]s", n.Names[0])
 	}
 	return about(fmt.Sprintf("notice %d", n.Kind))
 }

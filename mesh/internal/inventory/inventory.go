@@ -140,3 +140,9 @@ func (inv *Inventory) AsOf(c Copy) time.Time {
 	}
 	return c.AsOf
 }
+
+// IsReplicated reports whether a subvolume has a copy, or a task with a target in any phase.
+func (inv *Inventory) IsReplicated(share btrfs.UUID) bool {
+	sends := func(t Task) bool { return t.Share.Subvolume == share && !t.Target.IsZero() }
+	return len(inv.byShare[share]) > 0 || slices.ContainsFunc(inv.tasks, sends)
+}

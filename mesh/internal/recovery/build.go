@@ -60,9 +60,10 @@ type placed struct {
 // built is the result of a builder.
 type built struct {
 	choice
-	placed  []placed // outer ones first
-	notices []Notice
-	skipped browse.Skipped
+	placed   []placed // outer ones first
+	notices  []Notice
+	skipped  browse.Skipped
+	unplaced []string // parts that were left out without the owner's consent
 }
 
 // errChooseAgain means that the conditions of the snapshots have changed.
@@ -73,6 +74,10 @@ func (b *builder) plan(ctx context.Context) (choice, error) {
 	if err := makeShare(ctx, b.pool, b.as, func() error { return checkParent(b.pool, b.as) }); err != nil {
 		return choice{}, err
 	}
+	return b.chooseChecked(ctx)
+}
+
+func (b *builder) chooseChecked(ctx context.Context) (choice, error) {
 	c, err := b.choose()
 	if ctx.Err() != nil {
 		return choice{}, context.Cause(ctx)
@@ -138,14 +143,19 @@ func (b *builder) attempt(ctx context.Context, c choice) (_ built, err error) {
 }
 
 // notices returns the shortfalls of a choice, of whose tentative parts only those in placed and leftEmpty count.
+// Before anything is placed, all that were found count.
 func (c choice) notices(subvolumes []placed, leftEmpty []string) []Notice {
 	var notices []Notice
 	if c.passed != "" {
 		notices = append(notices, Notice{Kind: PassedOver, Snapshot: c.passed})
 	}
+	if before := c.massChanges["."]; before != "" {
+		notices = append(notices, Notice{Kind: AfterMassChange, Snapshot: before})
+	}
 	for _, p := range c.parts {
+		isPlanned := len(subvolumes) == 0 && p.State == nesting.Found
 		wasPlaced := slices.ContainsFunc(subvolumes, func(one placed) bool { return one.path == p.Path })
-		if p.Tentative && !wasPlaced && !slices.Contains(leftEmpty, p.Path) {
+		if p.Tentative && !isPlanned && !wasPlaced && !slices.Contains(leftEmpty, p.Path) {
 			continue
 		}
 		if p.State == nesting.Missing {
@@ -153,6 +163,9 @@ func (c choice) notices(subvolumes []placed, leftEmpty []string) []Notice {
 		}
 		if p.State == nesting.Found && !p.Exact {
 			notices = append(notices, Notice{Kind: PartOfOtherTime, Part: p.Path, Snapshot: p.Snapshot.Name})
+		}
+		if before := c.massChanges[p.Path]; before != "" {
+			notices = append(notices, Notice{Kind: AfterMassChange, Part: p.Path, Snapshot: before})
 		}
 		if p.Passed != "" {
 			notices = append(notices, Notice{Kind: PassedOver, Part: p.Path, Snapshot: p.Passed})
@@ -190,19 +203,43 @@ func (a *assembling) addPart(ctx context.Context, p nesting.Part) error {
 	}
 	switch {
 	case p.State == nesting.Found:
-		return a.add(ctx, p.Snapshot, p.Path)
-	case p.State == nesting.Missing && !a.accept.Missing:
+		return a.addFound(ctx, p)
+	case a.finder.lacks(p, a.accept):
 		return withGaps(fail.PartsMissing(a.subject, a.root.Name, []string{p.Path}), a.finder.allGaps())
 	case !p.HasExactPath(): // its stub has become an ordinary directory
 		return nil
 	case p.State == nesting.Excluded:
 		_, err := a.assembly.AddEmpty(p.Path)
-		return err
+		return ignoreNoPlace(err)
 	default:
 		// A directory, unlike a subvolume, can be replaced by a later restore of the part.
 		a.leftEmpty = append(a.leftEmpty, p.Path)
-		return a.assembly.AddDir(p.Path)
+		return ignoreNoPlace(a.assembly.AddDir(p.Path))
 	}
+}
+
+// ignoreNoPlace drops the error for an empty part that has no place in the tree. No data is lost without it.
+func ignoreNoPlace(err error) error {
+	if errors.Is(err, fs.ErrNotExist) || nesting.IsOccupied(err) {
+		return nil
+	}
+	return err
+}
+
+// addFound creates a part from its snapshot. If other data is in the way, the rest of the share is still restored.
+func (a *assembling) addFound(ctx context.Context, p nesting.Part) error {
+	isFree, err := nesting.MakePlace(a.assembly, p.Path)
+	if err != nil {
+		return err
+	}
+	if isFree {
+		return a.add(ctx, p.Snapshot, p.Path)
+	}
+	a.notices = append(a.notices, Notice{Kind: PartNotPlaced, Part: p.Path})
+	if !a.accept.Missing {
+		a.unplaced = append(a.unplaced, p.Path)
+	}
+	return nil
 }
 
 // add creates one subvolume from the cheapest intact copy of a snapshot.
@@ -320,21 +357,25 @@ func (a *assembling) reportDamage(c storedCopy) error {
 	return holder.ErrUnreadable
 }
 
-func (a *assembling) report(at string, bytes func() int64) {
-	if a.progress != nil {
-		a.progress(at, bytes)
+func (b *builder) report(at string, bytes func() int64) {
+	if b.progress != nil {
+		b.progress(at, bytes)
 	}
 }
 
-func (a *assembling) fetch(ctx context.Context, c storedCopy, at string) error {
+func (b *builder) orderFor(c storedCopy, at string) holder.Order {
 	order := holder.Order{
-		Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: a.pool,
-		Progress: func(bytes func() int64) { a.report(at, bytes) },
+		Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: b.pool,
+		Progress: func(bytes func() int64) { b.report(at, bytes) },
 	}
 	if c.assumed {
 		order.Origin = btrfs.UUID{}
 	}
-	return a.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, order, func(got receive.Received) error {
+	return order
+}
+
+func (a *assembling) fetch(ctx context.Context, c storedCopy, at string) error {
+	return a.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, a.orderFor(c, at), func(got receive.Received) error {
 		if a.fetched != nil {
 			if err := a.fetched(ctx, c.Snapshot, got); err != nil {
 				return err

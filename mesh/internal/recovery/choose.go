@@ -25,6 +25,22 @@ func (s Selector) IsNewest() bool { return s.Text == "" }
 type Tolerance struct {
 	Missing bool // a nested subvolume without a copy stays empty
 	Damage  bool // damaged files are left out
+
+	uncopied bool // like Missing, but only for a nested subvolume that was never replicated
+}
+
+// withUncopied returns the tolerance of a restore, promotion or recovery. A rollback and a takeover are stricter.
+func (t Tolerance) withUncopied() Tolerance {
+	t.uncopied = true
+	return t
+}
+
+// lacks reports whether a part is missing, and the owner has not accepted that.
+func (f *finder) lacks(p nesting.Part, accept Tolerance) bool {
+	if p.State != nesting.Missing || accept.Missing {
+		return false
+	}
+	return !accept.uncopied || !p.NeverHadCopy(f.reported().IsReplicated)
 }
 
 // choice is a snapshot with its parts.
@@ -33,6 +49,8 @@ type choice struct {
 	passed string // a newer snapshot that is damaged
 	parts  []nesting.Part
 	named  bool // the owner chose it over any newer one
+
+	massChanges map[string]string // by path, the result of massChangeBefore
 }
 
 // find returns the snapshot of a history that s selects by name or time.
@@ -65,8 +83,19 @@ func (f *finder) choose(history []model.Snapshot, which Selector, accept Toleran
 	if !found {
 		return choice{}, false
 	}
+	return f.complete(c, which, accept), true
+}
+
+// complete adds the parts of the chosen snapshot, and the mass changes that precede it or them.
+func (f *finder) complete(c choice, which Selector, accept Tolerance) choice {
 	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, Until: which.partsUntil, AcceptDamage: accept.Damage})
-	return c, true
+	c.massChanges = map[string]string{".": f.massChangeBefore(c.root)}
+	for _, p := range c.parts {
+		if p.State == nesting.Found {
+			c.massChanges[p.Path] = f.massChangeBefore(p.Snapshot)
+		}
+	}
+	return c
 }
 
 // check fails if the result of c would be incomplete or damaged in a way that the owner has not accepted.
@@ -74,11 +103,11 @@ func (f *finder) choose(history []model.Snapshot, which Selector, accept Toleran
 func (f *finder) check(c choice, subject string, accept Tolerance) error {
 	var missing []string
 	for _, p := range c.parts {
-		if p.State == nesting.Missing && !p.Tentative {
+		if f.lacks(p, accept) && !p.Tentative {
 			missing = append(missing, p.Path)
 		}
 	}
-	if len(missing) > 0 && !accept.Missing {
+	if len(missing) > 0 {
 		return withGaps(fail.PartsMissing(subject, c.root.Name, missing), f.allGaps())
 	}
 	if accept.Damage {

@@ -35,12 +35,11 @@ func (svc *Service) checkConsent(s *lostShare) error {
 func (svc *Service) witnessesOf(s *lostShare) ([]*shelf, error) {
 	var witnesses []*shelf
 	for _, at := range s.shelves {
-		holder := at.Copy.ID.Holder
-		trusted, err := svc.Trusts(holder)
+		trusted, err := svc.trustsHolder(at)
 		if err != nil {
-			return nil, fmt.Errorf("read the trust in %s: %w", holder.Short(), err)
+			return nil, err
 		}
-		if trusted || holder == svc.Me {
+		if trusted {
 			witnesses = append(witnesses, at)
 		}
 	}
@@ -48,6 +47,15 @@ func (svc *Service) witnessesOf(s *lostShare) ([]*shelf, error) {
 		return s.shelves[:1], nil
 	}
 	return witnesses, nil
+}
+
+func (svc *Service) trustsHolder(at *shelf) (bool, error) {
+	holder := at.Copy.ID.Holder
+	trusted, err := svc.Trusts(holder)
+	if err != nil {
+		return false, fmt.Errorf("read the trust in %s: %w", holder.Short(), err)
+	}
+	return trusted || holder == svc.Me, nil
 }
 
 // vouchesFor reports whether target holds s, or is known to its holder as another target of the share.

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/holder"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -24,7 +26,8 @@ type finder struct {
 	shelves []*shelf
 	gaps    map[certs.ID][]model.Gap // of the lists of replicas
 
-	list func(holder.Replica) model.Listing[holder.Snapshot]
+	reported func() *inventory.Inventory
+	list     func(holder.Replica) model.Listing[holder.Snapshot]
 	// wanted is a snapshot name to ask for where snapshots cannot be listed.
 	wanted string
 	// unreadable holds the source snapshots in which this command found damage, by local UUID.
@@ -33,7 +36,7 @@ type finder struct {
 
 func (svc *Service) newFinder(ctx context.Context) *finder {
 	return &finder{
-		me: svc.Me, gaps: map[certs.ID][]model.Gap{}, unreadable: map[btrfs.UUID]bool{},
+		me: svc.Me, gaps: map[certs.ID][]model.Gap{}, unreadable: map[btrfs.UUID]bool{}, reported: sync.OnceValue(svc.Inventory.Current),
 		list: func(r holder.Replica) model.Listing[holder.Snapshot] {
 			return svc.Holders.OfCopy(r.Copy).Snapshots(ctx, r)
 		},

@@ -18,6 +18,7 @@ const (
 	NewerElsewhere                          // Appliance reported a snapshot that this replica has not received
 	PartOfOtherTime                         // Snapshot
 	PartLeftEmpty
+	PartNotPlaced  // other data is at its path
 	PartInHandover // on Appliance
 	NotAnAncestor  // the share was copied file by file, so Task cannot continue incrementally
 
@@ -31,7 +32,6 @@ const (
 	OtherHolder   // Appliance has copies of the appliance Lost, which Successor replaces
 	RelayOfMember // the copy on Appliance is of the member Lost
 	NoTask
-	PolicyLimited   // Names[0] selected more than the recovered shares
 	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
 
 	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a ShareWork

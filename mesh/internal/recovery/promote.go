@@ -20,7 +20,7 @@ import (
 // Promote makes the newest intact snapshot of a replica the live share here.
 func (svc *Service) Promote(ctx context.Context, r inventory.Replica, as string, accept Tolerance, dryRun bool) (Restored, error) {
 	if r.Promoted != nil {
-		return Restored{}, alreadyPromoted(r, *r.Promoted)
+		return svc.confirmPromoted(ctx, r, as)
 	}
 	svc.Inventory.Expire()
 	if _, err := svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil { // to learn of handovers and other promotions
@@ -31,7 +31,7 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, as string,
 		return Restored{}, err
 	}
 	defer leave()
-	b, err := svc.builderFor(ctx, pool, r, Request{As: as, Accept: accept})
+	b, err := svc.builderFor(ctx, pool, r, Request{As: as, Accept: accept.withUncopied()})
 	if err != nil {
 		return Restored{}, err
 	}

@@ -69,7 +69,10 @@ func (r *recovering) run(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	// Tasks start last, so that their first snapshots have the nested subvolumes.
-	policies, _ := r.plan.policiesFor(recovered)
+	policies, err := r.policiesFor(r.plan, recovered)
+	if err != nil {
+		return err
+	}
 	if err := r.start(policies, recovered); err != nil {
 		return err
 	}

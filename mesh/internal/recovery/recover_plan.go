@@ -80,8 +80,11 @@ func (svc *Service) Plan(ctx context.Context, options Options) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	policies, limited := p.policiesFor(p.shares)
-	shown := Plan{Policies: policies, Notices: append(p.notices, limited...), Gaps: p.gaps}
+	policies, err := svc.policiesFor(p, p.shares)
+	if err != nil {
+		return Plan{}, err
+	}
+	shown := Plan{Policies: policies, Notices: append(p.notices, untrustedHolders(p.shares)...), Gaps: p.gaps}
 	for _, s := range p.shares {
 		best := s.shelves[0]
 		one := PlannedShare{Name: s.name, Pool: s.pool.Name, Taken: s.chosen.Taken, Problem: s.problem, Newer: s.newer}
@@ -111,7 +114,7 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 	if err != nil {
 		return nil, fmt.Errorf("read policies: %w", err)
 	}
-	p := &recoveryPlan{finder: svc.newFinder(ctx), accept: options.Accept, policies: policies}
+	p := &recoveryPlan{finder: svc.newFinder(ctx), accept: options.Accept.withUncopied(), policies: policies}
 	p.inherited = seq.Filter(svc.Offsite.InheritedPolicies(), func(other state.Policy) bool {
 		return !slices.ContainsFunc(policies, func(own state.Policy) bool { return own.Name == other.Name && !own.Recovered })
 	})
@@ -176,6 +179,9 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 	s.parts = c.parts
 	for _, notice := range c.notices(nil, nil) {
 		notice.Share = s.name
+		if notice.Kind == AfterMassChange {
+			notice.Kind = PlannedAfterMassChange
+		}
 		p.note(notice)
 	}
 	return nil
@@ -183,11 +189,6 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 
 func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 	best := s.shelves[0]
-	for _, at := range s.shelves {
-		if before := at.Copy.MassChange.Snapshot; before != "" && s.present.IsZero() {
-			p.note(Notice{Kind: PlannedAfterMassChange, Share: s.name, Snapshot: before})
-		}
-	}
 	for _, t := range s.tasks {
 		if t.Recovering && !t.enable {
 			p.note(Notice{Kind: StaysDisabled, Task: t.Name})

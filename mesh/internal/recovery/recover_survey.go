@@ -61,7 +61,7 @@ func inferPolicies(shelves []*shelf) {
 	}
 }
 
-// groupByShare returns one lostShare for each lineage with a usable snapshot, sorted by name.
+// groupByShare returns one lostShare for each share with a usable snapshot, sorted by name.
 func (p *recoveryPlan) groupByShare(known []state.Task) []*lostShare {
 	f := p.finder
 	var shares []*lostShare
@@ -70,12 +70,7 @@ func (p *recoveryPlan) groupByShare(known []state.Task) []*lostShare {
 		if (s.Unlisted && isContinued) || !slices.ContainsFunc(f.records(s), model.Snapshot.IsUnmodified) {
 			continue
 		}
-		i := slices.IndexFunc(shares, func(share *lostShare) bool { return share.shelves[0].Lineage == s.Lineage })
-		if i < 0 {
-			i = len(shares)
-			shares = append(shares, &lostShare{})
-		}
-		shares[i].shelves = append(shares[i].shelves, s)
+		shares = addToShare(shares, s)
 	}
 	for _, s := range shares {
 		p.rank(s)
@@ -84,6 +79,38 @@ func (p *recoveryPlan) groupByShare(known []state.Task) []*lostShare {
 	slices.SortStableFunc(shares, func(a, b *lostShare) int { return cmp.Compare(a.name, b.name) })
 	return shares
 }
+
+// addToShare adds a replica to its share. It joins the shares that the replica shows to be one.
+func addToShare(shares []*lostShare, added *shelf) []*lostShare {
+	joined := &lostShare{}
+	var others []*lostShare
+	for _, s := range shares {
+		if slices.ContainsFunc(s.shelves, added.copiesSameShare) {
+			joined.shelves = append(joined.shelves, s.shelves...)
+		} else {
+			others = append(others, s)
+		}
+	}
+	joined.shelves = append(joined.shelves, added)
+	return append(others, joined)
+}
+
+// copiesSameShare reports whether two replicas with loaded snapshots are of one share. Their lineages differ if a
+// task was added after the share had been replaced with a restore.
+func (s *shelf) copiesSameShare(other *shelf) bool {
+	newest := func(at *shelf) model.Snapshot { return at.snapshots[len(at.snapshots)-1].Snapshot }
+	if isSameShare(newest(s), newest(other)) {
+		return true
+	}
+	hasEnded := func(at *shelf) bool { return at.Copy.State == inventory.Promoted || at.Task.Phase == task.Archived }
+	isNamesake := s.ShareName() == other.ShareName() && s.Task.PoolName == other.Task.PoolName
+	if !isNamesake || hasEnded(s) || hasEnded(other) {
+		return false
+	}
+	return descendsFrom(newest(s), newest(other).Share) || descendsFrom(newest(other), newest(s).Share)
+}
+
+func isSameShare(a, b model.Snapshot) bool { return a.Lineage == b.Lineage || a.Share == b.Share }
 
 // historyOf merges the snapshots of the lineage of s in some of its replicas.
 func (p *recoveryPlan) historyOf(shelves []*shelf) []model.Snapshot {
@@ -119,8 +146,9 @@ func (p *recoveryPlan) rank(s *lostShare) {
 
 // needsRecovery reports whether s has work left and is meant to come back.
 func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.Task) bool {
-	lineage := s.shelves[0].Lineage
-	hasTask := slices.ContainsFunc(known, func(t state.Task) bool { return cmp.Or(t.Lineage, t.ShareUUID) == lineage })
+	hasTask := slices.ContainsFunc(known, func(t state.Task) bool {
+		return slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Lineage == cmp.Or(t.Lineage, t.ShareUUID) })
+	})
 	isUnfinished := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering })
 	if !isUnfinished && (hasTask || len(s.tasks) > 0) {
 		return false

@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/nesting"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/plan"
@@ -43,7 +41,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			t.Settings = recoveredSettings(old.Settings)
 			t.Policy = old.Policy
 			t.ShareUUID = best.Copy.Share
-			t.Lineage = best.Lineage
+			t.Lineage = cmp.Or(at, best).Lineage // the target prunes only within its replica's lineage
 			t.Recovering = true
 			t.InodeFlags = uint64(old.InodeFlags)
 			if tasks.CheckName(t.Name) != nil || taken(t.Name) {
@@ -82,68 +80,36 @@ func recoveredSettings(s task.Settings) task.Settings {
 	return s
 }
 
-// policiesFor returns the policies to store for the shares that have no problem. A holder's word must not
-// send it any other share, so each selects only those. A policy of this appliance's own is left as it is,
-// and one from a vault is restored whole.
-// The notices name all limits that a lack of consent puts on the recovery.
-func (p *recoveryPlan) policiesFor(shares []*lostShare) (policies []state.Policy, notices []Notice) {
-	listed := map[string][]*lostShare{} // by policy
+// policiesFor returns the policies to store for the shares that have no problem. A stored policy stays as it is.
+// The version from a vault takes precedence, then that of a trusted holder. A holder gains no share by reporting a
+// policy, because a policy sends only to trusted appliances; see withholdTrust.
+func (svc *Service) policiesFor(p *recoveryPlan, shares []*lostShare) ([]state.Policy, error) {
+	var trusted, others []state.Policy
 	for _, s := range shares {
 		for _, t := range s.tasks {
 			if s.problem != nil || t.shelf == nil || t.shelf.Policy == nil {
 				continue
 			}
-			reported := *t.shelf.Policy
-			isNamed := func(other state.Policy) bool { return other.Name == reported.Name }
-			if slices.ContainsFunc(p.inherited, isNamed) {
-				continue
+			isTrusted, err := svc.trustsHolder(t.shelf)
+			if err != nil {
+				return nil, err
 			}
-			i := slices.IndexFunc(policies, isNamed)
-			if i < 0 {
-				start, isRecovered := p.startOf(reported)
-				if !isRecovered {
-					continue
-				}
-				i = len(policies)
-				policies = append(policies, start)
+			if isTrusted {
+				trusted = append(trusted, *t.shelf.Policy)
+			} else {
+				others = append(others, *t.shelf.Policy)
 			}
-			// A pattern also selects the subvolumes inside its share.
-			isSelected := slices.ContainsFunc(listed[reported.Name], func(outer *lostShare) bool {
-				return outer.pool.UUID == s.pool.UUID && nesting.Contains(outer.name, s.name)
-			})
-			pattern := placement.Literal(s.pool.Name + ":" + s.name)
-			if !isSelected && !slices.Contains(policies[i].Shares, pattern) {
-				policies[i].Shares = append(policies[i].Shares, pattern)
-			}
-			listed[reported.Name] = append(listed[reported.Name], s)
 		}
 	}
-	for i, limited := range policies {
-		policies[i] = withinLimit(limited)
-		notices = append(notices, Notice{Kind: PolicyLimited, Names: []string{limited.Name}})
+	policies := slices.Clone(p.inherited)
+	for _, reported := range slices.Concat(trusted, others) {
+		isNamed := func(other state.Policy) bool { return other.Name == reported.Name }
+		if !slices.ContainsFunc(policies, isNamed) && !slices.ContainsFunc(p.policies, isNamed) {
+			reported.Recovered = true
+			policies = append(policies, reported)
+		}
 	}
-	return append(policies, p.inherited...), append(notices, untrustedHolders(shares)...)
-}
-
-// withinLimit shortens the patterns of a policy that has too many. It still covers the shares that lose their
-// patterns, because they have its tasks.
-func withinLimit(p state.Policy) state.Policy {
-	p.Exclude = p.Exclude[:min(len(p.Exclude), policy.MaxPatterns-1)]
-	p.Shares = p.Shares[:min(len(p.Shares), policy.MaxPatterns-len(p.Exclude))]
-	return p
-}
-
-// startOf returns the policy to which a recovery adds shares, or false if the owner has one of that name.
-func (p *recoveryPlan) startOf(reported state.Policy) (state.Policy, bool) {
-	i := slices.IndexFunc(p.policies, func(stored state.Policy) bool { return stored.Name == reported.Name })
-	if i < 0 {
-		reported.Shares = nil
-		reported.Recovered = true
-		return reported, true
-	}
-	stored := p.policies[i]
-	stored.Shares = slices.Clone(stored.Shares)
-	return stored, stored.Recovered && len(stored.Shares) > 0
+	return policies, nil
 }
 
 // storeTasks stores the unfinished tasks of s, disabled.

@@ -43,13 +43,29 @@ func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Reques
 		return Restored{}, err
 	}
 	defer leave()
+	req.Accept = req.Accept.withUncopied()
 	b, err := svc.builderFor(ctx, pool, r, req)
 	if err != nil {
 		return Restored{}, err
 	}
-	done, err := svc.becomeShare(ctx, b, r, dryRun, event.ReplicaRestored)
+	done, err := svc.restoreReplica(ctx, b, r, dryRun)
 	done.Pool = into
 	return done, err
+}
+
+func (svc *Service) restoreReplica(ctx context.Context, b *builder, r inventory.Replica, dryRun bool) (Restored, error) {
+	_, exists, err := svc.restoredPart(ctx, b.pool, b.as)
+	if err != nil {
+		return Restored{}, err
+	}
+	if !exists {
+		return svc.becomeShare(ctx, b, r, dryRun, event.ReplicaRestored)
+	}
+	result, err := b.confirm(ctx, dryRun)
+	if err != nil {
+		return Restored{}, err
+	}
+	return svc.describeRestored(b.finder, r, result), nil
 }
 
 // poolToRestore returns the pool of r. For a replica in a vault, it returns the given pool, that of the share, or the only one.
@@ -184,8 +200,7 @@ func chooseInReplica(b *builder, own *shelf, r inventory.Replica, req Request) (
 	}
 	b.changed = &stored[i]
 	c := choice{root: history[i], named: !req.Snapshot.IsNewest()}
-	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, AcceptDamage: req.Accept.Damage})
-	return c, nil
+	return f.complete(c, req.Snapshot, req.Accept), nil
 }
 
 // becomeShare makes a share of a replica unless this is a dry run.
@@ -246,9 +261,6 @@ func (svc *Service) describeRestored(f *finder, r inventory.Replica, result buil
 // defects lists what the reports say against a subvolume that was made from a snapshot of r.
 func (svc *Service) defects(r inventory.Replica, s model.Snapshot, part string) []Notice {
 	var notices []Notice
-	if before := massChangeBefore(r, s); before != "" {
-		notices = append(notices, Notice{Kind: AfterMassChange, Part: part, Snapshot: before})
-	}
 	if flags := svc.Inventory.InodeFlags(r); flags.Warning() != "" {
 		notices = append(notices, Notice{Kind: FlagsLost, Part: part, Flags: flags})
 	}
@@ -276,18 +288,4 @@ func (svc *Service) newerElsewhere(r inventory.Replica) []Notice {
 		}
 	}
 	return notices
-}
-
-// massChangeBefore names the snapshot of r that precedes both an unacknowledged mass change and s, or returns "".
-func massChangeBefore(r inventory.Replica, s model.Snapshot) string {
-	before := ""
-	for _, other := range holder.SnapshotsOf(r) {
-		if other.Name == s.Name {
-			return before
-		}
-		if pin, _ := other.Pin(model.PinGuard); pin.Alarm && before == "" {
-			before = other.Name
-		}
-	}
-	return ""
 }

@@ -349,7 +349,7 @@ func (r *rollingBack) recreate(ctx context.Context, b *builder) Change {
 	} else {
 		result, change.Err = b.build(ctx)
 	}
-	change.Err = withoutOtherName(change.Err, "")
+	change.Err = cmp.Or(withoutOtherName(change.Err, ""), result.incomplete(b.as))
 	change.Snapshot = result.root.Name
 	change.Taken = result.root.Taken
 	change.Nested = countFound(result.parts)

@@ -104,10 +104,17 @@ func partName(at string) string {
 	return at
 }
 
-// incomplete returns the error for a share that lacks damaged files, or nil.
+// incomplete returns the error for a share that lacks damaged files or parts, or nil.
 func (b built) incomplete(share string) error {
-	if b.skipped.IsZero() {
-		return nil
+	switch {
+	case !b.skipped.IsZero():
+		e := fail.FilesSkipped(share, b.skipped.Files, b.skipped.More)
+		for _, part := range b.unplaced {
+			e = e.Fact("other data is in the way of the nested subvolume %s", part)
+		}
+		return e
+	case len(b.unplaced) > 0:
+		return fail.PartsNotPlaced(share, b.unplaced)
 	}
-	return fail.FilesSkipped(share, b.skipped.Files, b.skipped.More)
+	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/peers"
@@ -243,7 +244,7 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 		return cmp.Or(cmp.Compare(t.shareName(a), t.shareName(b)), t.comparePreference(a, b))
 	})
 	selected = slices.CompactFunc(selected, func(a, b inventory.Replica) bool {
-		return t.shareName(a) == t.shareName(b) && a.NewestEntry().Lineage == b.NewestEntry().Lineage
+		return t.shareName(a) == t.shareName(b) && isSameShare(a.NewestEntry().Snapshot, b.NewestEntry().Snapshot)
 	})
 	for _, name := range t.req.Shares {
 		if !slices.ContainsFunc(selected, func(r inventory.Replica) bool { return t.shareName(r) == name }) {
@@ -265,7 +266,8 @@ func (t *takingOver) errNothing(what string) *control.Error {
 }
 
 func (t *takingOver) selects(r inventory.Replica, own []state.Task) bool {
-	if r.ID.Source != t.req.Source.ID || t.Holders.Describe(r).IsRelayed() || strings.HasSuffix(r.Share, "@"+t.Name()) {
+	isFetched := strings.HasPrefix(r.Newest().Task, protocol.RestoreTaskPrefix) && strings.HasSuffix(r.Share, "@"+t.Name())
+	if r.ID.Source != t.req.Source.ID || t.Holders.Describe(r).IsRelayed() || isFetched {
 		return false
 	}
 	if len(t.req.Shares) > 0 {

@@ -66,15 +66,26 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		return Outcome{}, err
 	}
 	defer leave()
-	if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
+	_, exists, err := svc.restoredPart(ctx, pool, req.As)
+	if err != nil {
 		return Outcome{}, err
+	}
+	if !exists {
+		if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
+			return Outcome{}, err
+		}
 	}
 	f, err := svc.findCopiesOf(ctx, pool, t)
 	if err != nil {
 		return Outcome{}, err
 	}
 	f.wanted = req.Snapshot.Text
+	req.Accept = req.Accept.withUncopied()
 	b := svc.builderOfTask(pool, f, t, req, progress{o})
+	if exists {
+		result, err := b.confirm(ctx, false)
+		return Outcome{Snapshot: result.root.Name, Notices: result.notices}, err
+	}
 	result, err := b.build(ctx)
 	if err != nil {
 		return Outcome{}, err

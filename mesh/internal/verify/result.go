@@ -10,6 +10,7 @@ type Result struct {
 	ReadBytes  int64              // from the compared snapshots
 	Repair     Repair
 	Nested     []NestedResult
+	LeftEmpty  []string // in a test restore, the nested subvolumes that were never replicated
 }
 
 // NestedResult is the outcome for the replica of a nested subvolume.

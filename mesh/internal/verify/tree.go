@@ -97,6 +97,10 @@ func (svc *Service) eachReplica(
 	if err != nil {
 		return nil, err
 	}
+	var assemblyErr error
+	if m == testRestore && len(parts) > 0 && !r.Pool.IsVault() { // first, because retention may delete these snapshots during the comparisons
+		assemblyErr = svc.tryAssembly(ctx, r, parts, scope)
+	}
 	outer, err := do(r)
 	if len(parts) == 0 || endsTree(err) {
 		return outer, err
@@ -108,10 +112,17 @@ func (svc *Service) eachReplica(
 	} else {
 		total = *outer
 	}
+	if assemblyErr != nil {
+		failures = append(failures, control.AsError(assemblyErr))
+	}
 	var missing []string
 	for _, p := range parts {
 		if ctx.Err() != nil {
 			return nil, svc.explain(r, context.Cause(ctx))
+		}
+		if p.NeverHadCopy(svc.Inventory.Current().IsReplicated) {
+			total.LeftEmpty = append(total.LeftEmpty, p.Path)
+			continue
 		}
 		inner, found, err := svc.reread(ctx, p)
 		if err != nil {
