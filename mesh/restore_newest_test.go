@@ -39,7 +39,7 @@ func wantError(t *testing.T, err error, code string, words ...string) {
 // restoredFile returns the content that a restore of one file reads.
 func (m *member) restoredFile(req control.RestoreFile) (string, error) {
 	var content strings.Builder
-	download := control.DownloadFile{Path: req.Path, At: req.At}
+	download := control.DownloadFile{Path: req.Path, At: req.At, NoLimit: req.NoLimit}
 	err := m.DownloadFile(m.ctx(), download, func(control.Attachment) io.Writer { return &content })
 	return content.String(), err
 }

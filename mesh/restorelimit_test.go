@@ -122,3 +122,44 @@ func TestRepair_ObeysLimits(t *testing.T) {
 		}
 	})
 }
+
+func TestRestore_LiftsOnlyItsOwnLimits(t *testing.T) {
+	lifted := control.Bandwidth{NoLimit: true}
+	pairWithTask(t, 60, func(f *cluster, a, b *member, task string) {
+		a.write("photos", map[string]string{"large": blob(1, limitedSize)})
+		time.Sleep(time.Minute)
+		snapshot := a.loseLarge()
+		a.set(task, `{"limit_bytes_per_second":16384}`)
+		limit := func(from, to *member, rate int64) {
+			_, err := from.SetLimit(from.ctx(), control.SetLimit{Appliance: to.name, LimitBytesPerSecond: rate})
+			from.check(err)
+			time.Sleep(time.Second)
+		}
+		wantFast := func(name string, want bool, step func()) {
+			start := time.Now()
+			step()
+			if took := time.Since(start); (took < 30*time.Second) != want {
+				f.t.Errorf("%s took %s of virtual time", name, took)
+			}
+		}
+		restoreFile := func() {
+			got, err := a.restoredFile(control.RestoreFile{Path: "photos/large", At: snapshot, Bandwidth: lifted})
+			if err != nil || got != blob(1, limitedSize) {
+				f.t.Errorf("read %d other bytes, %v", len(got), err)
+			}
+		}
+		limit(a, b, limitedRate)
+		limit(b, a, limitedRate)
+		wantFast("a file under the holder's limit", false, restoreFile)
+		limit(b, a, 0)
+		wantFast("a file", true, restoreFile)
+		wantFast("a share", true, func() {
+			a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "then", Snapshot: snapshot, Bandwidth: lifted}))
+			a.wantLarge("then")
+		})
+		wantFast("a rollback", true, func() {
+			a.succeeds(a.tryRollback(control.Rollback{Shares: []string{"photos"}, To: snapshot, Bandwidth: lifted}))
+			a.wantLarge("photos")
+		})
+	})
+}

@@ -44,7 +44,7 @@ func TestRestore_PlacesPartsInsideAReadOnlySnapshot(t *testing.T) {
 	restores(b, "disk", "replica", "restore", "photos@nas-a", "--from-disk", b.pool.Path(), "--as", b.pool.Path()+"/disk")
 	a.kill(syscall.SIGTERM)
 	b.must("appliance", "replace", "nas-a", "nas-c", "--yes")
-	restores(c, "photos", "recover")
+	restores(c, "photos", "recover", "--no-bwlimit")
 	c.must("sync")
 	restores(b, "photos", "replica", "promote", "photos@nas-c", "--yes")
 }

@@ -29,7 +29,7 @@ func fileRestoreFlags() []cli.Flag {
 		fileTimeFlag(),
 		flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
 		flagOverwrite.define("replace existing files"),
-		allowMissingFlag(), skipDamagedFlag(), fromDiskFlag(),
+		allowMissingFlag(), skipDamagedFlag(), noLimitFlag(), fromDiskFlag(),
 	}
 }
 
@@ -42,7 +42,8 @@ func (s *session) restorePath(mode control.RestoreFile) error {
 	}
 	req := control.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
-		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Dry: s.dry, Missing: mode.Missing, Undoable: mode.Undoable,
+		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
+		Dry: s.dry, Missing: mode.Missing, Undoable: mode.Undoable,
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"

@@ -35,6 +35,7 @@ const (
 	flagNoWait         boolFlag = "no-wait"
 	flagNow            boolFlag = "now"
 	flagAllowMissing   boolFlag = "allow-missing"
+	flagNoLimit        boolFlag = "no-bwlimit"
 	flagSkipDamaged    boolFlag = "skip-damaged"
 	flagOverwrite      boolFlag = "overwrite"
 	flagQuiet          boolFlag = "quiet"

@@ -20,6 +20,7 @@ func rollbackCommand() *cli.Command {
 			flagUndo.define("return to the state before the last rollback"),
 			flagResume.define("finish a rollback or failback that has stopped half-way"),
 			flagAllowMissing.define("leave a nested subvolume as it is if no copy of it is found"),
+			noLimitFlag(),
 		},
 	}.command()
 }
@@ -28,7 +29,7 @@ func runRollback(s *session) error {
 	req := func(dry control.Dry) control.Rollback {
 		return control.Rollback{
 			Shares: s.args(), To: s.text(flagTo), BeforeAlarm: s.has(flagBeforeAlarm), Undo: s.has(flagUndo), Resume: s.has(flagResume),
-			AllowMissing: s.has(flagAllowMissing), Dry: dry,
+			AllowMissing: s.has(flagAllowMissing), Bandwidth: s.bandwidth(), Dry: dry,
 		}
 	}
 	if s.has(flagResume) { // it was confirmed when it began
@@ -43,11 +44,13 @@ func takeOverCommand(name string, route control.Route[control.TakeOver, control.
 		flags: []cli.Flag{
 			flagAll.define(all),
 			flagFrom.define("the appliance `NAME` that has the shares now"),
-			allowMissingFlag(), skipDamagedFlag(),
+			allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 		},
 		run: func(s *session) error {
 			return confirmAndChangeShares(s, route, func(dry control.Dry) control.TakeOver {
-				return control.TakeOver{Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), Tolerance: s.tolerance(), Dry: dry}
+				return control.TakeOver{
+					Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: dry,
+				}
 			})
 		},
 	}.command()

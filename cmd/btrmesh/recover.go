@@ -46,7 +46,7 @@ func recoverCommand() *cli.Command {
 		name: "recover", dry: true, long: true, run: runRecover,
 		flags: []cli.Flag{
 			flagPool.define("restore into `POOL` if there is no pool with the old name (default: the only one)"),
-			allowMissingFlag(), skipDamagedFlag(),
+			allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 			flagFrom.define("take over the vault at `LOCATION`, and recover from it"),
 			flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
 			flagAt.define("if LOCATION is a new code from a friend: `HOST[:PORT]` of their appliance, or of its gateway"),
@@ -104,7 +104,9 @@ func runRecover(s *session) error {
 			return err
 		}
 	}
-	req := control.Recover{Pool: s.text(flagPool), AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged)}
+	req := control.Recover{
+		Pool: s.text(flagPool), AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged), NoLimit: s.has(flagNoLimit),
+	}
 	a, err := call(s, control.RouteRecoveryPlan, req)
 	if err != nil {
 		return err

@@ -28,14 +28,14 @@ func replicaCommand() *cli.Command {
 			which, withDefault("24h", flagFor.define("keep retention from deleting the snapshot for `DURATION`, or off")),
 		}},
 		leaf{name: "restore", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
-			as, which, fromDiskFlag(), allowMissingFlag(), skipDamagedFlag(),
+			as, which, fromDiskFlag(), allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 			flagPool.define("`POOL` for the new share, if the replica is in a vault"),
 			flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
 		}},
 		leaf{name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
 			flagAs.define("`NAME` of the new share (default: its name on the source)"),
 			flagReverseEvery.define("also replicate back to the source every `DURATION`"),
-			allowMissingFlag(), skipDamagedFlag(),
+			allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 		}},
 		leaf{
 			name: "reverse", args: replica, dry: true, slow: true, run: runReplicaReverse,
@@ -160,7 +160,7 @@ func runReplicaRestore(s *session) error {
 	}
 	req := control.RestoreReplica{
 		Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Pool: s.text(flagPool),
-		Tolerance: s.tolerance(), Dry: s.dry,
+		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: s.dry,
 	}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
 		return []string{"✓ " + say.Restored(r)}
@@ -190,7 +190,9 @@ func withNested(done control.Operation) string {
 func runReplicaPromote(s *session) error {
 	back := s.number(flagReverseEvery)
 	req := func(dry control.Dry) control.PromoteReplica {
-		return control.PromoteReplica{Replica: s.arg(0), As: s.text(flagAs), Tolerance: s.tolerance(), Dry: dry}
+		return control.PromoteReplica{
+			Replica: s.arg(0), As: s.text(flagAs), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: dry,
+		}
 	}
 	err := askConfirmed(s, control.RouteReplicaPromote, req, func(r control.RestoredShare) error {
 		return s.confirm("share", r.Share, s.Promotion(r, s.now)...)

@@ -194,7 +194,9 @@ func await[Req any](
 }
 
 func runTaskRestore(s *session) error {
-	req := control.RestoreTask{Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot), Tolerance: s.tolerance()}
+	req := control.RestoreTask{
+		Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
+	}
 	done, err := await(s, control.RouteTaskRestore, req, func(string) string {
 		return "the restore continues in the background. Repeat the command to follow it."
 	})

@@ -66,7 +66,7 @@ func taskCommand() *cli.Command {
 			flags: []cli.Flag{
 				flagAs.define("`NAME` of the new share"),
 				flagSnapshot.define("`SNAPSHOT` to restore, by name or time (default: the newest intact one)"),
-				allowMissingFlag(), skipDamagedFlag(),
+				allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 			},
 		},
 		leaf{name: "cancel", args: task, run: forEachTask(runTaskCancel)},

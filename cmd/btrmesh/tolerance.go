@@ -27,3 +27,11 @@ func verifyScopeFlags() []cli.Flag {
 func (s *session) verifyScope() control.VerifyScope {
 	return control.VerifyScope{NoNested: s.has(flagNoNested)}
 }
+
+func noLimitFlag() cli.Flag {
+	return flagNoLimit.define("fetch data without the bandwidth limits of this appliance and its tasks")
+}
+
+func (s *session) bandwidth() control.Bandwidth {
+	return control.Bandwidth{NoLimit: s.has(flagNoLimit)}
+}

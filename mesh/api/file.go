@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/operation"
 )
 
 // FileSnapshots lists the snapshots of a share in all locations, newest first.
@@ -36,6 +37,7 @@ func (a *API) DiffSnapshots(ctx context.Context, req control.DiffSnapshots) (con
 // RestoreFile restores a file or directory and sends the plan, the progress and the result.
 // Cancelling ctx abandons the restore and leaves the destination unchanged.
 func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error {
 		return b.Restore(ctx, req, func(r control.FileRestore) error {
 			if r.Done {
@@ -81,6 +83,7 @@ func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []control.Res
 
 // DownloadFile streams a file or an archive. Pass it to control.ServeDownload.
 func (a *API) DownloadFile(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.Download(ctx, req, start) })
 }
 

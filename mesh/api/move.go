@@ -20,6 +20,7 @@ const maxNamedShares = 1000
 
 // Rollback returns shares to an earlier state, in place. It continues if the client disconnects.
 func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(control.ShareOperation) error) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	modes := slices.DeleteFunc([]bool{req.To != "", req.BeforeAlarm, req.Undo, req.Resume}, func(set bool) bool { return !set })
 	switch {
 	case len(modes) != 1:
@@ -143,6 +144,7 @@ func (a *API) Failback(ctx context.Context, req control.TakeOver, send func(cont
 }
 
 func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, send func(control.ShareOperation) error) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	if err := checkSelection(req.Shares, req.All); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/recovery"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
@@ -164,6 +165,7 @@ func (a *API) describeRecoveredPolicy(p state.Policy) control.Policy {
 // Recover restores the shares, tasks and policies of the appliance that this one replaces. It continues
 // if the client disconnects.
 func (a *API) Recover(ctx context.Context, req control.Recover, send func(control.Operation) error) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	o, err := a.svc.Recovery.Recover(ctx, optionsOf(req))
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/recovery"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/view"
@@ -51,6 +52,7 @@ func option(flag, value string) string {
 
 // RestoreTask creates a writable share from a snapshot of a task.
 func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send func(control.Operation) error) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	t, err := a.resolveAnyTask(req.Task)
 	if err != nil {
 		return err
@@ -92,6 +94,7 @@ func (a *API) selectorOf(given string) (recovery.Selector, error) {
 
 // RestoreReplica creates a writable share from a snapshot of a replica.
 func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (control.RestoredShare, error) {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	r, err := a.findReplica(ctx, req.Replica)
 	if err != nil {
 		return control.RestoredShare{}, err
@@ -131,6 +134,7 @@ func withTolerance(err error, command string, given control.Tolerance) error {
 
 // PromoteReplica makes the newest intact snapshot of a replica the live share.
 func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (control.RestoredShare, error) {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	r, err := a.findReplicaInPool(ctx, req.Replica)
 	if err != nil {
 		return control.RestoredShare{}, err

@@ -56,6 +56,13 @@ type DownloadFile struct {
 	At   string `query:"at"`
 
 	AllowMissing bool `query:"allow_missing"` // omit nested subvolumes of which there is no copy
+	NoLimit      bool `query:"no_bwlimit"`    // see Bandwidth
+}
+
+// Bandwidth selects the limits of a restore that fetches data.
+type Bandwidth struct {
+	// NoLimit lifts the limits of this appliance and its tasks. The limit that a holder has set still applies.
+	NoLimit bool `json:"no_bwlimit,omitempty"`
 }
 
 // Tolerance lists the shortfalls that a restore accepts. By default it fails before it creates anything.
@@ -83,6 +90,7 @@ type RestoreFile struct {
 	// Undoable refuses to overwrite anything that cannot be saved in a snapshot first. Otherwise that is a warning.
 	Undoable bool `json:"undoable,omitempty"`
 	Tolerance
+	Bandwidth
 }
 
 // FileType is the type of a File.

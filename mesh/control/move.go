@@ -11,6 +11,7 @@ type Rollback struct {
 	Resume      bool     `json:"resume,omitempty"`       // finish a rollback or failback that has stopped half-way
 
 	AllowMissing bool `json:"allow_missing,omitempty"` // leave a nested subvolume as it is if it cannot be rolled back
+	Bandwidth
 	Dry
 }
 
@@ -20,6 +21,7 @@ type TakeOver struct {
 	All    bool     `json:"all,omitempty"`  // instead of Shares
 	From   string   `json:"from,omitempty"` // optional if only one appliance has replicas of Shares here
 	Tolerance
+	Bandwidth
 	Dry
 }
 

@@ -27,6 +27,8 @@ type Recover struct {
 	// See Tolerance.
 	AllowMissing bool `json:"-" query:"allow_missing"`
 	SkipDamaged  bool `json:"-" query:"skip_damaged"`
+
+	NoLimit bool `json:"-" query:"no_bwlimit"` // see Bandwidth
 }
 
 // RecoveryPlan lists the work that remains to rebuild this appliance.

@@ -81,6 +81,7 @@ type RestoreReplica struct {
 	As       string `json:"as"`
 	Pool     string `json:"pool,omitempty"` // of the new share, if the replica is in a vault
 	Tolerance
+	Bandwidth
 	Dry
 }
 
@@ -89,6 +90,7 @@ type PromoteReplica struct {
 	Replica string `json:"-" query:"replica"`
 	As      string `json:"as,omitempty"`
 	Tolerance
+	Bandwidth
 	Dry
 }
 

@@ -153,6 +153,7 @@ type RestoreTask struct {
 	As       string `json:"as"`
 	Snapshot string `json:"snapshot,omitempty"`
 	Tolerance
+	Bandwidth
 }
 
 // CancelTask asks to cancel the running transfer of a task at a checkpoint.

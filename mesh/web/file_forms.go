@@ -35,9 +35,9 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	tolerance := withTolerance(&req.AllowMissing, &req.SkipDamaged)
+	tolerance := withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit)
 	for _, f := range tolerance {
-		f.Advanced = !isFolder
+		f.Advanced = f.Advanced || !isFolder
 	}
 	restore := func(ctx context.Context, j *job) (result outcome, err error) {
 		err = s.API.RestoreFile(ctx, req, func(progress control.FileRestore) error {
@@ -84,11 +84,14 @@ func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	var overwrite bool
+	var bandwidth control.Bandwidth
 	count := s.locale().Count(int64(len(files)), "item")
 	restore := func(ctx context.Context, j *job) (outcome, error) {
 		var reqs []control.RestoreFile
 		for _, file := range files {
-			reqs = append(reqs, control.RestoreFile{Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite})
+			reqs = append(reqs, control.RestoreFile{
+				Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite, Bandwidth: bandwidth,
+			})
 		}
 		result, err := s.API.RestoreFiles(ctx, reqs, j.bytes.Store)
 		details := describeRestores(result)
@@ -98,7 +101,7 @@ func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 		return outcome{Notice: "Restored " + s.locale().Number(int64(len(result.Restored))) + " of " + count, Details: details}, nil
 	}
 	return &form{
-		Title: "Restore " + count, Button: "Restore", Fields: []*field{overwriteField(&overwrite)},
+		Title: "Restore " + count, Button: "Restore", Fields: []*field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
 		Intro:  append(intro, "Each goes to its original place. Files that exist stay as they are unless you choose to overwrite."),
 		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Restoring "+count, restore) },
 	}, nil

@@ -112,7 +112,7 @@ func (s *Server) rollBack(r *http.Request) (*form, error) {
 	}
 	missing := checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing)
 	missing.Advanced = true
-	f.Fields = append(f.Fields, missing)
+	f.Fields = append(f.Fields, missing, noLimitField(&req.NoLimit))
 	selection := selectionOf(r.Form)
 	if len(selection.chosen) == 0 && len(selection.offered) == 0 && !req.BeforeAlarm {
 		var err error
@@ -193,7 +193,7 @@ func (s *Server) takeOverForm(r *http.Request, f *form, m move, call takeOverMet
 	if err != nil {
 		return nil, err
 	}
-	f.Fields = withTolerance(&req.AllowMissing, &req.SkipDamaged, from)
+	f.Fields = withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, from)
 	for _, tolerance := range f.Fields[1:] {
 		tolerance.Advanced = true
 	}

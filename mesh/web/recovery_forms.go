@@ -81,7 +81,7 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 	return &form{
 		Title: "Recover onto " + s.API.Name(), Button: "Recover",
 		Intro: []string{"This restores the shares, tasks and policies of the appliance that this one replaces."},
-		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged, &field{
+		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, &field{
 			Name: "pool", Label: "Pool", Kind: selectField, Options: s.poolOptions("Automatic", pools),
 			Help: "Used if no pool here has the name of a share's old pool.", read: into(&req.Pool, verbatim),
 		}),

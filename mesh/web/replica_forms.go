@@ -31,11 +31,18 @@ func (s *Server) restorePointField(snapshots []control.Snapshot, to *string) *fi
 	return f
 }
 
-// withTolerance adds the options of a restore for missing parts and damaged files.
-func withTolerance(allowMissing, skipDamaged *bool, fields ...*field) []*field {
+// withRestoreOptions adds the options of a restore for missing parts, damaged files and bandwidth.
+func withRestoreOptions(allowMissing, skipDamaged, noLimit *bool, fields ...*field) []*field {
 	return append(fields,
 		checkbox("allow_missing", "Leave nested subvolumes empty if no copy is found", allowMissing),
-		checkbox("skip_damaged", "Skip damaged files and list them", skipDamaged))
+		checkbox("skip_damaged", "Skip damaged files and list them", skipDamaged),
+		noLimitField(noLimit))
+}
+
+func noLimitField(to *bool) *field {
+	f := checkbox("no_bwlimit", "Ignore the bandwidth limits of this appliance", to)
+	f.Advanced = true
+	return f
 }
 
 func (s *Server) restoreReplica(r *http.Request) (*form, error) {
@@ -53,7 +60,7 @@ func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 	f := &form{
 		Title: "Restore " + replica.Name, Button: "Restore",
 		Intro: []string{"This creates a writable copy in pool " + replica.Pool + ". It uses no extra space until you change it."},
-		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged,
+		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit,
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)),
 		submit: func(ctx context.Context) (outcome, error) { return restore(ctx, nil) },
 	}
@@ -75,7 +82,7 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 	name := newShareField(replica.Share, &req.As)
 	f := &form{
 		Title: "Promote " + replica.Share + " to a live share on " + s.API.Name() + "?", Button: "Promote", Danger: true,
-		Fields: append(withTolerance(&req.AllowMissing, &req.SkipDamaged, name), confirmation(replica.Share)),
+		Fields: append(withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, name), confirmation(replica.Share)),
 		submit: func(ctx context.Context) (outcome, error) {
 			if !name.edited {
 				req.As = "" // the original name need not follow the rules for new names

@@ -132,7 +132,7 @@ func (s *Server) restoreTask(ctx context.Context, t control.Task) (*form, error)
 	return &form{
 		Title: "Restore " + t.Share, Button: "Restore",
 		Intro: []string{"This creates a new share in pool " + t.Pool + ". The live share is not changed."},
-		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged,
+		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit,
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(t.Share), &req.As)),
 		submit: func(ctx context.Context) (outcome, error) {
 			return s.jobs.run(ctx, "Restoring "+t.Share+" as "+req.As, restore)

@@ -13,6 +13,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/filetree"
+	"btrmesh/mesh/internal/operation"
 	"btrmesh/state"
 )
 
@@ -63,7 +64,7 @@ func (r *remoteStore) call(ctx context.Context, req request, handle func(record)
 		return err
 	}
 	return r.exchange(ctx, encoded, func(response io.Reader) error {
-		if req.Read != nil {
+		if req.Read != nil && !operation.IsUnlimited(ctx) {
 			response = pacedReader(ctx, response, r.limits)
 		}
 		total := 0

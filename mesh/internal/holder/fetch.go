@@ -66,7 +66,7 @@ func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.R
 	if from.ID.Source != svc.Me {
 		req.Source = from.ID.Source
 	}
-	if from.ID.Holder != svc.Me {
+	if from.ID.Holder != svc.Me && !operation.IsUnlimited(ctx) {
 		req.Limit = svc.Limits.LowestBetween(from.ID.Holder, svc.ownTask(order.Replica))
 	}
 	body, err := wire.BodyOf(req)

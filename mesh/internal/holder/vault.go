@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/offsite"
+	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/vaults"
 	"btrmesh/state"
 )
@@ -39,7 +40,10 @@ func (h vault) Fetch(ctx context.Context, order Order, use func(receive.Received
 	}
 	wanted := stored.Entries[i]
 	defer h.Catalog.InUse.Acquire(wanted.Local)()
-	download := vaults.Download{Snapshot: wanted.Local, Pace: offsite.Pace(h.Limits.Task(order.Replica.Task.Name))}
+	download := vaults.Download{Snapshot: wanted.Local}
+	if !operation.IsUnlimited(ctx) {
+		download.Pace = offsite.Pace(h.Limits.Task(order.Replica.Task.Name))
+	}
 	spec := specFor(v, wanted.Received, order)
 	if base, own, found := h.baseFor(ctx, stored, order); found {
 		defer h.Catalog.InUse.Acquire(base.Local)()

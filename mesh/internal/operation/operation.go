@@ -35,6 +35,8 @@ type Status struct {
 
 // Operation is one execution of a job. It is safe for concurrent use.
 type Operation struct {
+	unlimited bool // see IsUnlimited
+
 	job    Job
 	now    func() time.Time
 	cancel context.CancelCauseFunc
@@ -92,14 +94,15 @@ func Start[R any](ctx context.Context, s *Set, job Job, work Work[R]) (*Handle[R
 	if latest, found := s.latest[job.Subject]; found && latest.operation().Running() {
 		s.mu.Unlock()
 		same, hasSameResult := latest.(*Handle[R])
-		if other := latest.operation().job; other != job || !hasSameResult {
+		staysLimited := IsUnlimited(ctx) && !latest.operation().unlimited
+		if other := latest.operation().job; other != job || !hasSameResult || staysLimited {
 			return nil, fail.OperationRunning(other.Description, other.CancelHint)
 		}
 		return same, nil
 	}
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	o := &Operation{
-		job: job, now: s.now, cancel: cancel, done: make(chan struct{}),
+		job: job, now: s.now, cancel: cancel, done: make(chan struct{}), unlimited: IsUnlimited(ctx),
 		status: Status{Kind: job.Kind, Subject: job.Subject, StartedAt: s.now()},
 	}
 	h := &Handle[R]{Operation: o}
