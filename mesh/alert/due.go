@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -168,7 +167,8 @@ func leadingWithNews(d state.AlertDelivery, known shareSet) state.AlertDelivery 
 		}
 	}
 	if len(added) > 0 && len(reported) > 0 {
-		d.Text = "now also " + btrfs.Some(added) + ": " + d.Text
+		const maxBytes = 120
+		d.Text = "now also " + truncate(strings.Join(added, ", "), maxBytes) + ": " + d.Text
 		d.Shares = append(added, reported...) // a long list is cut at the end
 	}
 	return d
