@@ -116,3 +116,16 @@ func TestRollback_BeforeAlarmNamesTheStateBeforeAFewEarlierChanges(t *testing.T)
 		a.wantExactly("docs", good)
 	})
 }
+
+func TestRollback_DoesNotWarnOfTheOlderPinInASlowPlace(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, good map[string]string, runSlow func()) {
+		last := a.shown("docs-nas-b").Base
+		a.write("docs", numberedFiles(0, 105, "encrypted"))
+		time.Sleep(6 * time.Minute)
+		runSlow()
+		if warnings := a.rollBack("docs", last).Warnings; len(warnings) > 0 {
+			a.t.Errorf("the rollback to the last good state warns: %q", warnings)
+		}
+		a.wantExactly("docs", good)
+	})
+}

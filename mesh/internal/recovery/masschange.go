@@ -13,23 +13,32 @@ import (
 func (f *finder) massChangeBefore(s model.Snapshot) string {
 	tasks := f.tasksOf(s)
 	history := f.history(s.Share, tasks)
-	alarms := model.Alarms(history)
+	var bounds []bound
+	add := func(alarms []model.Alarm, place inventory.ReplicaID, there []model.Snapshot) {
+		for _, alarm := range seq.Filter(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange }) {
+			bounds = append(bounds, bound{Alarm: alarm, place: place, history: there})
+		}
+	}
 	listed := map[inventory.ReplicaID]bool{}
 	for _, at := range f.shelves {
 		if at.HasShare(s.Share) || slices.ContainsFunc(tasks, at.isWrittenBy) {
 			listed[at.Copy.ID] = true
-			alarms = append(alarms, alarmsOf(at.Copy)...)
+			add(alarmsOf(at.Copy), at.Copy.ID, f.records(at))
 		}
 	}
 	for _, c := range f.reported().CopiesOf(s.Share) {
 		if !listed[c.ID] { // its holder was not asked, or is offline
-			alarms = append(alarms, c.Alarms...)
+			add(c.Alarms, c.ID, nil)
 		}
 	}
+	unreported := slices.DeleteFunc(model.Alarms(history), func(a model.Alarm) bool {
+		return slices.ContainsFunc(bounds, func(b bound) bool { return b.Snapshot == a.Snapshot })
+	})
+	add(unreported, inventory.ReplicaID{}, history)
 	wasRolledBack := slices.ContainsFunc(history, func(later model.Snapshot) bool { return later.Declines(s) })
 	followsRollback := len(s.Provenance.Forks) > 0 || !s.Provenance.Rollback.To.IsZero()
 	first := s.Name
-	for _, alarm := range seq.Filter(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange }) {
+	for _, alarm := range tightest(bounds) {
 		isOver := alarm.Reversed && !wasRolledBack && followsRollback
 		if !isOver && isEarlierIn(history, alarm.Snapshot, first) {
 			first = alarm.Snapshot
