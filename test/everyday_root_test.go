@@ -88,3 +88,35 @@ func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 	f.a.must("restore", "photos")
 	f.wantText("raw/s", "unsent")
 }
+
+func TestRestore_FolderAfterRollbackAndUndo(t *testing.T) {
+	f := newFileLab(t, 1<<30)
+	wantFiles := func(want string) {
+		t.Helper()
+		f.shell(`got=$(grep -r . | sort | xargs); echo "$got"; test "$got" = "` + want + `"`)
+	}
+	f.shell("btrfs subvolume create raw; printf good | tee a raw/r")
+	f.a.must("protect", "--keep-source", "1", "--every", "1h")
+	f.a.must("sync")
+	good := items[control.ReplicaSnapshot](f.b, "replica", "snapshots", "photos@nas-a")[0].Name
+	f.sync("printf bad | tee a early raw/early") // only nas-b keeps this state
+	f.sync("rm early raw/early; printf bad >late")
+	f.a.must("rollback", "photos", "--to", good, "--yes")
+	f.sync("rm a raw/r")
+	f.shell("printf mine >unsent")
+
+	done := f.a.must("restore", "photos")
+	t.Log(done)
+	wantFiles("a:good raw/r:good unsent:mine")
+	f.paste(regexp.MustCompile(`sudo btrmesh rollback [^#\n]*`).FindString(done) + " --yes")
+	wantFiles("unsent:mine")
+	f.a.must("restore", "photos")
+	wantFiles("a:good raw/r:good unsent:mine")
+
+	f.a.must("rollback", "photos", "--to", good, "--yes")
+	f.a.must("rollback", "photos", "--undo", "--yes")
+	f.sync("rm unsent")
+	f.a.must("restore", "photos")
+	f.a.must("restore", "photos/raw/early")
+	wantFiles("a:good raw/early:bad raw/r:good unsent:mine")
+}

@@ -97,14 +97,14 @@ func (s *session) fileRestoreLines(r control.FileRestore) []string {
 		figures = append(figures, s.Units.Size(r.ClonedBytes)+" reflinked")
 	}
 	lines := []string{"✓ Restored " + what + ": " + strings.Join(figures, ", ") + "."}
+	return append(lines, restoreNotes(r)...)
+}
+
+func restoreNotes(r control.FileRestore) (lines []string) {
 	if r.SavedSnapshot != "" {
 		lines = append(lines, detail("undo", say.UndoRestore(r)))
 	}
-	return append(lines, restoreWarnings(r)...)
-}
-
-func restoreWarnings(r control.FileRestore) []string {
-	return each(r.Warnings, func(w string) string { return detail("warning", w) })
+	return append(lines, each(r.Warnings, func(w string) string { return detail("warning", w) })...)
 }
 
 // missingLines describes a restore of the missing entries of a directory.
@@ -120,7 +120,7 @@ func (s *session) missingLines(r control.FileRestore) []string {
 	if more := r.MissingPaths - int64(len(r.Missing)); more > 0 {
 		lines = append(lines, fmt.Sprintf("  and %d more", more))
 	}
-	return append(lines, restoreWarnings(r)...)
+	return append(lines, restoreNotes(r)...)
 }
 
 // restoreProgress shows a file restore as one repainted line on a terminal, and as occasional lines elsewhere.

@@ -24,7 +24,8 @@ var everydayDocs = map[string]commandDoc{
 		group:   groupGetBack,
 		summary: "Bring back a file, or the missing files of a folder",
 		details: "In a folder or share that exists, it restores only the missing files, each in its newest version " +
-			"unless you give --at. With --overwrite it saves the present state first and prints how to undo. " +
+			"unless you give --at. It leaves out states that a rollback rejected, and outdated database journals. " +
+			"It saves the present state first and prints how to undo. " +
 			"To return a whole share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
 		examples: []string{
 			"sudo btrmesh restore /tank/photos/2026",

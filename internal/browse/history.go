@@ -116,6 +116,11 @@ type snapshot struct {
 // isUnfinished reports whether s may mix two states of the share. Only its name selects it.
 func (s *snapshot) isUnfinished() bool { return s.record.Provenance.Unfinished }
 
+// isRejected reports whether a rollback gave up the work in s.
+func (h *history) isRejected(s *snapshot) bool {
+	return slices.ContainsFunc(h.included, func(in inclusion) bool { return in.shelf.rejected[s.origin] })
+}
+
 func newestFirst(a, b *snapshot) int { return cmp.Compare(a.age, b.age) }
 
 // withHistory calls use with the history of a path, and then reports the gaps in it.

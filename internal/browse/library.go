@@ -26,8 +26,18 @@ type library struct {
 // shelf holds the snapshots of one share.
 type shelf struct {
 	share    Share
-	listings []listing        // cheapest first
-	merged   []model.Snapshot // oldest first
+	listings []listing           // cheapest first
+	merged   []model.Snapshot    // oldest first
+	rejected map[btrfs.UUID]bool // see model.Rejected
+}
+
+// withLiveState returns the snapshots, followed by a record of the live share if it has been rolled back.
+func (s *shelf) withLiveState() []model.Snapshot {
+	if s.share.Rollback.To.IsZero() {
+		return s.merged
+	}
+	live := model.Snapshot{Share: s.share.Subvolumes[0], Provenance: model.Provenance{Rollback: s.share.Rollback}}
+	return append(slices.Clone(s.merged), live)
 }
 
 // listing is the answer of one location.
@@ -83,6 +93,7 @@ func (l *library) shelfOf(share Share) *shelf {
 		histories = append(histories, at.snapshots)
 	}
 	s.merged = model.Merge(histories...)
+	s.rejected = model.Rejected(s.withLiveState())
 	for _, snap := range s.merged {
 		if l.owners[snap.Origin] == nil {
 			l.owners[snap.Origin] = s

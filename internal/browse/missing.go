@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 // maxNamedPaths limits the paths that the result of a restore lists.
 const maxNamedPaths = 20
 
+var errStaleJournal = errors.New("the database of the journal has changed")
+
 // refilling restores the missing entries of a directory that exists. Each appears at once and replaces nothing,
 // so repeating an interrupted restore completes it.
 type refilling struct {
@@ -24,13 +27,18 @@ type refilling struct {
 	req        control.RestoreFile
 	spelling   *spelling // of the destination
 
-	passed    map[string]bool // paths of the share that were dealt with but are still missing
+	save func() error // keeps the state before the first change
+
+	// passed has the paths of the share that were dealt with but are still missing, and where each was seen.
+	passed    map[string]*snapshot
+	rejected  filetree.Paths // left out, because only rejected states have them
+	journals  filetree.Paths // left out, because their databases have changed
 	failures  []string
 	hasDamage bool // a failure is due to unreadable data
 }
 
 // restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
-// given, those of all snapshots.
+// given, those of all snapshots that no rollback has rejected.
 func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile) error {
 	dir, err := r.dest.OpenDir()
 	if err != nil {
@@ -41,21 +49,26 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 	if err != nil {
 		return err
 	}
-	f := refilling{restoring: r, req: req, spelling: newSpelling(dir, system), passed: map[string]bool{}}
+	f := refilling{restoring: r, req: req, spelling: newSpelling(dir, system), passed: map[string]*snapshot{}}
+	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
 	h := r.history
-	snapshots := []*snapshot{r.root.snapshot}
+	snapshots := h.finishedSnapshots()
+	if req.At != "" {
+		snapshots = h.snapshotsAt(req.At, r.root.snapshot)
+	}
 	parts := r.parts
-	if req.At == "" {
-		snapshots = h.finishedSnapshots()
+	if req.At == "" || len(snapshots) > 1 {
 		parts = h.parts(snapshots, true, nesting.Options{AcceptDamage: true})
 		parts = append(slices.Clone(r.parts), parts...) // a part can have snapshots that are newer than the share's
 	}
-	if err := f.visitAll(ctx, h, ".", snapshots); err != nil {
-		return err
-	}
-	for _, p := range parts {
-		if err := f.visitPart(ctx, p); err != nil {
+	for _, rejected := range []bool{false, true} {
+		if err := f.visitAll(ctx, h, ".", f.filter(h, snapshots, rejected)); err != nil {
 			return err
+		}
+		for _, p := range parts {
+			if err := f.visitPart(ctx, p, rejected); err != nil {
+				return err
+			}
 		}
 	}
 	if req.At == "" {
@@ -64,14 +77,28 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 	return f.finish()
 }
 
-func (f *refilling) visitPart(ctx context.Context, p *part) error {
+// passesOver reports whether the entries of a snapshot of h are only counted.
+func (f *refilling) passesOver(h *history, s *snapshot) bool {
+	return f.req.At == "" && h.isRejected(s)
+}
+
+// filter returns either the snapshots that the restore passes over, or the others.
+func (f *refilling) filter(h *history, snapshots []*snapshot, rejected bool) []*snapshot {
+	return slices.DeleteFunc(slices.Clone(snapshots), func(s *snapshot) bool {
+		isUnreadable := rejected && !s.wasRead() // that must not fail a restore which takes nothing from it
+		return f.passesOver(h, s) != rejected || isUnreadable
+	})
+}
+
+func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error {
 	if p.State == nesting.Missing && !p.Tentative && slices.Contains(f.parts, p) {
 		f.warn("no copy was found of the nested subvolume " + control.EscapePath(p.Path))
 	}
-	if p.State != nesting.Found || len(p.own) == 0 {
+	own := f.filter(p.history, p.own, rejected)
+	if len(own) == 0 {
 		return nil
 	}
-	roots := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(p.own[0]))
+	roots := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(own[0]))
 	if len(roots) == 0 {
 		f.failures = append(f.failures, "no copy of the nested subvolume "+control.EscapePath(p.Path)+" can be read.")
 		return nil
@@ -79,28 +106,31 @@ func (f *refilling) visitPart(ctx context.Context, p *part) error {
 	if err := f.refillParentsOf(p); err != nil {
 		return err
 	}
-	if err := f.visit(ctx, p.Path, roots[0]); err != nil {
+	if err := f.visit(ctx, p.history, p.Path, roots[0]); err != nil {
 		return err
 	}
-	return f.visitAll(ctx, p.history, p.Path, p.own)
+	return f.visitAll(ctx, p.history, p.Path, own)
 }
 
 // visitAll visits every entry below the path of h in some snapshots. at is the place of h's share in the outer one.
 func (f *refilling) visitAll(ctx context.Context, h *history, at string, snapshots []*snapshot) error {
+	if len(snapshots) == 0 {
+		return nil
+	}
 	below := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true}, Limit: maxMatches}
 	for c := h.cursor(below, snapshots...); ; c.advance() {
 		next, err := c.peek(ctx)
 		if next == nil {
 			return err
 		}
-		if err := f.visit(ctx, path.Join(at, next.Entry.Path), *next); err != nil {
+		if err := f.visit(ctx, h, path.Join(at, next.Entry.Path), *next); err != nil {
 			return err
 		}
 	}
 }
 
-// visit restores a path of the share if it is missing.
-func (f *refilling) visit(ctx context.Context, name string, seen sighting) error {
+// visit restores a path of the share if it is missing. seen belongs to h.
+func (f *refilling) visit(ctx context.Context, h *history, name string, seen sighting) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -122,30 +152,44 @@ func (f *refilling) visit(ctx context.Context, name string, seen sighting) error
 	case dest.Exists && seen.Entry.IsDir() && !dest.IsDir:
 		f.warn(control.EscapePath(rel) + " is no longer a directory, so its former contents were not restored")
 		return nil
-	case dest.Exists, dest.MissingParents > 0, f.passed[name]: // a missing parent stands for its contents
+	case dest.Exists, dest.MissingParents > 0, f.passed[name] != nil: // a missing parent stands for its contents
+		return nil
+	case f.passesOver(h, seen.snapshot):
+		f.passed[name] = seen.snapshot
+		f.rejected.Add(filetree.OnePath(rel))
 		return nil
 	case dest.OtherMount && !f.browser.Root:
 		f.warn("paths in other mounts were not restored; only root may write there")
 		return nil
 	}
+	return f.refill(ctx, h, name, seen, dest)
+}
+
+// refill restores a missing path of the share, and records the outcome.
+func (f *refilling) refill(ctx context.Context, h *history, name string, seen sighting, dest *filetree.Destination) error {
+	rel, _ := filetree.Rel(f.history.path, name)
 	stored := f.spelling.stored(rel)
 	entry := destination{Destination: dest, name: path.Join(f.dest.name, control.EscapePath(stored))}
-	err = f.restoreEntry(ctx, name, seen, entry)
+	err := f.restoreEntry(ctx, name, seen, entry)
 	switch {
 	case errors.Is(err, fs.ErrExist): // someone has just created it
 		return nil
+	case errors.Is(err, errStaleJournal):
+		f.passed[name] = seen.snapshot
+		f.journals.Add(filetree.OnePath(rel))
+		return nil
 	case errors.Is(err, filetree.ErrCannotStore) && !seen.Entry.IsRegular() && !seen.Entry.IsDir():
-		f.passed[name] = true
+		f.passed[name] = seen.snapshot
 		f.lost.Add(filetree.Losses{Omitted: filetree.OnePath(name)})
 		return nil
 	case errors.Is(err, filetree.ErrCannotStore) && f.spelling.substitute(rel):
-		return f.visit(ctx, name, seen)
+		return f.visit(ctx, h, name, seen)
 	case errors.Is(err, filetree.ErrCannotStore):
-		f.passed[name] = true
+		f.passed[name] = seen.snapshot
 		f.failures = append(f.failures, control.EscapePath(rel)+": "+filetree.ErrCannotStore.Error()+".")
 		return nil
 	case isAboutOneEntry(err):
-		f.passed[name] = true
+		f.passed[name] = seen.snapshot
 		failure := control.AsError(err)
 		f.failures = append(f.failures, failure.Msg)
 		f.hasDamage = f.hasDamage || failure.Code == control.CodeFileUnreadable || failure.Code == control.CodeSnapshotDamaged
@@ -156,7 +200,7 @@ func (f *refilling) visit(ctx context.Context, name string, seen sighting) error
 	if base := path.Base(stored); base != path.Base(rel) {
 		f.lost.Add(filetree.Losses{Renamed: filetree.OnePath(path.Join(path.Dir(name), base))})
 	}
-	f.noteRestored(name, stored)
+	f.noteRestored(name, stored, seen.snapshot)
 	return nil
 }
 
@@ -169,9 +213,9 @@ func isAboutOneEntry(err error) bool {
 	}, e.Code)
 }
 
-func (f *refilling) noteRestored(name, rel string) {
+func (f *refilling) noteRestored(name, rel string, seen *snapshot) {
 	if f.req.DryRun {
-		f.passed[name] = true
+		f.passed[name] = seen
 	}
 	f.status.MissingPaths++
 	if len(f.status.Missing) < maxNamedPaths {
@@ -179,23 +223,37 @@ func (f *refilling) noteRestored(name, rel string) {
 	}
 }
 
-// restoreEntry restores a file or tree from the snapshot in which it was seen or, if no time was given, from the
+// selectEntry chooses a file or tree in the snapshot in which it was seen or, if no time was given, in the
 // newest intact one.
-func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting, dest destination) error {
+func (f *refilling) selectEntry(ctx context.Context, name string, seen *snapshot) (tree, error) {
 	places := f.browser.placesOf(f.history.share, name)
 	h := newHistory(f.history.library, places[0].share, places[0].path)
 	h.span(ctx, places)
 	at := ""
 	if f.req.At != "" {
-		at = seen.snapshot.name
+		at = seen.name
 	}
-	accept := tolerance{missing: f.req.AllowMissing, damage: f.req.SkipDamaged, uncopied: true}
-	t, err := h.selectTree(ctx, at, accept)
-	if err != nil || f.req.DryRun {
+	return h.selectTree(ctx, at, f.accept)
+}
+
+func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting, dest destination) error {
+	t, err := f.selectEntry(ctx, name, seen.snapshot)
+	if err != nil {
+		return err
+	}
+	switch isStale, err := f.isStaleJournal(ctx, name, t); {
+	case err != nil:
+		return err
+	case isStale:
+		return errStaleJournal
+	case f.req.DryRun:
+		return nil
+	}
+	if err := f.save(); err != nil {
 		return err
 	}
 	one := restoring{
-		tree: t, browser: f.browser, accept: accept, dest: dest, stubs: map[string]bool{}, finished: f.finished,
+		tree: t, browser: f.browser, accept: f.accept, dest: dest, stubs: map[string]bool{}, finished: f.finished,
 		reported: f.reported, room: f.room,
 	}
 	one.send = func(progress control.FileRestore) error {
@@ -220,8 +278,16 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 	return nil
 }
 
+func (f *refilling) warnLeftOut(paths filetree.Paths, noun, reason string) {
+	if paths.Count > 0 {
+		f.warn("left out " + control.Count(paths.Count, noun) + " " + reason + ": " + examples(paths))
+	}
+}
+
 // finish reports the totals, and returns an error if something could not be restored.
 func (f *refilling) finish() error {
+	f.warnLeftOut(f.rejected, "path", "that a rollback rejected")
+	f.warnLeftOut(f.journals, "journal file", "whose database has changed since")
 	if err := f.report(filetree.Totals{}); err != nil {
 		return err
 	}

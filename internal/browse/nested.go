@@ -191,8 +191,8 @@ func (r *restoring) makeParentsOf(p *part, open opener) error {
 // refillParentsOf is like makeParentsOf for a restore of missing entries, after those of the outer share. A dry run
 // counts the part instead.
 func (f *refilling) refillParentsOf(p *part) error {
-	isPassed := slices.ContainsFunc(nesting.Parents(p.Path), func(dir string) bool { return f.passed[dir] })
-	if isPassed || p.Tentative || !slices.Contains(f.parts, p) {
+	isPassed := slices.ContainsFunc(nesting.Parents(p.Path), func(dir string) bool { return f.passed[dir] != nil })
+	if isPassed || p.Tentative || !slices.Contains(f.parts, p) || f.passesOver(p.history, p.own[0]) {
 		return nil
 	}
 	rel, _ := filetree.Rel(f.history.path, p.Path)
@@ -208,8 +208,11 @@ func (f *refilling) refillParentsOf(p *part) error {
 	case dest.MissingParents == 0, dest.OtherMount && !f.browser.Root:
 		return nil
 	case f.req.DryRun:
-		f.noteRestored(p.Path, rel)
+		f.noteRestored(p.Path, rel, p.own[0])
 		return nil
+	}
+	if err := f.save(); err != nil {
+		return err
 	}
 	return f.makeParentsOf(p, f.openLive)
 }

@@ -83,8 +83,8 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		err = r.restoreMissing(ctx, req)
 	case !req.DryRun && !unchanged:
 		err = r.run(ctx)
-		r.saveResult(ctx)
 	}
+	r.saveResult(ctx)
 	r.warn(describeLosses(r.lost))
 	r.status.Warnings = append(r.status.Warnings, h.library.excusedWarnings()...)
 	if err != nil {

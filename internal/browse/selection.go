@@ -47,12 +47,14 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if len(all) == 0 {
 		return tree{}, onlyUnfinished(h.subject(), chosen.snapshot)
 	}
+	var warnings []string
 	if at == "" {
+		all, warnings = h.withoutRejected(all)
 		h.needChoice(at, all[0].snapshot)
 		all = all[h.newestUnsaved(all):]
 		chosen = all[0]
 	}
-	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}}
+	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}, warnings: warnings}
 	if isLatest(at) && !accept.damage && t.isDamaged() {
 		t.passOverDamage(all)
 		h.needChoice(at, t.root.snapshot)
@@ -86,6 +88,19 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		t.contents[p] = content
 	}
 	return t, nil
+}
+
+// withoutRejected removes the sightings in rejected states, unless the path is in no other. all must not be empty.
+func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []string) {
+	newest := all[0]
+	rest = slices.DeleteFunc(slices.Clone(all), func(s sighting) bool { return h.isRejected(s.snapshot) })
+	switch {
+	case len(rest) == 0:
+		return all, []string{h.subject() + " is only in states that a rollback rejected"}
+	case rest[0].Entry.Metadata != newest.Entry.Metadata:
+		return rest, []string{"passed over the newer snapshot " + newest.snapshot.name + ", which a rollback rejected"}
+	}
+	return rest, nil
 }
 
 // onlyUnfinished returns the error for a path that no snapshot but an unfinished one has.

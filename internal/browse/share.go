@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -31,7 +32,9 @@ type Share struct {
 	LostFlags string
 	// BeforeMassChange names the snapshot that precedes an unacknowledged mass change, or is "".
 	BeforeMassChange string
-	alarmsErr        error // why that is unknown
+	// Rollback is the last one of the live share, which is the first of Subvolumes. No snapshot may record it yet.
+	Rollback  model.Rollback
+	alarmsErr error // why that is unknown
 
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location

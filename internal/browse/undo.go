@@ -14,8 +14,8 @@ import (
 // ErrNotSaved is the answer of Browser.Save for a path that no task takes snapshots of.
 var ErrNotSaved = errors.New("btrmesh takes no snapshots there")
 
-// saveDestination keeps the state that the restore is about to overwrite. If that is impossible, it fails or, if
-// the request does not insist, warns.
+// saveDestination keeps the state that the restore is about to change. If that is impossible, it warns or, if the
+// request insists and files would be overwritten, fails.
 func (r *restoring) saveDestination(ctx context.Context) error {
 	err := ErrNotSaved
 	if r.browser.Save != nil {
@@ -25,12 +25,44 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 		return ctx.Err()
 	}
 	reason := strings.TrimSuffix(err.Error(), ".")
-	if !r.undoable {
+	if !r.undoable || r.status.MissingOnly {
 		r.warn("this cannot be undone, because the previous state was not saved: " + reason)
 		return nil
 	}
 	return control.Errorf(control.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
 		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
+}
+
+// saveBeforeRefill keeps the state to which a rollback can return after missing entries have been added.
+func (r *restoring) saveBeforeRefill(ctx context.Context) error {
+	if !r.undoable {
+		return nil
+	}
+	if err := r.saveDestination(ctx); err != nil || r.status.SavedSnapshot == "" {
+		return err
+	}
+	dir := r.browser.baseOf(control.UnescapePath(r.dest.name))
+	for _, s := range r.browser.Shares {
+		if s.Dir == dir {
+			r.status.SavedShare = s.Name
+		}
+	}
+	return nil
+}
+
+// snapshotsAt returns the snapshots that supply the missing entries for a user's text, which has selected chosen. Those
+// that an earlier restore took lack the same entries as the share, so a time also reaches the ordinary one before them.
+func (h *history) snapshotsAt(text string, chosen *snapshot) []*snapshot {
+	list := []*snapshot{chosen}
+	if h.isName(text) {
+		return list
+	}
+	for _, s := range h.finishedSnapshots() {
+		if s.age > chosen.age && h.isSaved(list[len(list)-1]) && !h.isRejected(s) {
+			list = append(list, s)
+		}
+	}
+	return list
 }
 
 // saveResult keeps the rejected state from being the newest one, which a failover would use.
@@ -39,7 +71,7 @@ func (r *restoring) saveResult(ctx context.Context) {
 		return
 	}
 	if err := r.browser.SaveResult(ctx, control.UnescapePath(r.dest.name)); err != nil {
-		r.warn("the newest snapshot has the overwritten files until the next run: " + err.Error())
+		r.warn("the newest snapshot lacks the restored files until the next run: " + err.Error())
 	}
 }
 

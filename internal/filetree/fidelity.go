@@ -61,7 +61,8 @@ const maxExamples = 3
 // OnePath returns the Paths that consists of name.
 func OnePath(name string) Paths { return Paths{1, []string{name}} }
 
-func (p *Paths) add(other Paths) {
+// Add includes other in p.
+func (p *Paths) Add(other Paths) {
 	p.Count += other.Count
 	p.First = append(p.First, other.First[:min(len(other.First), maxExamples-len(p.First))]...)
 }
@@ -73,8 +74,8 @@ func (l *Losses) Add(other Losses) {
 	l.Times += other.Times
 	l.Xattrs += other.Xattrs
 	l.HardLinks += other.HardLinks
-	l.Omitted.add(other.Omitted)
-	l.Renamed.add(other.Renamed)
+	l.Omitted.Add(other.Omitted)
+	l.Renamed.Add(other.Renamed)
 }
 
 // copyInsteadOfLink creates a further name of a file as a file of its own.

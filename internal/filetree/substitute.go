@@ -39,7 +39,7 @@ func (w *Writer) place(n node, e Entry, create func(node) error) (node, error) {
 		return n, err
 	}
 	w.renamed[e.Path] = n.name
-	w.Lost.Renamed.add(OnePath(path.Join(path.Dir(e.Path), n.name)))
+	w.Lost.Renamed.Add(OnePath(path.Join(path.Dir(e.Path), n.name)))
 	return n, nil
 }
 

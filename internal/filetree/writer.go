@@ -198,7 +198,7 @@ func (w *Writer) createSpecial(n node, e Entry) error {
 		return ErrCannotStore
 	case w.fidelity.tolerates(err):
 		w.Entries--
-		w.Lost.Omitted.add(OnePath(e.Path))
+		w.Lost.Omitted.Add(OnePath(e.Path))
 		return nil
 	case err != nil:
 		return fmt.Errorf("create %s: %w", e.Path, err)

@@ -85,9 +85,10 @@ type RestoreFile struct {
 	To        string `json:"to,omitempty"`
 	Overwrite bool   `json:"overwrite,omitempty"`
 	// Missing restores only the missing entries if the destination is a directory that exists. Without At, each comes
-	// from the newest snapshot that has it. Overwrite takes precedence.
+	// from the newest snapshot that has it and that no rollback has rejected. Overwrite takes precedence.
 	Missing bool `json:"missing,omitempty"`
 	// Undoable refuses to overwrite anything that cannot be saved in a snapshot first. Otherwise that is a warning.
+	// It also saves the state before missing entries are restored, where that is possible.
 	Undoable bool `json:"undoable,omitempty"`
 	Tolerance
 	Bandwidth
@@ -195,7 +196,8 @@ type FileRestore struct {
 	ResumedBytes int64 `json:"resumed_bytes,omitempty"` // the part of DoneBytes that an interrupted restore had fetched
 
 	Unchanged     bool   `json:"unchanged,omitempty"`      // the live file is the only version, so nothing was written
-	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before it was overwritten
+	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before the restore
+	SavedShare    string `json:"saved_share,omitempty"`    // with MissingOnly, the share to roll back to SavedSnapshot for an undo
 
 	MissingOnly  bool     `json:"missing_only,omitempty"`  // To exists, and only its missing entries are restored
 	MissingPaths int64    `json:"missing_paths,omitempty"` // the number of those; a directory stands for its contents

@@ -11,6 +11,6 @@ type FileRestores struct {
 
 // CanUndo reports whether a snapshot holds files that were overwritten.
 func (r FileRestores) CanUndo() bool {
-	isSaved := func(one FileRestore) bool { return one.SavedSnapshot != "" }
+	isSaved := func(one FileRestore) bool { return one.SavedSnapshot != "" && !one.MissingOnly }
 	return slices.ContainsFunc(r.Restored, isSaved) || (r.Unfinished != nil && isSaved(*r.Unfinished))
 }

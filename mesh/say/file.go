@@ -18,7 +18,10 @@ func FileRestored(r control.FileRestore) string {
 	return "Restored " + r.To
 }
 
-// UndoRestore returns the command that brings back the files that r has overwritten.
+// UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
 func UndoRestore(r control.FileRestore) string {
+	if r.MissingOnly {
+		return shell.Command("sudo btrmesh rollback %s --to %s  # returns the whole share", r.SavedShare, r.SavedSnapshot)
+	}
 	return shell.Command("sudo btrmesh restore %s --at %s --overwrite", r.To, r.SavedSnapshot)
 }

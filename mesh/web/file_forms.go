@@ -63,6 +63,14 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 
 const undoOverwrite = "To undo this, open Versions and restore the version that was overwritten. It is kept for 7 days."
 
+// undoRefill says how to reverse a restore of missing files, if that is possible.
+func undoRefill(r control.FileRestore) []string {
+	if r.SavedShare == "" {
+		return nil
+	}
+	return []string{"To undo this, roll all of " + r.SavedShare + " back to the restore point " + r.SavedSnapshot + ". It is kept for 7 days."}
+}
+
 func overwriteField(to *bool) *field {
 	f := checkbox("overwrite", "Overwrite existing files", to)
 	f.Help = "Their present state is saved in a restore point first. For 7 days, you can get it back from Versions."
@@ -133,7 +141,7 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 
 func describeRestores(result control.FileRestores) (details []string) {
 	for _, r := range result.Restored {
-		details = slices.Concat(details, []string{say.FileRestored(r)}, r.Warnings)
+		details = slices.Concat(details, []string{say.FileRestored(r)}, r.Warnings, undoRefill(r))
 	}
 	for _, name := range result.Existing {
 		details = append(details, name+" exists and was not overwritten")
@@ -166,8 +174,8 @@ func (s *Server) checkRestore(ctx context.Context, req control.RestoreFile) erro
 }
 
 func restoredFiles(r control.FileRestore) outcome {
-	details := slices.Concat(r.Missing, r.Warnings)
-	if r.SavedSnapshot != "" {
+	details := slices.Concat(r.Missing, r.Warnings, undoRefill(r))
+	if r.SavedSnapshot != "" && !r.MissingOnly {
 		details = append(details, undoOverwrite)
 	}
 	return outcome{Notice: say.FileRestored(r), Details: details}

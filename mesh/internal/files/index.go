@@ -32,8 +32,9 @@ type shareIndex struct {
 // ownShare is a share of this appliance. If it is lost, its tasks remain and Path is empty.
 type ownShare struct {
 	btrfs.Share
-	pool  pools.View
-	tasks []state.Task
+	pool     pools.View
+	tasks    []state.Task
+	rollback model.Rollback // the last one
 }
 
 func (c *shareIndex) close() {
@@ -52,15 +53,17 @@ func (c *shareIndex) load(ctx context.Context) error {
 	bound := map[string]btrfs.Share{}
 	c.Pools.Each(ctx, func(p *pools.Pool) error {
 		live, err := p.Shares.Shares(ctx)
+		reversions, reversionsErr := c.Catalog.In(p).Reversions()
 		for _, share := range live {
-			c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(p.UUID, p.Name)})
+			last, _ := reversions.Last(share.UUID)
+			c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(p.UUID, p.Name), rollback: last.Rollback})
 		}
 		for _, t := range seq.Filter(tasks, func(t state.Task) bool { return t.Pool == p.UUID }) {
 			if found, lost := binding.Resolve(ctx, p, c.Store, c.Catalog.In(p), t); lost == nil {
 				bound[t.Name] = found.Share
 			}
 		}
-		return err
+		return cmp.Or(err, reversionsErr)
 	})
 	for _, t := range tasks {
 		share, ok := bound[t.Name]
@@ -158,7 +161,7 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 	share := browse.Share{
 		Name: s.Name, Dir: s.Path, Addresses: []string{qualified, s.Name, cmp.Or(s.Path, path.Join(s.pool.Path, s.Name))},
 		Locations: func(ctx context.Context) []browse.Location { return c.locationsOf(ctx, s) },
-		Family:    s.pool.UUID.String(), Path: s.Name, Subvolumes: []btrfs.UUID{s.UUID},
+		Family:    s.pool.UUID.String(), Path: s.Name, Subvolumes: []btrfs.UUID{s.UUID}, Rollback: s.rollback,
 	}
 	for _, t := range s.tasks {
 		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, t.Lineage)

@@ -12,7 +12,7 @@ import (
 	"btrmesh/state"
 )
 
-// SaveForUndo takes a snapshot of the share of tasks around a restore that overwrites files, pins it for at
+// SaveForUndo takes a snapshot of the share of tasks around a restore of files, pins it for at
 // least keep, and returns its name. The next run sends it.
 func (svc *Service) SaveForUndo(ctx context.Context, tasks []state.Task, keep time.Duration) (string, error) {
 	t := tasks[max(0, slices.IndexFunc(tasks, func(t state.Task) bool { return t.Enabled }))]
