@@ -48,9 +48,11 @@ func withFriend(t *testing.T, quota int64, test func(*friends)) {
 	})
 }
 
+func (m *member) asRoot() context.Context { return control.WithRoot(m.ctx(), true) }
+
 func (f *friends) host(quota int64) control.GuestChange {
 	f.t.Helper()
-	hosted, err := f.b.HostVault(f.b.ctx(), control.HostVault{Directory: f.dir, QuotaBytes: &quota, MinKeepSeconds: new(int64(2 * 3600))})
+	hosted, err := f.b.HostVault(f.b.asRoot(), control.HostVault{Directory: f.dir, QuotaBytes: &quota, MinKeepSeconds: new(int64(2 * 3600))})
 	f.b.check(err)
 	time.Sleep(time.Second)
 	return hosted
@@ -206,7 +208,7 @@ func TestGuest_SurvivesLostDatabasesAtTheHostAndTheGateway(t *testing.T) {
 func TestGuest_EndedGuestIsRefusedUntilItGetsANewCode(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		a, b := f.a, f.b
-		_, err := b.HostVault(b.ctx(), control.HostVault{Directory: f.dir, QuotaBytes: new(int64(1 << 30))})
+		_, err := b.HostVault(b.asRoot(), control.HostVault{Directory: f.dir, QuotaBytes: new(int64(1 << 30))})
 		wantCode(t, err, control.CodeVaultExists)
 		_, err = b.EndGuest(b.ctx(), control.EndGuest{Guest: "nas-a"})
 		b.check(err)
@@ -271,7 +273,7 @@ func TestHostVault_RefusesBadInput(t *testing.T) {
 		b, top := h.b, h.t.TempDir()
 		b.check(os.WriteFile(filepath.Join(top, "letter"), nil, 0o600))
 		quota := new(int64(1 << 30))
-		_, err := b.HostVault(b.ctx(), control.HostVault{Directory: filepath.Join(top, "first"), QuotaBytes: quota})
+		_, err := b.HostVault(b.asRoot(), control.HostVault{Directory: filepath.Join(top, "first"), QuotaBytes: quota})
 		b.check(err)
 		for name, c := range map[string]struct {
 			req  control.HostVault
@@ -286,7 +288,7 @@ func TestHostVault_RefusesBadInput(t *testing.T) {
 			"inside a guest": {control.HostVault{Directory: filepath.Join(top, "first", "data"), QuotaBytes: quota}, control.CodeBadDestination},
 			"unmounted pool": {control.HostVault{Directory: "/no-such-pool/guests/a", QuotaBytes: quota}, control.CodePoolAbsent},
 		} {
-			if _, err := b.HostVault(b.ctx(), c.req); err == nil || control.AsError(err).Code != c.code {
+			if _, err := b.HostVault(b.asRoot(), c.req); err == nil || control.AsError(err).Code != c.code {
 				t.Errorf("%s: %v, want %s", name, err, c.code)
 			}
 		}

@@ -1,14 +1,22 @@
 package mesh
 
 import (
+	"os"
 	"runtime"
 	"runtime/debug"
 	"testing"
+
+	"btrmesh/internal/vault/backend"
 )
 
 // TestMain tunes the runtime. Every node allocates megabytes of buffers and lives only briefly, so the default
 // setting would collect garbage most of the time.
 func TestMain(m *testing.M) {
+	if backend.IsInMemory(os.TempDir()) { // vaults are refused there
+		if err := os.Setenv("TMPDIR", "/var/tmp"); err != nil {
+			panic(err)
+		}
+	}
 	debug.SetGCPercent(300)
 	done := make(chan struct{})
 	defer close(done)

@@ -102,6 +102,6 @@ func (a *simulatedAppliance) SwapDisk() {
 
 func (a *simulatedAppliance) Request(r *http.Request) ([]byte, error) {
 	w := httptest.NewRecorder()
-	a.m.control.ServeHTTP(w, r.WithContext(control.WithAccess(r.Context(), control.Change)))
+	a.m.control.ServeHTTP(w, r.WithContext(control.WithAccess(control.WithRoot(r.Context(), true), control.Change)))
 	return w.Body.Bytes(), nil
 }

@@ -70,6 +70,23 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 		}
 	}
 
+	private := filepath.Join(a.dir, "restic")
+	mustRun(t, "mkdir", "-p", filepath.Join(private, "keys"))
+	mustRun(t, "ln", "-s", private, filepath.Join(share, "link"))
+	for dir, want := range map[string]int{
+		private:                      control.ExitNotAllowed,
+		filepath.Join(share, "link"): control.ExitNotAllowed,
+		filepath.Join(a.pool.Path(), "guests", "friend"): control.ExitOK,
+	} {
+		if got := exitCode(admins, "vault", "host", dir, "--quota", "1G"); got != want {
+			t.Errorf("hosting in %s as an administrator exits with %d, want %d", dir, got, want)
+		}
+	}
+	if entries, err := os.ReadDir(private); err != nil || len(entries) != 1 {
+		t.Errorf("root's repository has %v, %v", entries, err)
+	}
+	a.must("vault", "host", private, "--quota", "1G")
+
 	for gid, want := range map[uint32][2]int{
 		admins:    {control.ExitOK, control.ExitOK},
 		readers:   {control.ExitOK, control.ExitNotAllowed},

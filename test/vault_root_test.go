@@ -136,8 +136,7 @@ func TestManual_Vaults(t *testing.T) {
 	if err := os.Chmod(filepath.Join(r.a.pool.Path(), "photos/raw"), 0o770); err != nil { //nolint:gosec // a group's directory
 		t.Fatal(err)
 	}
-	usb := mountPoint(t, t.TempDir())
-	mustRun(t, "mount", "-t", "tmpfs", "tmpfs", usb)
+	usb := mountExt4(t, "256M")
 	r.substitute("/mnt/usb", usb)
 	r.follow("vaults.md", "Add a vault on a disk")
 	r.write(r.a, "second")

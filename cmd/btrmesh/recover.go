@@ -60,6 +60,7 @@ func recoverCommand() *cli.Command {
 // leaves as it is.
 func (s *session) openVault() (isOpen bool, err error) {
 	req := control.AddVault{MustExist: true, TakeOver: true, At: s.text(flagAt), AsOf: s.text(flagAsOf), Dry: control.Dry{DryRun: true}}
+	req.SkipDamaged = req.AsOf != "" && s.has(flagSkipDamaged)
 	if req.Location, err = locationOf(s.text(flagFrom)); err != nil {
 		return false, err
 	}

@@ -108,6 +108,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 
 func (a *API) vaultRequest(req control.AddVault) (resolved vaults.Request, err error) {
 	resolved = vaults.Request{Name: req.Name, ReadData: req.ReadData, MustExist: req.MustExist, TakeOver: req.TakeOver, DryRun: req.DryRun}
+	resolved.SkipDamaged = req.SkipDamaged
 	if req.Name == "" && !req.MustExist {
 		return vaults.Request{}, control.Usage("give the vault a name.")
 	}
@@ -178,6 +179,9 @@ func addWarnings(added offsite.Added) (warnings []string) {
 	if added.IsOnSystemDisk {
 		warnings = append(warnings, "the vault is on the system's own disk, so it is not safe from theft or fire; "+
 			"if you forgot to mount a disk, remove the vault and add it again")
+	}
+	if added.Vault != nil && added.Vault.Status().InMemory {
+		warnings = append(warnings, "the vault is in memory, so it does not count as a copy")
 	}
 	if added.ManifestErr != nil {
 		warnings = append(warnings, "the vault can be read, but not written now: "+strings.TrimSuffix(added.ManifestErr.Error(), "."))

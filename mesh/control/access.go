@@ -68,6 +68,11 @@ func WithAccess(ctx context.Context, a Access) context.Context {
 // rootKey is the context key that marks the requests of root.
 type rootKey struct{}
 
+// WithRoot returns a context for which IsRoot reports isRoot.
+func WithRoot(ctx context.Context, isRoot bool) context.Context {
+	return context.WithValue(ctx, rootKey{}, isRoot)
+}
+
 // IsRoot reports whether a request came through the socket from a process of root.
 func IsRoot(ctx context.Context) bool {
 	root, _ := ctx.Value(rootKey{}).(bool)

@@ -111,7 +111,7 @@ func (s *Server) identify(ctx context.Context, c net.Conn) context.Context {
 		s.opts.Log.Warn("socket client not identified", "err", err)
 		return ctx
 	}
-	ctx = context.WithValue(ctx, rootKey{}, who.Uid == 0)
+	ctx = WithRoot(ctx, who.Uid == 0)
 	return WithAccess(ctx, s.opts.Authorize(*who))
 }
 

@@ -12,6 +12,7 @@ const (
 	VaultUnavailable VaultState = "unavailable" // not mounted, not reachable, or access is denied
 	VaultTakenOver   VaultState = "taken_over"  // another appliance writes it
 	VaultUnconfirmed VaultState = "unconfirmed" // the owner has not entered its key
+	VaultInMemory    VaultState = "in_memory"   // it is on a tmpfs, so it does not count as a copy
 	VaultUnchecked   VaultState = "unchecked"   // its files have not been checked in the last two days
 )
 
@@ -62,8 +63,9 @@ type AddVault struct {
 	Key         string `json:"key,omitempty"`         // confirms a new vault; empty: one is generated
 	ReadData    *bool  `json:"read_data,omitempty"`
 	MustExist   bool   `json:"must_exist,omitempty"`
-	TakeOver    bool   `json:"take_over,omitempty"` // from the appliance that writes it
-	AsOf        string `json:"as_of,omitempty"`     // first return a versioned bucket or a friend's vault to its state at this time
+	TakeOver    bool   `json:"take_over,omitempty"`    // from the appliance that writes it
+	AsOf        string `json:"as_of,omitempty"`        // first return a versioned bucket or a friend's vault to its state at this time
+	SkipDamaged bool   `json:"skip_damaged,omitempty"` // with AsOf: even if that state is incomplete
 	Dry
 }
 

@@ -25,6 +25,7 @@ type Vaults interface {
 type VaultEvidence struct {
 	Unconfirmed bool // the owner has not shown that they have the key
 	Unchecked   bool // its files have not been checked recently
+	InMemory    bool // a restart would erase it
 }
 
 // IsVault reports whether v describes a vault.

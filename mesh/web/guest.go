@@ -58,8 +58,8 @@ func (s *Server) hostVault(*http.Request) (*form, error) {
 	const usualMinKeep = 30 * 24 * 60 * 60
 	req := control.HostVault{QuotaBytes: new(int64), MinKeepSeconds: new(int64)}
 	directory := &field{
-		Name: "directory", Label: "Directory", Help: "A new or empty one, such as /tank/guests/nas-a.", read: into(&req.Directory, required),
-		codes: []string{control.CodeBadDestination, control.CodePoolAbsent, control.CodeVaultExists},
+		Name: "directory", Label: "Directory", Help: "A new or empty one in a pool, such as /tank/guests/nas-a.", read: into(&req.Directory, required),
+		codes: []string{control.CodeBadDestination, control.CodePoolAbsent, control.CodeVaultExists, control.CodeNeedsRoot},
 	}
 	name := &field{
 		Name: "name", Label: "Name", Advanced: true, Help: "By default, the last part of the directory.", read: into(&req.Name, trimmed),

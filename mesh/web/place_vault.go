@@ -16,6 +16,8 @@ func vaultStanding(state control.VaultState) standing {
 		return standing{warn, "Full"}
 	case control.VaultUnconfirmed:
 		return standing{warn, "Key not confirmed"}
+	case control.VaultInMemory:
+		return standing{warn, "In memory"}
 	case control.VaultUnchecked:
 		return standing{warn, "Not checked"}
 	case control.VaultTakenOver:

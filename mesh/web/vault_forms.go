@@ -231,6 +231,9 @@ func (s *Server) recoverFromVault(*http.Request) (*form, error) {
 		Help: "If an attacker has deleted or changed the files in a versioned bucket or at a friend's: a time before that, " +
 			"such as 2027-01-31 18:00. The vault first returns to its state at that time.",
 	}
+	incomplete := checkbox("skip-damaged", "Accept an incomplete state", &a.SkipDamaged)
+	incomplete.Advanced = true
+	incomplete.Help = "A last resort if files of that time have expired. It hides all later files, even intact ones."
 	open := func(ctx context.Context, _ *job) (outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)
 		if err != nil {
@@ -251,7 +254,7 @@ func (s *Server) recoverFromVault(*http.Request) (*form, error) {
 			"If an attacker has emptied the vault, set “As of” under the advanced settings.",
 			s.API.Name() + " takes the vault over. If the previous appliance still runs, it stops writing the vault.",
 		},
-		Fields: slices.Concat([]*field{a.locationField(), keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf}),
+		Fields: slices.Concat([]*field{a.locationField(), keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf, incomplete}),
 		submit: func(ctx context.Context) (outcome, error) {
 			result, err := s.jobs.run(ctx, "Opening the vault", open)
 			result.Hints = nil // only the result of a job in the background needs a button to go on

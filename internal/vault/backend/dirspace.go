@@ -53,3 +53,9 @@ func extend(file *os.File, size int64) error {
 func (d *Dir) Release(ctx context.Context) error {
 	return d.with(ctx, func(root *os.Root) error { return removeFile(root, reserveName) })
 }
+
+// IsInMemory reports whether a path exists on a file system that a restart empties. That includes /dev.
+func IsInMemory(path string) bool {
+	var stat unix.Statfs_t
+	return unix.Statfs(path, &stat) == nil && (stat.Type == unix.TMPFS_MAGIC || stat.Type == unix.RAMFS_MAGIC)
+}

@@ -29,6 +29,8 @@ type Handler struct {
 	Store   *Store
 	Quota   int64 // bytes
 	MinKeep time.Duration
+	// ReservePercent is the part of the disk that the guest must leave free, whatever its quota.
+	ReservePercent int64
 	// Failed is told about the host's own failures. The guest learns only their kind, because they may name paths.
 	Failed func(error)
 }
@@ -52,6 +54,7 @@ func (h Handler) serve(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set(rest.HeaderQuota, strconv.FormatInt(h.Quota, 10))
 	w.Header().Set(rest.HeaderUsed, strconv.FormatInt(usage.Bytes, 10))
 	w.Header().Set(rest.HeaderMinKeep, strconv.FormatInt(int64(h.MinKeep.Seconds()), 10))
+	w.Header().Set(rest.HeaderInMemory, strconv.FormatBool(backend.IsInMemory(h.Store.path)))
 
 	isRepository, isPresent := t.file.Kind == "", t.asOf.IsZero()
 	switch {
@@ -73,7 +76,8 @@ func (h Handler) create(w http.ResponseWriter, r *http.Request, file backend.Han
 	if r.ContentLength < 0 {
 		return fmt.Errorf("%w: an upload needs Content-Length", errBadRequest)
 	}
-	return h.Store.Create(r.Context(), file, r.ContentLength, watchedBody{r.Body, http.NewResponseController(w)}, h.Quota)
+	limits := Limits{Quota: h.Quota, ReservePercent: h.ReservePercent}
+	return h.Store.Create(r.Context(), file, r.ContentLength, watchedBody{r.Body, http.NewResponseController(w)}, limits)
 }
 
 // watchedBody fails when the guest stalls.
@@ -205,10 +209,7 @@ func (h Handler) report(r *http.Request, err error) {
 	}
 }
 
-var (
-	errHostFailed = errors.New("the host cannot use the vault's directory; its disk may not be mounted")
-	errDiskFull   = errors.New("the host's disk is full")
-)
+var errHostFailed = errors.New("the host cannot use the vault's directory; its disk may not be mounted")
 
 // refuse answers with the status for err.
 func (h Handler) refuse(w http.ResponseWriter, err error) {
@@ -216,7 +217,7 @@ func (h Handler) refuse(w http.ResponseWriter, err error) {
 	switch {
 	case errors.Is(err, backend.ErrFull) && errors.As(err, new(syscall.Errno)):
 		h.Failed(err)
-		status, reason = http.StatusInsufficientStorage, errDiskFull
+		status, reason = http.StatusInsufficientStorage, rest.ErrDiskFull
 	case errors.Is(err, backend.ErrFull):
 		status = http.StatusInsufficientStorage
 	case errors.Is(err, fs.ErrNotExist):

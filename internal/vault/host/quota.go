@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/rest"
 )
 
 const (
@@ -20,6 +21,9 @@ const (
 	baseFiles         = 200_000
 	bytesPerExtraFile = 8 << 20
 )
+
+// Limits bound the uploads of a guest. See Handler.
+type Limits struct{ Quota, ReservePercent int64 }
 
 // Usage is what a guest's files are charged, in bytes.
 type Usage struct {
@@ -92,6 +96,27 @@ func (s *Store) reserve(kind backend.Kind, size, quota int64) (release func(), e
 			l.incomingLocks -= locks
 		})
 	}, nil
+}
+
+// checkFreeSpace fails if the uploads in progress would reach into the disk's reserve. As with the quota, locks are
+// exempt and packs leave some headroom.
+func (s *Store) checkFreeSpace(kind backend.Kind, reservePercent int64) error {
+	if kind == backend.Lock {
+		return nil
+	}
+	free, total, err := s.files.Space()
+	if err != nil {
+		return err
+	}
+	spared := total / 100 * reservePercent
+	if kind == backend.Pack {
+		spared += min(spared/headroomDivisor, maxHeadroom)
+	}
+	hasKnownSize := total > 0 // some FUSE file systems report none
+	if hasKnownSize && free-s.balance().incomingBytes < spared {
+		return fmt.Errorf("%w: %w", backend.ErrFull, rest.ErrDiskFull)
+	}
+	return nil
 }
 
 // Usage returns the usage. Only the first call reads the directory.

@@ -106,8 +106,8 @@ func (s *Store) exclusively(ctx context.Context, operation func(*os.Root) error)
 	return s.with(operation)
 }
 
-// Create stores a new file of the given size durably, if quota bytes leave room for it.
-func (s *Store) Create(ctx context.Context, h backend.Handle, size int64, content io.Reader, quota int64) error {
+// Create stores a new file of the given size durably, if the limits leave room for it.
+func (s *Store) Create(ctx context.Context, h backend.Handle, size int64, content io.Reader, limits Limits) error {
 	if size > maxSizes[h.Kind] {
 		return ErrTooLarge
 	}
@@ -118,11 +118,14 @@ func (s *Store) Create(ctx context.Context, h backend.Handle, size int64, conten
 		if _, err := root.Lstat(h.Path()); err == nil {
 			return ErrExists
 		}
-		release, err := s.reserve(h.Kind, size, quota)
+		release, err := s.reserve(h.Kind, size, limits.Quota)
 		if err != nil {
 			return err
 		}
 		defer release()
+		if err := s.checkFreeSpace(h.Kind, limits.ReservePercent); err != nil {
+			return err
+		}
 		temp := path.Join(incomingDir, rand.Text())
 		defer root.Remove(temp) //nolint:errcheck // gone after a success; measure deletes leftovers
 		if err := receive(root, temp, h, io.LimitReader(content, size), size); err != nil {

@@ -176,6 +176,7 @@ func pathOf(h backend.Handle) string {
 type Terms struct {
 	Quota, Used int64 // bytes
 	MinKeep     time.Duration
+	InMemory    bool
 }
 
 // Terms returns the conditions in the latest answer. It returns false for a stock server, or before any answer.
@@ -192,7 +193,10 @@ func (c *Client) noteTerms(header http.Header) {
 	used, usedErr := strconv.ParseUint(header.Get(HeaderUsed), 10, 63)
 	seconds, keepErr := strconv.ParseUint(header.Get(HeaderMinKeep), 10, 32)
 	if errors.Join(quotaErr, usedErr, keepErr) == nil {
-		c.terms.Store(&Terms{Quota: int64(quota), Used: int64(used), MinKeep: time.Duration(seconds) * time.Second})
+		c.terms.Store(&Terms{
+			Quota: int64(quota), Used: int64(used), MinKeep: time.Duration(seconds) * time.Second,
+			InMemory: header.Get(HeaderInMemory) == "true",
+		})
 	}
 }
 

@@ -11,6 +11,11 @@
 // A friend's appliance adds the parameter and the headers below. Stock servers are never sent them.
 package rest
 
+import "errors"
+
+// ErrDiskFull accompanies backend.ErrFull if a larger quota would not help. Its text is the value of HeaderReason.
+var ErrDiskFull = errors.New("the host's disk is full")
+
 // MediaType selects listings with sizes.
 const MediaType = "application/vnd.x.restic.rest.v2"
 
@@ -25,10 +30,11 @@ const (
 	// ParamAsOf is a time in RFC 3339. Reads then see the files of that time, and "POST /" makes them current again.
 	ParamAsOf = "as-of"
 
-	HeaderQuota   = "Btrmesh-Quota"    // bytes
-	HeaderUsed    = "Btrmesh-Used"     // bytes, including deleted files
-	HeaderMinKeep = "Btrmesh-Min-Keep" // seconds for which deleted files are kept
-	HeaderReason  = "Btrmesh-Reason"   // of a refusal, because the answer to HEAD has no body
+	HeaderQuota    = "Btrmesh-Quota"     // bytes
+	HeaderUsed     = "Btrmesh-Used"      // bytes, including deleted files
+	HeaderMinKeep  = "Btrmesh-Min-Keep"  // seconds for which deleted files are kept
+	HeaderInMemory = "Btrmesh-In-Memory" // "true" if a restart of the host would erase the vault
+	HeaderReason   = "Btrmesh-Reason"    // of a refusal, because the answer to HEAD has no body
 	// TrailerCorrupt ends a body early because the host's disk cannot read this file.
 	TrailerCorrupt = "Btrmesh-Corrupt"
 )

@@ -126,6 +126,9 @@ func errorOf(response *http.Response) error {
 	case http.StatusForbidden:
 		return fmt.Errorf("%w: %s", errForbidden, reason)
 	case http.StatusInsufficientStorage, http.StatusRequestEntityTooLarge:
+		if reason == ErrDiskFull.Error() {
+			return fmt.Errorf("%w: %w", backend.ErrFull, ErrDiskFull)
+		}
 		return fmt.Errorf("%w: %s", backend.ErrFull, reason)
 	case http.StatusGone:
 		return fmt.Errorf("%w: %s", ErrNoVaultThen, reason)

@@ -62,6 +62,7 @@ type Invitation struct {
 	Name      string // empty: the last element of Directory
 	Terms
 	Life   time.Duration // of the code
+	ByRoot bool
 	DryRun bool
 }
 
@@ -116,7 +117,7 @@ func (svc *Service) newGuest(req Invitation) (state.Guest, error) {
 	if err := svc.checkOthers(record); err != nil {
 		return state.Guest{}, err
 	}
-	if err := svc.CheckDirectory(dir); err != nil {
+	if err := svc.CheckDirectory(dir, req.ByRoot); err != nil {
 		return state.Guest{}, err
 	}
 	return record, checkContents(dir)

@@ -25,8 +25,8 @@ type Deps struct {
 	Log   *slog.Logger
 	Now   func() time.Time // the wall clock
 	Clock func() model.Clock
-	// CheckDirectory refuses a directory that is on an unmounted disk, or that the appliance needs for something else.
-	CheckDirectory func(string) error
+	// CheckDirectory refuses a directory that cannot hold a vault, or that the user may not give away.
+	CheckDirectory func(dir string, byRoot bool) error
 	// Changed is called when the result of Keys has changed. It must not block.
 	Changed func()
 }

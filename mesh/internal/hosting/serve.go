@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/vault/host"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
@@ -105,7 +106,9 @@ func (c *connection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	failed := func(err error) { c.svc.Log.Warn("request of a guest failed", "guest", record.Name, "err", err) }
-	host.Handler{Store: store, Quota: record.QuotaBytes, MinKeep: record.MinKeep, Failed: failed}.ServeHTTP(w, r)
+	host.Handler{
+		Store: store, Quota: record.QuotaBytes, MinKeep: record.MinKeep, ReservePercent: pools.ReservePercent, Failed: failed,
+	}.ServeHTTP(w, r)
 }
 
 // authorize finds the guest that has the connection's key, or that has none yet and whose code is in the request.

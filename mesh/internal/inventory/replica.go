@@ -225,7 +225,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 
 // discount keeps a copy in a vault from counting while evidence is lacking.
 func (c *Copy) discount(lacking pools.VaultEvidence) {
-	c.Offline = c.Offline || lacking.Unchecked
+	c.Offline = c.Offline || lacking.Unchecked || lacking.InMemory
 	if !lacking.Unconfirmed {
 		return
 	}

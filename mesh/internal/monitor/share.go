@@ -141,7 +141,7 @@ func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p he
 			return (local || t.Target == svc.Me) && (p.Status == health.Late || p.Status == health.Pending)
 		case c.Code == codePoolGone:
 			return (local && c.Subject == t.PoolName) || (t.Target == svc.Me && c.Subject == t.TargetPool)
-		case c.Code == codeVaultUnconfirmed, c.Code == codeVaultUnchecked:
+		case c.Code == codeVaultUnconfirmed, c.Code == codeVaultUnchecked, c.Code == codeVaultInMemory:
 			return local && c.Subject == t.TargetPool
 		case c.Code == codeAllAway:
 			return c.Subject == svc.Peers.NameOf(p.Share.Appliance) && hasOnlyDisksAway(inv, p)

@@ -16,6 +16,7 @@ import (
 const (
 	codeVaultUnconfirmed = "vault.unconfirmed"
 	codeVaultUnchecked   = "vault.unchecked"
+	codeVaultInMemory    = "vault.in_memory"
 )
 
 // harmShownFor is how long repaired damage is reported, unless the owner checks the vault.
@@ -48,6 +49,10 @@ func (svc *Service) VaultConditions(v *vaults.Vault) (list []control.Condition) 
 	isExcused := pool.IsUnplugged() && svc.mayBeAway(pool)
 	if pool.Problem != "" && !isExcused {
 		list = append(list, view.Condition(codePoolGone, pool.Name, control.Degraded, pool.Hints, "%s.", pool.Problem))
+	}
+	if pool.IsOpen() && pool.Evidence.InMemory {
+		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
 	}
 	if pool.Evidence.Unconfirmed {
 		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/pools"
@@ -31,11 +32,10 @@ func (svc *Service) checkNewLocation(at vaults.Location) error {
 		return nil
 	}
 	dir := string(at)
-	parent, err := filepath.EvalSymlinks(filepath.Dir(dir))
-	if err != nil {
+	if _, err := os.Stat(filepath.Dir(dir)); err != nil {
 		return errNotMounted(dir, "the directory "+filepath.Dir(dir)+" does not exist")
 	}
-	if err := svc.checkMounted(filepath.Join(parent, filepath.Base(dir))); err != nil {
+	if _, err := svc.admit(dir); err != nil {
 		return err
 	}
 	if err := svc.checkNotOnSource(at); err != nil {
@@ -54,6 +54,27 @@ func (svc *Service) checkNewLocation(at vaults.Location) error {
 		return control.Errorf(control.CodeBadDestination, "%s is not empty, and holds no vault. Choose a new or empty directory.", dir)
 	}
 	return nil
+}
+
+// admit applies the rules for the directory of any vault, a guest's included. It returns the path without symbolic links.
+func (svc *Service) admit(dir string) (string, error) {
+	existing := existingAncestor(dir)
+	resolved, err := filepath.EvalSymlinks(existing)
+	if err != nil {
+		return "", control.Errorf(control.CodeBadDestination, "%v.", err)
+	}
+	resolved = filepath.Join(resolved, strings.TrimPrefix(dir, existing))
+	if err := svc.checkMounted(resolved); err != nil {
+		return "", err
+	}
+	if backend.IsInMemory(existing) {
+		return "", control.Errorf(control.CodeBadDestination, "%s is in memory, so a restart would erase a vault there.", dir).
+			Fact("mount a disk, and name a directory on it")
+	}
+	if _, isOnPool := svc.poolUnder(vaults.Location(resolved)); isOnPool && slices.Contains(strings.Split(resolved, "/"), btrfs.DirName) {
+		return "", control.Errorf(control.CodeBadDestination, "%s is reserved for snapshots and replicas. Choose another directory.", btrfs.DirName)
+	}
+	return resolved, nil
 }
 
 // isHarmless reports whether an entry of dir is one that a new vault can take over. Anything in it could be mistaken
@@ -139,22 +160,26 @@ func existingAncestor(path string) string {
 	return path
 }
 
-// CheckGuestDirectory fails if dir is on a disk that is not mounted, or overlaps a vault of this appliance.
-func (svc *Service) CheckGuestDirectory(dir string) error {
-	existing := existingAncestor(dir)
-	resolved, err := filepath.EvalSymlinks(existing)
-	if err != nil {
-		return control.Errorf(control.CodeBadDestination, "%v.", err)
-	}
-	if existing == "/" {
+// CheckGuestDirectory fails if dir cannot hold a vault, or overlaps one of this appliance. A guest can read and delete
+// a repository that is there already, so only root may name a directory outside the pools.
+func (svc *Service) CheckGuestDirectory(dir string, byRoot bool) error {
+	if existingAncestor(dir) == "/" {
 		return errNotMounted(dir, "none of its directories exists")
 	}
-	resolved = filepath.Join(resolved, strings.TrimPrefix(dir, existing))
+	resolved, err := svc.admit(dir)
+	if err != nil {
+		return err
+	}
+	pool, isOnPool := svc.poolUnder(vaults.Location(resolved))
+	isInPool := isOnPool && nesting.Contains(strings.TrimSuffix(pool.Path, "/"), resolved)
+	if !isInPool && !byRoot {
+		return control.Errorf(control.CodeNeedsRoot, "%s is outside the pools, where only root may host a vault.", dir)
+	}
 	for _, v := range svc.Vaults.All() {
 		own := v.State().Location
 		if own.IsDirectory() && (nesting.Contains(string(own), resolved) || nesting.Contains(resolved, string(own))) {
 			return control.Errorf(control.CodeBadDestination, "%s overlaps vault %s of this appliance.", dir, v.Name())
 		}
 	}
-	return svc.checkMounted(resolved)
+	return nil
 }

@@ -32,6 +32,7 @@ type Request struct {
 	Key         recoverykey.Key // zero: the known one, or a new one for a new vault
 	ReadData    *bool           // see State.ReadData; nil leaves it as it is
 	AsOf        time.Time       // unless zero, first return a bucket or a friend's vault to its state at this time
+	SkipDamaged bool            // even if the state at AsOf is incomplete
 	MustExist   bool
 	TakeOver    bool // even if another appliance writes it
 	DryRun      bool

@@ -122,20 +122,32 @@ func (s *Set) checkFreeName(req Request) error {
 	return req.CheckName(req.Name)
 }
 
-// inspect opens a repository with a temporary cache.
-func (s *Set) inspect(ctx context.Context, req Request, storage backend.Backend) (found contents, err error) {
+// withRepository opens a repository with a temporary cache.
+func (s *Set) withRepository(ctx context.Context, req Request, storage backend.Backend, use func(*repo.Repository) error) (err error) {
 	cache := s.dirOf(tempPrefix + cacheDir)
 	if err := os.MkdirAll(cache, dirMode); err != nil {
-		return contents{}, err
+		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(cache)) }()
 	r, err := repo.Open(ctx, storage, req.Key.Text(), repo.Options{CacheDir: cache, Host: s.Name(), Now: s.Now})
 	if err != nil {
-		return contents{}, err
+		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	found = contents{id: r.ID(), files: map[format.ID]bool{}}
-	err = r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
+	return use(r)
+}
+
+func (s *Set) inspect(ctx context.Context, req Request, storage backend.Backend) (found contents, err error) {
+	err = s.withRepository(ctx, req, storage, func(r *repo.Repository) error {
+		found, err = readContents(ctx, r)
+		return err
+	})
+	return found, err
+}
+
+func readContents(ctx context.Context, r *repo.Repository) (contents, error) {
+	found := contents{id: r.ID(), files: map[format.ID]bool{}}
+	err := r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
 		all, unreadable, err := reader.Snapshots(ctx)
 		found.unreadable = len(unreadable)
 		for _, stored := range all {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/rest"
 	"btrmesh/mesh/control"
 )
 
@@ -73,6 +74,9 @@ func (v *Vault) explain(err error) error {
 	case errors.Is(err, repo.ErrDamaged):
 		return &Error{control.Errorf(control.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
 			Fact("if a check and the next run do not repair them, delete them").Hint(shell.Command("sudo btrmesh vault check %s", v.name)), err}
+	case errors.Is(err, rest.ErrDiskFull):
+		return &Error{control.Errorf(control.CodeNoSpace, "vault %s is full, because your friend's disk is. Ask your friend to free space.", v.name).
+			Hint("ask your friend to run: btrmesh space"), err}
 	case errors.Is(err, backend.ErrFull) && v.State().Location.Kind() == AtFriend:
 		full := control.Errorf(control.CodeNoSpace, "vault %s is full. Ask your friend for a larger quota.", v.name).
 			Fact("deleted files count until they expire, so keeping fewer snapshots helps only then").

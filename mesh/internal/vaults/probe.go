@@ -45,6 +45,8 @@ func (v *Vault) probe(ctx context.Context) error {
 		return err
 	}
 	v.measureSpace()
+	inMemory := v.isInMemory()
+	v.changeStatus(func(s *Status) { s.InMemory = inMemory })
 	v.mu.Lock()
 	isSame := keyFiles == v.keyFiles && !v.status.ProbedAt.IsZero() && !v.state.Inherited.IsUnread
 	problem := v.status.Problem
@@ -76,6 +78,14 @@ func (v *Vault) listKeyFiles(ctx context.Context) (string, error) {
 	})
 	slices.Sort(names)
 	return strings.Join(names, " "), err
+}
+
+func (v *Vault) isInMemory() bool {
+	if at := v.State().Location; at.IsDirectory() {
+		return backend.IsInMemory(string(at))
+	}
+	terms, _ := v.Terms()
+	return terms.InMemory
 }
 
 func (v *Vault) measureSpace() {
@@ -123,6 +133,7 @@ func (v *Vault) View() pools.View {
 		Evidence: pools.VaultEvidence{
 			Unconfirmed: state.ConfirmedAt.IsZero(),
 			Unchecked:   v.set.Now().Sub(state.CheckedAt).Abs() > MaxCheckAge,
+			InMemory:    status.InMemory,
 		},
 	}
 	problem := status.Problem

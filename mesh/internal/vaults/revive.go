@@ -3,8 +3,11 @@ package vaults
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/rest"
@@ -48,13 +51,23 @@ func (s *Set) revive(ctx context.Context, req Request, storage backend.Backend) 
 		return Added{}, err
 	}
 	known := s.Named(added.Name)
-	if err := checkFirstRevival(known, req); err != nil || req.DryRun {
-		return added, err
+	if err := checkFirstRevival(known, req); err != nil {
+		return Added{}, err
+	}
+	isRepeated := known != nil && known.State().RevivedTo.Equal(req.AsOf)
+	if isRepeated && s.holdsShares(ctx, req, storage) { // a repetition must not hide later work
+		return s.attach(ctx, req, storage)
+	}
+	if !req.SkipDamaged {
+		err := s.withRepository(ctx, req, then.files, func(r *repo.Repository) error { return checkComplete(ctx, r, req.AsOf) })
+		if err != nil {
+			return Added{}, explainAdd(req, err)
+		}
+	}
+	if req.DryRun {
+		return added, nil
 	}
 	if known != nil {
-		if known.State().RevivedTo.Equal(req.AsOf) && s.holdsShares(ctx, req, storage) { // a repetition must not hide later work
-			return s.attach(ctx, req, storage)
-		}
 		if err := known.checkIdle(); err != nil {
 			return Added{}, err
 		}
@@ -63,6 +76,50 @@ func (s *Set) revive(ctx context.Context, req Request, storage backend.Backend) 
 		return Added{}, explainAdd(req, err)
 	}
 	return s.attach(ctx, req, storage)
+}
+
+// checkComplete fails if the state of a vault at an earlier time lacks anything, as it does once its files begin to
+// expire. It reads the index and all directories, but not the contents of files.
+func checkComplete(ctx context.Context, r *repo.Repository, at time.Time) error {
+	found, err := readContents(ctx, r)
+	if err != nil {
+		return err
+	}
+	findings, err := r.Check(ctx, repo.CheckOptions{})
+	if err != nil {
+		return err
+	}
+	var lack string
+	switch absent := found.absentShares(); {
+	case len(findings.Damaged) > 0:
+		lack = "data of " + control.Count(int64(len(findings.Damaged)), "snapshot") + " is missing"
+	case len(findings.BadFiles) > 0:
+		lack = control.Count(int64(len(findings.BadFiles)), "file") + " cannot be read"
+	case len(found.shares) == 0:
+		lack = "it has no snapshot"
+	case found.manifest.Owner.IsZero():
+		lack = "its list of tasks and pins is missing"
+	case len(absent) > 0:
+		lack = "it has no snapshot of " + strings.Join(absent, ", ")
+	default:
+		return nil
+	}
+	return control.Errorf(control.CodeVaultNotFound, "the vault's state of %s is incomplete: %.300s. Nothing was changed.",
+		at.Format(time.DateTime), lack).
+		Fact("deleted files expire, so try a later time; if the vault is intact, recover without --as-of and then roll back").
+		Fact("as a last resort, --skip-damaged returns to this state anyway, and hides all later files")
+}
+
+// absentShares lists the shares that were being copied to the vault, and have no snapshot in it.
+func (c contents) absentShares() []string {
+	var absent []string
+	for _, t := range c.manifest.Setup.Tasks {
+		writesHere := t.Phase.Runs() && t.TargetPool == model.VaultPool(c.manifest.Vault)
+		if writesHere && !slices.Contains(c.shares, string(t.Key)) {
+			absent = append(absent, string(t.Key))
+		}
+	}
+	return absent
 }
 
 // holdsShares reports whether the present storage opens and has snapshots, which it lacks after another attack.

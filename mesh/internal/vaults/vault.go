@@ -54,6 +54,7 @@ type Status struct {
 	Sessions    int   // that are in progress
 	StoredBytes int64
 	Space       Space
+	InMemory    bool // a restart of the appliance that stores it would erase it
 }
 
 // Space is the capacity of a vault's disk in bytes. It is zero for a bucket.

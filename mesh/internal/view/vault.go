@@ -52,6 +52,8 @@ func vaultState(v *vaults.Vault, isFull bool) control.VaultState {
 		return control.VaultTakenOver
 	case !pool.IsOpen():
 		return control.VaultUnavailable
+	case pool.Evidence.InMemory:
+		return control.VaultInMemory
 	case pool.Evidence.Unconfirmed:
 		return control.VaultUnconfirmed
 	case pool.Evidence.Unchecked:

@@ -126,6 +126,25 @@ func (s *Server) DeleteAll(tb testing.TB) {
 	})
 }
 
+// ExpireVersions deletes all noncurrent versions, as a lifecycle rule does.
+func (s *Server) ExpireVersions(tb testing.TB) {
+	tb.Helper()
+	s.asAdmin(tb, func(ctx context.Context, client *minio.Client) error {
+		for object := range client.ListObjectsIter(ctx, bucketName, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
+			if object.Err != nil {
+				return object.Err
+			}
+			if object.IsLatest {
+				continue
+			}
+			if err := client.RemoveObject(ctx, bucketName, object.Key, minio.RemoveObjectOptions{VersionID: object.VersionID}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // Admin returns a client that may do everything.
 func (s *Server) Admin(tb testing.TB) *minio.Client {
 	tb.Helper()
