@@ -127,9 +127,12 @@ func decode(req any, w http.ResponseWriter, hr *http.Request) error {
 		if len(text) > maxValue {
 			return Usage("%s is longer than %d bytes.", name, maxValue)
 		}
-		if to, isText := reflect.TypeAssert[*string](value.Addr()); isText && text != "" {
-			*to = text
-		} else if text != "" && json.Unmarshal([]byte(text), value.Addr().Interface()) != nil {
+		if text == "" {
+			continue
+		}
+		if value.Kind() == reflect.String { // includes named types, such as Range
+			value.SetString(text)
+		} else if json.Unmarshal([]byte(text), value.Addr().Interface()) != nil {
 			return Usage("%s cannot be %q.", name, text)
 		}
 	}
