@@ -22,8 +22,13 @@ import (
 // document builds TOML text with the keys in the order of the calls. It keeps the first error.
 type document struct {
 	strings.Builder
-	err error
+	omitsAway bool
+	err       error
 }
+
+// awayOffDirective is a line that makes away = 'off' the default of a document, in which an omitted key
+// otherwise leaves its setting alone. It is a comment because release eca60df refuses keys that it does not know.
+const awayOffDirective = "# btrmesh: away is off unless set"
 
 func (d *document) table(kind string) { d.WriteString("\n[[" + kind + "]]\n") }
 
@@ -55,6 +60,9 @@ func Format(
 	byName := func(a, b certs.ID) int { return cmp.Or(cmp.Compare(nameOf(a), nameOf(b)), a.Compare(b)) }
 	for _, id := range slices.SortedFunc(maps.Keys(members), byName) {
 		d.appliance(id, nameOf(id), members[id])
+	}
+	if d.omitsAway {
+		return awayOffDirective + "\n" + d.String(), d.err
 	}
 	return strings.TrimPrefix(d.String(), "\n"), d.err
 }
@@ -149,6 +157,10 @@ func (d *document) task(t state.Task, nameOf func(certs.ID) string) {
 
 func (d *document) settings(s task.Settings) {
 	for _, f := range setting.Inputs() {
+		if f.Name == "away" && !s.MayBeAway() {
+			d.omitsAway = true
+			continue
+		}
 		if text := f.Text(s); text != "" {
 			put(d, f.Name, text)
 		}

@@ -72,6 +72,7 @@ func Parse(text string) (Manifest, error) {
 	if err != nil {
 		return m, err
 	}
+	defaults := defaultsOf(string(content))
 	for _, t := range tables {
 		var set func(field) error
 		switch t.kind {
@@ -79,10 +80,10 @@ func Parse(text string) (Manifest, error) {
 			m.Grants = append(m.Grants, Grant{Line: t.line})
 			set = m.Grants[len(m.Grants)-1].set
 		case "task":
-			m.Tasks = append(m.Tasks, Task{Line: t.line})
+			m.Tasks = append(m.Tasks, Task{Line: t.line, Set: defaults})
 			set = m.Tasks[len(m.Tasks)-1].set
 		case "policy":
-			m.Policies = append(m.Policies, Policy{Line: t.line})
+			m.Policies = append(m.Policies, Policy{Line: t.line, Request: policy.Request{Set: defaults}})
 			set = m.Policies[len(m.Policies)-1].set
 		case "appliance":
 			m.Appliances = append(m.Appliances, Appliance{Line: t.line})
@@ -100,6 +101,16 @@ func Parse(text string) (Manifest, error) {
 		}
 	}
 	return m, nil
+}
+
+// defaultsOf returns the settings that a document gives to the tasks and policies that omit them.
+func defaultsOf(text string) task.Patch {
+	for line := range strings.Lines(text) {
+		if strings.TrimSpace(line) == awayOffDirective {
+			return task.Patch{AwaySeconds: new(int64)}
+		}
+	}
+	return task.Patch{}
 }
 
 func (f field) text() string { return strings.Join(f.values, ", ") }
