@@ -21,7 +21,7 @@ import (
 // The fixtures come from testdata/releases/generate.sh.
 var (
 	schema1Releases = []string{"999400e", "07e4518"}
-	releases        = append(slices.Clip(schema1Releases), "eca60df")
+	releases        = append(slices.Clip(schema1Releases), "eca60df", "829dfe29")
 )
 
 // renamed maps the fields of 999400e to their current names.
@@ -51,8 +51,9 @@ var obsolete = []string{
 }
 
 // notMirrored matches the fields that mirrors and backups omit or round.
-var notMirrored = regexp.MustCompile(`^(Run|Replica|Invite|Report)\.|^Task\.(NextRun|FreshAt|LastCommitted|Base|Took|` +
-	`ReplicaPath|Failures|Stalled|NextTry|Busy|RunRequested|FullRequested|CommittedAt) `)
+var notMirrored = regexp.MustCompile(`^(Run|Replica|Invite|Report|AlertDelivery|SpaceHistory|Traffic|Web)\.|` +
+	`^Task\.(NextRun|FreshAt|LastCommitted|Base|Took|` +
+	`ReplicaPath|Failures|Stalled|NextTry|Busy|RunRequested|FullRequested|FullByRestore|CommittedAt) `)
 
 func copyFixture(t *testing.T, name string) (dir string) {
 	t.Helper()
@@ -90,6 +91,11 @@ func listRuns(f RunFilter) func(*Tx) ([]Run, error) {
 	return func(tx *Tx) ([]Run, error) { return tx.Runs(f) }
 }
 
+func fixtureTraffic(tx *Tx) (Traffic, error) {
+	traffic, _, err := tx.Traffic(noon)
+	return traffic, err
+}
+
 func linesOf[T any](label string, values ...T) (lines []string) {
 	for _, v := range values {
 		lines = append(lines, fieldLines(label, reflect.ValueOf(v))...)
@@ -110,6 +116,13 @@ func compareFields(t *testing.T, s *Store, dir string, wanted func(line string) 
 		linesOf("Record", mustRead(t, s, (*Tx).Records)...),
 		linesOf("Policy", mustRead(t, s, (*Tx).Policies)...),
 		linesOf("Report", mustRead(t, s, (*Tx).Reports)...),
+		linesOf("AlertChannel", mustRead(t, s, (*Tx).AlertChannels)...),
+		linesOf("AlertDelivery", mustRead(t, s, (*Tx).AlertDeliveries)...),
+		linesOf("Gateways", mustRead(t, s, (*Tx).Gateways)),
+		linesOf("Guest", mustRead(t, s, (*Tx).Guests)...),
+		linesOf("SpaceHistory", mustRead(t, s, (*Tx).SpaceHistories)...),
+		linesOf("Traffic", mustRead(t, s, fixtureTraffic)),
+		linesOf("Web", mustRead(t, s, (*Tx).Web)),
 		linesOf("Run", mustRead(t, s, listRuns(RunFilter{Failed: true}))...),
 	)
 	for _, ruling := range mustRead(t, s, (*Tx).Rulings) {
@@ -187,9 +200,10 @@ func TestOpen_KeepsCopyOfReleasedStore(t *testing.T) {
 
 func TestOpen_ReleasedMirror(t *testing.T) {
 	for release, wanted := range map[string]func(string) bool{
-		"999400e": func(line string) bool { return strings.HasPrefix(line, "Record.") },
-		"07e4518": mirroredField,
-		"eca60df": mirroredField,
+		"999400e":  func(line string) bool { return strings.HasPrefix(line, "Record.") },
+		"07e4518":  mirroredField,
+		"eca60df":  mirroredField,
+		"829dfe29": mirroredField,
 	} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
@@ -199,7 +213,7 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 }
 
 func TestReadBackup_Released(t *testing.T) {
-	for _, release := range []string{"07e4518", "eca60df"} {
+	for _, release := range []string{"07e4518", "eca60df", "829dfe29"} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
 			file, err := os.ReadFile(filepath.Join(dir, "backup"))

@@ -50,7 +50,7 @@ func compareJSONFields[T Sidecar | Promotion](t *testing.T, file []byte, decoded
 }
 
 func TestReleased_SidecarAndCheckpoint(t *testing.T) {
-	for _, release := range []string{"999400e", "07e4518", "eca60df"} {
+	for _, release := range []string{"999400e", "07e4518", "eca60df", "829dfe29"} {
 		t.Run(release, func(t *testing.T) {
 			dir := openRelease(t, release)
 			sidecar, err := readSidecar(dir)
@@ -75,7 +75,7 @@ func TestReleased_SidecarAndCheckpoint(t *testing.T) {
 }
 
 func TestReleased_Promotion(t *testing.T) {
-	for _, release := range []string{"07e4518", "eca60df"} {
+	for _, release := range []string{"07e4518", "eca60df", "829dfe29"} {
 		t.Run(release, func(t *testing.T) {
 			dir := openRelease(t, release)
 			var promotion Promotion
@@ -88,17 +88,21 @@ func TestReleased_Promotion(t *testing.T) {
 }
 
 func TestReleased_Sources(t *testing.T) {
-	const successor = "W6C93E3CYTM6KJ9D3EJRVT9AWSZGD4DKSJ1E1PKSA6EZ3Z8PP1EGRA"
-	dir := openRelease(t, "eca60df")
-	sidecar, err := readSidecar(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	sources, err := readSources(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := currentSource(sources, sidecar.Source); got != successor {
-		t.Errorf("the replica belongs to %s, want %s", got, successor)
+	for release, successor := range map[string]string{
+		"eca60df":  "W6C93E3CYTM6KJ9D3EJRVT9AWSZGD4DKSJ1E1PKSA6EZ3Z8PP1EGRA",
+		"829dfe29": "2W1GZTBAGAWYV7J4HG39JQ1RPHWD9GQ97RMAWREJC58TCD99P4F0XT",
+	} {
+		dir := openRelease(t, release)
+		sidecar, err := readSidecar(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sources, err := readSources(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := currentSource(sources, sidecar.Source); got != successor {
+			t.Errorf("%s: the replica belongs to %s, want %s", release, got, successor)
+		}
 	}
 }

@@ -30,6 +30,21 @@ func wantConfig(t *testing.T, text string, want conf.Config) {
 func TestParse_ReleaseFixtures(t *testing.T) {
 	pools := map[string]string{"tank": "/mnt2/tank"}
 	example := regexp.MustCompile(`(?m)^# (\[\w+\]|\w+ = )`)
+	withWeb := conf.Config{
+		Name: "nas-a", Port: 7945, Pools: pools, MetricsListen: "127.0.0.1:9745",
+		Alerts: alert.Config{
+			Mail: "me@example.org", Server: "smtp://me@mail.example.org:587", Password: "...", From: "nas@example.org",
+			Ntfy: "https://ntfy.sh/TOPIC", Gotify: "https://gotify.example.org/message?token=TOKEN",
+			Telegram: "https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT",
+			Slack:    "https://...", Discord: "https://...", Teams: "https://...", CA: "/etc/btrmesh/ca.pem",
+			Webhook: "https://...", Heartbeat: "https://...", Command: "/usr/local/bin/notify",
+			Quiet: plan.Window{Begin: 22 * 60, End: 7 * 60},
+		},
+		Web: web.Settings{
+			Listen: "0.0.0.0:8485", Hosts: "nas.example.org", Certificate: "/etc/btrmesh/web.crt", Key: "/etc/btrmesh/web.key",
+			BasePath: "/btrmesh",
+		},
+	}
 	for release, withExamples := range map[string]conf.Config{
 		"999400e": {Name: "nas-a", Port: 7945, NoDiscovery: true, Pools: pools},
 		"07e4518": {Name: "nas-a", Port: 7945, Pools: pools, MetricsListen: "127.0.0.1:9745", Alerts: alert.Config{
@@ -37,21 +52,8 @@ func TestParse_ReleaseFixtures(t *testing.T) {
 			Webhook: "https://...", Heartbeat: "https://...", Command: "/usr/local/bin/tell-me",
 			Quiet: plan.Window{Begin: 22 * 60, End: 7 * 60},
 		}},
-		"eca60df": {
-			Name: "nas-a", Port: 7945, Pools: pools, MetricsListen: "127.0.0.1:9745",
-			Alerts: alert.Config{
-				Mail: "me@example.org", Server: "smtp://me@mail.example.org:587", Password: "...", From: "nas@example.org",
-				Ntfy: "https://ntfy.sh/TOPIC", Gotify: "https://gotify.example.org/message?token=TOKEN",
-				Telegram: "https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT",
-				Slack:    "https://...", Discord: "https://...", Teams: "https://...", CA: "/etc/btrmesh/ca.pem",
-				Webhook: "https://...", Heartbeat: "https://...", Command: "/usr/local/bin/notify",
-				Quiet: plan.Window{Begin: 22 * 60, End: 7 * 60},
-			},
-			Web: web.Settings{
-				Listen: "0.0.0.0:8485", Hosts: "nas.example.org", Certificate: "/etc/btrmesh/web.crt", Key: "/etc/btrmesh/web.key",
-				BasePath: "/btrmesh",
-			},
-		},
+		"eca60df":  withWeb,
+		"829dfe29": withWeb,
 	} {
 		content, err := os.ReadFile("testdata/" + release + ".toml")
 		if err != nil {
