@@ -141,7 +141,7 @@ func (p *revertPlanner) compareEntry(ctx context.Context, dirs *dirPair, name st
 // partnerOf returns the live inode that an inode of the snapshot is already paired with, or zero.
 func (p *revertPlanner) partnerOf(to fullInode) (fullInode, error) {
 	if h, paired := p.partners[to.number]; paired {
-		return p.live.needInode(h.number)
+		return p.live.findInode(h.number) // it may be deleted while a busy share is planned
 	}
 	return p.twinIn(p.live, to)
 }

@@ -370,6 +370,21 @@ func TestPlanRevert_BusyShare(t *testing.T) {
 	must(t, <-stopped)
 }
 
+func TestPlanRevert_FilesAreSavedByRenameMeanwhile(t *testing.T) {
+	c := newRevertCase(t, "for i in $(seq 2000); do echo old >$i; done", "for i in $(seq 2000); do echo newer >$i; done")
+	client := exec.Command("bash", "-ec", `cd "$0"; for i in $(seq 2000 -4 1); do echo saved >tmp; mv tmp $i; done`, c.dir)
+	must(t, client.Start())
+	ended := make(chan error, 1)
+	go func() { ended <- client.Wait() }()
+	for len(ended) == 0 {
+		if _, err := c.pool.PlanRevert(t.Context(), c.request); err != nil {
+			t.Error(err)
+			break
+		}
+	}
+	must(t, <-ended)
+}
+
 func TestCheckIdle(t *testing.T) {
 	if !btrfstest.InPIDNamespace(t) {
 		return
