@@ -129,3 +129,22 @@ func TestRollback_DoesNotWarnOfTheOlderPinInASlowPlace(t *testing.T) {
 		a.wantExactly("docs", good)
 	})
 }
+
+func TestRollback_BeforeAlarmReversesAnUndoThatBroughtTheAttackBack(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, good map[string]string, _ func()) {
+		a.write("docs", numberedFiles(0, 105, "encrypted"))
+		a.rollBack("docs", "latest")
+		time.Sleep(time.Minute)
+		a.undoRollback("docs")
+		time.Sleep(time.Minute)
+		if warnings := fmt.Sprint(a.overview().Warnings); strings.Contains(warnings, "since been rolled back") {
+			a.t.Errorf("status calls the attack reversed: %s", warnings)
+		}
+		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+		a.wantExactly("docs", good)
+		time.Sleep(time.Minute)
+		if warnings := fmt.Sprint(a.overview().Warnings); strings.Contains(warnings, "--before-alarm") {
+			a.t.Errorf("status still suggests a rollback: %s", warnings)
+		}
+	})
+}

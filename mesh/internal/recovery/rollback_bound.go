@@ -61,6 +61,9 @@ func (b bound) tightens(loose bound) bool {
 func (b bound) unjudged(pinned model.Snapshot, history []model.Snapshot) (model.Snapshot, bool) {
 	next, _ := b.next()
 	for _, s := range history {
+		if slices.ContainsFunc(s.Pins, model.Pin.SavesState) { // the owner has rejected it
+			continue
+		}
 		sameShare := s.Share == pinned.Share && s.Share == next.Share
 		if at := s.Provenance.Sequence; sameShare && pinned.Provenance.Sequence < at && at < next.Provenance.Sequence {
 			return s, true
