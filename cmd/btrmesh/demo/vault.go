@@ -3,12 +3,22 @@ package demo
 import (
 	"context"
 	"path/filepath"
+
+	"golang.org/x/sys/unix"
 )
 
 const vaultName = "usb"
 
-func (d *demo) vaultDir() string { return filepath.Join(d.dir, vaultName) }
-func (d *demo) keyFile() string  { return filepath.Join(d.dir, "recovery.key") }
+// vaultDir returns a plain directory. A vault in memory is refused, so on a tmpfs it borrows the disk image of nas-c.
+func (d *demo) vaultDir() string {
+	var st unix.Statfs_t
+	if err := unix.Statfs(d.dir, &st); err == nil && (st.Type == unix.TMPFS_MAGIC || st.Type == unix.RAMFS_MAGIC) {
+		return filepath.Join(d.appliances[2].pool(), "."+vaultName)
+	}
+	return filepath.Join(d.dir, vaultName)
+}
+
+func (d *demo) keyFile() string { return filepath.Join(d.dir, "recovery.key") }
 
 // addVault copies the share into a vault in a plain directory.
 func (d *demo) addVault(ctx context.Context) {
