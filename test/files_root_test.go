@@ -142,8 +142,9 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	a.restoreFile("photos/dir/caf\xe9")
 	f.wantText("dir/caf\xe9", "latin\n")
 	f.shell(`test "$(stat -c %a:%u:%g dir)" = 750:7:8; rm same`)
-	a.refuses(control.ExitFailure, "missing: nested", "file", "restore", "photos", "--at", first, "--overwrite")
-	a.restoreFile("photos", "--at", first, "--overwrite", "--allow-missing")
+	if warnings := a.restoreFile("photos", "--at", first, "--overwrite").Warnings; !strings.Contains(strings.Join(warnings, "\n"), "nested") {
+		t.Errorf("the warnings %q do not name the subvolume that never had a task", warnings)
+	}
 	f.wantText("same", "same\n")
 	f.wantText("new", "new\n")
 
