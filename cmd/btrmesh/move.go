@@ -44,13 +44,11 @@ func takeOverCommand(name string, route control.Route[control.TakeOver, control.
 		flags: []cli.Flag{
 			flagAll.define(all),
 			flagFrom.define("the appliance `NAME` that has the shares now"),
-			allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
+			allowMissingFlag(), skipDamagedFlag(),
 		},
 		run: func(s *session) error {
 			return confirmAndChangeShares(s, route, func(dry control.Dry) control.TakeOver {
-				return control.TakeOver{
-					Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: dry,
-				}
+				return control.TakeOver{Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), Tolerance: s.tolerance(), Dry: dry}
 			})
 		},
 	}.command()

@@ -144,7 +144,6 @@ func (a *API) Failback(ctx context.Context, req control.TakeOver, send func(cont
 }
 
 func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, send func(control.ShareOperation) error) error {
-	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	if err := checkSelection(req.Shares, req.All); err != nil {
 		return err
 	}

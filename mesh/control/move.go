@@ -21,7 +21,6 @@ type TakeOver struct {
 	All    bool     `json:"all,omitempty"`  // instead of Shares
 	From   string   `json:"from,omitempty"` // optional if only one appliance has replicas of Shares here
 	Tolerance
-	Bandwidth
 	Dry
 }
 

@@ -193,7 +193,7 @@ func (s *Server) takeOverForm(r *http.Request, f *form, m move, call takeOverMet
 	if err != nil {
 		return nil, err
 	}
-	f.Fields = withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, from)
+	f.Fields = withTolerance(&req.AllowMissing, &req.SkipDamaged, from)
 	for _, tolerance := range f.Fields[1:] {
 		tolerance.Advanced = true
 	}

@@ -33,10 +33,14 @@ func (s *Server) restorePointField(snapshots []control.Snapshot, to *string) *fi
 
 // withRestoreOptions adds the options of a restore for missing parts, damaged files and bandwidth.
 func withRestoreOptions(allowMissing, skipDamaged, noLimit *bool, fields ...*field) []*field {
+	return append(withTolerance(allowMissing, skipDamaged, fields...), noLimitField(noLimit))
+}
+
+// withTolerance adds the options for missing parts and damaged files.
+func withTolerance(allowMissing, skipDamaged *bool, fields ...*field) []*field {
 	return append(fields,
 		checkbox("allow_missing", "Leave nested subvolumes empty if no copy is found", allowMissing),
-		checkbox("skip_damaged", "Skip damaged files and list them", skipDamaged),
-		noLimitField(noLimit))
+		checkbox("skip_damaged", "Skip damaged files and list them", skipDamaged))
 }
 
 func noLimitField(to *bool) *field {
