@@ -18,7 +18,7 @@ import (
 	"btrmesh/state"
 )
 
-// These tests cover the data that release eca60df keeps in its pools. They use only commands and file
+// These tests cover the data that releases since eca60df keep in their pools. They use only commands and file
 // contents, so they do not depend on how this version stores it.
 
 // nestedSet is a share with a nested subvolume.
@@ -97,7 +97,7 @@ func (a *appliance) holders() map[string]string {
 	return holders
 }
 
-// markedHistory names the snapshots of photos for which eca60df has stored something.
+// markedHistory names the snapshots of photos for which the release has stored something.
 type markedHistory struct {
 	pinned   string // version "pinned", with a manual pin
 	intact   string // version "intact", from before the mass change
@@ -174,10 +174,15 @@ func (h markedHistory) wantRestorable(holder *appliance) {
 
 func TestUpgrade_KeepsPinsAlarmDamageAndHolders(t *testing.T) {
 	t.Parallel()
+	forReleasesSince(t, releaseEca60df, upgradeMarkedHistory)
+}
+
+func upgradeMarkedHistory(t *testing.T, old release) {
+	t.Helper()
 	l := newLab(t, "nas-a", "nas-b", "nas-c")
 	a, b, c := l.nodes[0], l.nodes[1], l.nodes[2]
 	for _, node := range l.nodes {
-		node.startRelease(releaseEca60df)
+		node.startRelease(old)
 	}
 	pair(a, b)
 	pair(b, c)
@@ -187,6 +192,9 @@ func TestUpgrade_KeepsPinsAlarmDamageAndHolders(t *testing.T) {
 	a.addTightPolicy(2)
 	// nas-a never paired with nas-c, and the grant is newer than the policy. Only the upgrade can make it a holder.
 	c.must("pool", "allow", "tank", "nas-a")
+	if old.commit != releaseEca60df.commit { // later releases ask for trust themselves
+		a.must("appliance", "trust", "nas-c")
+	}
 	l.waitForPolicy(a, 3)
 	holders := a.holders()
 	history := writeMarkedHistory(a, b, c)
@@ -247,6 +255,11 @@ func (a *appliance) storeAlert() {
 
 func TestDowngrade_OldReleaseHonoursNewPins(t *testing.T) {
 	t.Parallel()
+	forReleasesSince(t, releaseEca60df, downgradeWithPins)
+}
+
+func downgradeWithPins(t *testing.T, old release) {
+	t.Helper()
 	l := newMesh(t, 2)
 	a, b := l.nodes[0], l.nodes[1]
 	a.makeShares(nestedSet...)
@@ -261,7 +274,7 @@ func TestDowngrade_OldReleaseHonoursNewPins(t *testing.T) {
 	for _, node := range l.nodes {
 		node.kill(syscall.SIGTERM)
 		node.storeAlert()
-		node.startRelease(releaseEca60df)
+		node.startRelease(old)
 		node.must("state", "check")
 	}
 	l.waitUntilOnline()
@@ -273,4 +286,17 @@ func TestDowngrade_OldReleaseHonoursNewPins(t *testing.T) {
 	b.wantRestored("pinned", "replica", "restore", "photos@nas-a", "--snapshot", pinned)
 	b.wantRestored("second after going back", "replica", "restore", "photos@nas-a")
 	a.wantRestored("pinned on the source", "task", "restore", "photos-nas-b", "--snapshot", pinnedOnSource)
+}
+
+// In each script, a release stores something, and the current code then uses it.
+func TestUpgrade_UsesStoredData(t *testing.T) {
+	t.Parallel()
+	for _, s := range readScripts(t, "upgrade/*") {
+		for _, old := range releasesSince(t, s.since) {
+			t.Run(s.name+"/"+old.commit, func(t *testing.T) {
+				t.Parallel()
+				newPlayer(t, s, old.binary(t)).play()
+			})
+		}
+	}
 }

@@ -1,0 +1,27 @@
+# The functions that scripts can use. Paths are relative to the appliance's pool.
+set -euo pipefail
+
+sudo() { "$@"; }
+btrmesh() { "$PROGRAM" --yes "$@"; }
+
+# shares SUBVOLUME... creates subvolumes with the version 1.
+shares() {
+  for share; do btrfs -q subvolume create "$POOL/$share"; done
+  write 1 "$@"
+}
+
+# write VERSION DIRECTORY... stores a version in the file "version" of each directory.
+write() { for dir in "${@:2}"; do echo "$dir $1" >"$POOL/$dir/version"; done; }
+
+# has VERSION DIRECTORY... fails unless each directory has that version.
+has() { for dir in "${@:2}"; do echo "$dir $1" | diff - "$POOL/$dir/version" || return; done; }
+
+# documents DIRECTORY creates so many files that deleting them is a mass change.
+documents() { for n in {1..30}; do echo "$n" >"$POOL/$1/doc$n"; done; }
+
+# code and key pick an invite code and a recovery key from their input.
+code() { grep -oE 'b[mgv]1-[[:alnum:]_-]+' | sed -n 1p; }
+key() { grep -oE '[0-9A-Z]{4}(-[0-9A-Z]{4}){7}' | sed -n 1p; }
+
+# newest REPLICA prints the name of its newest snapshot.
+newest() { btrmesh replica snapshots "$1" | grep -oE '[0-9]{8}T[0-9.]+Z' | sed -n 1p; }
