@@ -39,6 +39,10 @@ type Browser struct {
 	Disk string
 	// Save keeps the present state of an absolute path in a snapshot, and returns its name. It may be nil.
 	Save func(ctx context.Context, path string) (string, error)
+	// SaveUnsent is like Save, but starts no run, after which a target would prune snapshots that are yet to be read.
+	SaveUnsent func(ctx context.Context, path string) (string, error)
+	// Hold keeps retention from deleting the local snapshots that are listed afterwards. It may be nil.
+	Hold func()
 	// SaveResult takes another snapshot after a restore, so that the one from Save is not the newest. It must
 	// be set if Save is.
 	SaveResult func(ctx context.Context, path string) error

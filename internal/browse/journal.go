@@ -33,11 +33,41 @@ func (f *refilling) isStaleJournal(ctx context.Context, name string, t tree) (bo
 	if !isJournal || !t.root.Entry.IsRegular() {
 		return false, nil
 	}
-	now, exists, err := f.presentFile(ctx, database)
+	stored, _ := databaseOf(t.history.path)
+	return f.differsFromSnapshot(ctx, database, stored, t)
+}
+
+// checkJournalsOf fails if t, which is to be restored as a path of the share, would become the database of a journal
+// other than the one in its snapshot.
+func (f *refilling) checkJournalsOf(ctx context.Context, name string, t tree) error {
+	if !t.root.Entry.IsRegular() {
+		return nil
+	}
+	for _, suffix := range journalSuffixes {
+		const maxNameBytes = 255
+		journal := name + suffix
+		if suffix == "-shm" || len(path.Base(journal)) > maxNameBytes || f.passed[journal] != nil { // SQLite rebuilds its index
+			continue
+		}
+		differs, err := f.differsFromSnapshot(ctx, journal, t.history.path+suffix, t)
+		if err != nil {
+			return err
+		}
+		if differs {
+			return control.Errorf(control.CodeFileExists, "%s was left out, because the newer journal %s would corrupt it; move that away first.",
+				control.EscapePath(name), control.EscapePath(path.Base(journal)))
+		}
+	}
+	return nil
+}
+
+// differsFromSnapshot reports whether the destination has a file for a path of the share, and it is not the one that
+// the snapshot of t has at the path stored.
+func (f *refilling) differsFromSnapshot(ctx context.Context, name, stored string, t tree) (bool, error) {
+	now, exists, err := f.presentFile(ctx, name)
 	if err != nil || !exists {
 		return false, err
 	}
-	stored, _ := databaseOf(t.history.path)
 	then := t.history.stat(ctx, StatQuery{Path: stored}, copiesOf(t.root.snapshot))
 	if len(then) == 0 || then[0].Entry.Size != now.size {
 		return true, nil
@@ -86,7 +116,7 @@ func (f *refilling) statDestination(ctx context.Context, rel string, digest bool
 		return Match{}, err
 	}
 	if found[0].Problem != "" {
-		return Match{}, control.Errorf(control.CodeFileUnreadable, "%s cannot be read, so its journal was not restored: %s.",
+		return Match{}, control.Errorf(control.CodeFileUnreadable, "%s cannot be read, so the file that belongs to it was not restored: %s.",
 			control.EscapePath(rel), control.EscapePath(found[0].Problem))
 	}
 	return found[0], nil

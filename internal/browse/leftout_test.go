@@ -83,3 +83,15 @@ func TestRestore_MissingAtLatestLooksPastSavedState(t *testing.T) {
 		t.Errorf("the share has %s", got)
 	}
 }
+
+func TestRestore_MissingPutsNoDatabaseBesideANewerJournal(t *testing.T) {
+	f := newFixture(t, "echo 1 | tee db other same same-wal")
+	f.shell(f.share, "echo 2 >db-wal; echo 1 >same-wal")
+	err := f.restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true})
+	if err == nil || !strings.Contains(control.AsError(err).Text(), "db-wal") {
+		t.Errorf("the restore ended with %v, want an error that names the journal", err)
+	}
+	if got := f.shell(f.share, "echo *"); got != "db-wal other same same-wal" {
+		t.Errorf("the share has %s", got)
+	}
+}

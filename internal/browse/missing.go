@@ -209,7 +209,7 @@ func isAboutOneEntry(err error) bool {
 	e, ok := errors.AsType[*control.Error](err)
 	return ok && slices.Contains([]string{
 		control.CodeFileUnreadable, control.CodeSnapshotDamaged, control.CodePartMissing, control.CodeFileNotFound,
-		control.CodeSnapshotNotFound,
+		control.CodeSnapshotNotFound, control.CodeFileExists,
 	}, e.Code)
 }
 
@@ -239,6 +239,9 @@ func (f *refilling) selectEntry(ctx context.Context, name string, seen *snapshot
 func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting, dest destination) error {
 	t, err := f.selectEntry(ctx, name, seen.snapshot)
 	if err != nil {
+		return err
+	}
+	if err := f.checkJournalsOf(ctx, name, t); err != nil {
 		return err
 	}
 	switch isStale, err := f.isStaleJournal(ctx, name, t); {

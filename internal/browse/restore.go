@@ -24,6 +24,9 @@ const progressInterval = 500 * time.Millisecond
 // left out, the error lists them. If a place that was not searched may have a newer snapshot, it ends with an
 // error too; it then restores the newest that it found, unless that would replace anything or a time was given.
 func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+	if b.Hold != nil {
+		b.Hold()
+	}
 	_, err := withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.None, error) {
 		return control.None{}, b.restore(ctx, h, req, send)
 	})

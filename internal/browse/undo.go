@@ -17,9 +17,13 @@ var ErrNotSaved = errors.New("btrmesh takes no snapshots there")
 // saveDestination keeps the state that the restore is about to change. If that is impossible, it warns or, if the
 // request insists and files would be overwritten, fails.
 func (r *restoring) saveDestination(ctx context.Context) error {
+	save := r.browser.Save
+	if r.status.MissingOnly {
+		save = r.browser.SaveUnsent
+	}
 	err := ErrNotSaved
-	if r.browser.Save != nil {
-		r.status.SavedSnapshot, err = r.browser.Save(ctx, control.UnescapePath(r.dest.name))
+	if save != nil {
+		r.status.SavedSnapshot, err = save(ctx, control.UnescapePath(r.dest.name))
 	}
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()

@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/source"
 	"btrmesh/mesh/internal/vaults"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -42,6 +43,7 @@ type Deps struct {
 
 	Inventory *inventory.Service
 	Vaults    *vaults.Set
+	Source    *source.Service
 	MayRead   func(ctx context.Context, reader certs.ID, replica holder.Selector) bool // the read rule
 	// Save takes and pins a snapshot of the share of some tasks, and returns its name.
 	Save func(ctx context.Context, tasks []state.Task, keep time.Duration) (string, error)
@@ -67,6 +69,8 @@ func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error)
 	}
 	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Sandbox: sandbox()}
 	b.Save = func(ctx context.Context, name string) (string, error) { return c.save(ctx, name, undoTime) }
+	b.SaveUnsent = c.saveUnsent
+	b.Hold = func() { c.holds = true }
 	b.SaveResult = func(ctx context.Context, name string) error {
 		_, err := c.save(ctx, name, repairTime)
 		return err

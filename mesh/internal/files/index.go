@@ -3,6 +3,8 @@ package files
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"path"
 	"slices"
 
@@ -27,6 +29,7 @@ type shareIndex struct {
 	recorded []state.Replica
 	saved    []btrfs.UUID // origins of the listed snapshots that were taken only to undo a restore
 	leave    []func()     // for the pools that stores use
+	holds    bool         // see browse.Browser.Hold
 }
 
 // ownShare is a share of this appliance. If it is lost, its tasks remain and Path is empty.
@@ -247,6 +250,12 @@ func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store
 		isHeld := func(t state.Task) bool { return e.Source.HeldBy(t.Name) || catalog.InBacklog(e.Source, t.Name) }
 		if e.Share != s.UUID && !slices.ContainsFunc(s.tasks, isHeld) {
 			continue
+		}
+		if c.holds {
+			c.leave = append(c.leave, c.Catalog.InUse.Acquire(e.Local))
+			if _, err := pool.Subvolume(e.Local); errors.Is(err, fs.ErrNotExist) { // just pruned
+				continue
+			}
 		}
 		if pin, _ := e.Pin(model.PinUndo); pin.Extra && c.Now().Sub(pin.CreatedAt) < repairTime {
 			c.saved = append(c.saved, e.Origin)

@@ -210,7 +210,7 @@ func New(a Appliance) *Set {
 		Limits: a.Limits,
 		Me:     a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
-		Vaults: s.Vaults,
+		Vaults: s.Vaults, Source: s.Source,
 	})
 	s.Storage = storage.New(storage.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
