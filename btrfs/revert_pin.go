@@ -44,11 +44,11 @@ func (p *revertPlanner) pinAll(r pinRequest) error {
 		}
 	}
 	slices.Sort(paths)
-	for _, at := range append(paths, r.keep...) {
+	for i, at := range append(paths, r.keep...) {
 		if !isCleanRelative(at) || at == "." {
 			return fail("keep", at, fs.ErrInvalid)
 		}
-		if err := p.checkVacant(at); err != nil {
+		if err := p.checkVacant(at, i < len(paths)); err != nil {
 			return err
 		}
 		if _, err := p.pin(at); err != nil {
@@ -110,8 +110,9 @@ func (t fileTree) resolve(parts []string) ([]fullInode, error) {
 	return found, nil
 }
 
-// checkVacant verifies that the snapshot has at most an empty directory at a path, and no file on the way.
-func (p *revertPlanner) checkVacant(at string) error {
+// checkVacant verifies that the snapshot has at most an empty directory at a path, and no file on the way. Where a
+// subvolume exists, it may have a tree of directories, which a restore creates to reach the subvolumes further in.
+func (p *revertPlanner) checkVacant(at string, exists bool) error {
 	parts := strings.Split(at, "/")
 	way, err := p.to.resolve(parts)
 	if err != nil || len(way) == 0 {
@@ -120,10 +121,35 @@ func (p *revertPlanner) checkVacant(at string) error {
 	last := way[len(way)-1]
 	isFile := !last.isDir() && last.number != subvolumeEntry
 	hasEntries := last.isDir() && len(way) == len(parts) && last.size > 0
+	if hasEntries && exists {
+		if hasEntries, err = p.to.hasFiles(last.number); err != nil {
+			return err
+		}
+	}
 	if isFile || hasEntries {
 		return &NestedConflictError{Path: at}
 	}
 	return nil
+}
+
+// hasFiles reports whether there is anything but directories and stubs below a directory.
+func (t fileTree) hasFiles(dir uint64) (bool, error) {
+	for pending := []uint64{dir}; len(pending) > 0; pending = pending[1:] {
+		entries, err := t.list(pending[0])
+		if err != nil {
+			return false, err
+		}
+		for _, entry := range entries {
+			inode, err := t.entryInode(entry.number)
+			if err != nil || inode.isFile() {
+				return inode.isFile(), err
+			}
+			if inode.isDir() {
+				pending = append(pending, inode.number)
+			}
+		}
+	}
+	return false, nil
 }
 
 // pin keeps the live directories along a path in place, and returns the last entry. It does nothing and

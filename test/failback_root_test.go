@@ -84,3 +84,32 @@ func TestFailback_ChangesLockedFiles(t *testing.T) {
 	wantDigest(t, "the failback", filepath.Join(a.pool.Path(), "photos"), digestOf(t, filepath.Join(b.pool.Path(), "photos")))
 	a.inPool("cd photos; lsattr -l log | grep -q Append_Only; lsattr -l fixed | grep -q Immutable")
 }
+
+func TestFailback_ReturnsAPartInsideAReadOnlySnapshot(t *testing.T) {
+	t.Parallel()
+	a, b, _ := twoPaired(t)
+	a.inPool(`cd photos; btrfs subvolume create c; echo old >c/f; btrfs subvolume snapshot c snap
+		mkdir snap/lib; btrfs subvolume create snap/lib/m; btrfs property set -ts snap ro true`)
+	a.must("protect", "--yes")
+	a.must("sync")
+	standIn(a, b, "echo new >photos/snap/lib/m/f")
+	a.must("failback", "photos", "--from", "nas-b", "--yes")
+	a.wantInPool("photos/snap/lib/m/f", "new")
+	a.wantInPool("photos/snap/f", "old")
+}
+
+func TestFailback_ReturnsPartsThatAnEarlierReleaseDoesNotList(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "nas-a", "nas-b")
+	a, b := l.nodes[0], l.nodes[1]
+	a.start()
+	b.startRelease(release829dfe29)
+	pair(a, b)
+	a.makeShares("photos", "photos/raw", "photos/raw/2026")
+	a.must("protect", "--yes")
+	a.must("sync")
+	standIn(a, b, "echo work | tee photos/new photos/raw/new photos/raw/2026/new")
+	a.must("failback", "photos", "--from", "nas-b", "--yes")
+	a.wantInPool("photos/raw/new", "work")
+	a.wantInPool("photos/raw/2026/new", "work")
+}
