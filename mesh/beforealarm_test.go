@@ -148,3 +148,19 @@ func TestRollback_BeforeAlarmReversesAnUndoThatBroughtTheAttackBack(t *testing.T
 		}
 	})
 }
+
+func TestRollback_BeforeAlarmNamesTheStateAfterALargerCleanUp(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, _ map[string]string, _ func()) {
+		a.write("docs", numberedFiles(0, 10, "edited"))
+		time.Sleep(6 * time.Minute)
+		edited := a.shown("docs-nas-b").Base
+		a.write("docs", numberedFiles(10, 105, "encrypted"))
+		time.Sleep(6 * time.Minute)
+		if warnings := fmt.Sprint(a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true})).Warnings); !strings.Contains(warnings, edited) {
+			a.t.Errorf("the warnings %s do not name snapshot %s", warnings, edited)
+		}
+		a.rollBack("docs", edited)
+		a.wantFile("docs", "1", "edited")
+		a.wantFile("docs", "50", "good")
+	})
+}

@@ -113,3 +113,19 @@ func TestRollback_ReportsWhyASnapshotDoesNotArrive(t *testing.T) {
 		a.wantReason(a.tryRollback(control.Rollback{Shares: []string{"photos"}, To: good}), syscall.EPERM)
 	})
 }
+
+func TestFailback_OfAnAttackedShareDoesNotCountAsARollback(t *testing.T) {
+	withQuickStart(t, func(_ *cluster, a, b *member) {
+		a.write("docs", numberedFiles(0, 50, "good"))
+		time.Sleep(6 * time.Minute)
+		standIn(a, b, func() { b.write("docs", numberedFiles(0, 50, "encrypted")) })
+		b.handOverAll(a)
+		a.succeeds(a.tryFailback(b))
+		time.Sleep(time.Minute)
+		if warnings := fmt.Sprint(a.overview().Warnings); strings.Contains(warnings, "since been rolled back") {
+			a.t.Errorf("status calls the attack reversed: %s", warnings)
+		}
+		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+		a.wantFile("docs", "7", "good")
+	})
+}

@@ -71,6 +71,8 @@ type Alarm struct {
 	// of the mass change.
 	Earlier     string `json:"earlier,omitempty"`
 	EarlierLost int64  `json:"earlier_lost,omitempty"`
+	// Later names a snapshot that is pinned too, in case the changes up to it were ordinary work.
+	Later string `json:"later,omitempty"`
 
 	// Reversed means that the share has since been rolled back to the snapshot or further, in place or by a swap.
 	Reversed bool `json:"reversed,omitempty"`
@@ -84,6 +86,7 @@ func Alarms(history []Snapshot) []Alarm {
 			earlier, earlierLost := earlierStart(pin, history[:i])
 			alarms = append(alarms, Alarm{
 				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until, Earlier: earlier, EarlierLost: earlierLost,
+				Later:    laterStart(pin, history[i+1:]),
 				Reversed: isReversedInPlace(s, history[i+1:]) || isReversedBySwap(s, history[i+1:]),
 			})
 		}
@@ -102,6 +105,16 @@ func earlierStart(alarm Pin, before []Snapshot) (name string, lost int64) {
 		}
 	}
 	return "", 0
+}
+
+// laterStart returns Alarm.Later for the pin of an alarm, given the snapshots after it.
+func laterStart(alarm Pin, after []Snapshot) string {
+	for _, s := range after {
+		if pin, isPinned := s.Pin(PinGuard); isPinned && pin.CreatedAt.Equal(alarm.CreatedAt) {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // isReversedInPlace reports whether a rollback has reversed the change after pinned. later lists the snapshots that

@@ -41,8 +41,8 @@ func (r Rollback) Reverses(share btrfs.UUID, s Snapshot) bool {
 // earlier rollback that led to its target. next is zero if it is unknown.
 func (r Rollback) ReversesChange(share btrfs.UUID, pinned, next Snapshot, history []Snapshot) bool {
 	for ; !r.To.IsZero(); r = r.previous(share, history) {
-		isItsCause := next.Provenance.Rollback == r && r.Declines(share, pinned) && !r.BeforeAlarm
-		if isItsCause { // as when an undo brings encrypted files back
+		isItsCause := next.Provenance.Rollback == r && pinned.Origin != r.To && !r.BeforeAlarm
+		if isItsCause { // as when an undo or a failback brings encrypted files back
 			return false
 		}
 		returnsBetween := r.BeforeAlarm && !next.Origin.IsZero() && r.Declines(share, next)

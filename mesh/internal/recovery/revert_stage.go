@@ -195,6 +195,9 @@ func (s *staging) obtain(ctx context.Context, p *revertPlan, step *revertStep, c
 
 func (s *staging) holdOwn(ctx context.Context, p *revertPlan, c storedCopy, tasks []string) (btrfs.UUID, error) {
 	s.releases = append(s.releases, s.Catalog.InUse.Acquire(c.Local))
+	if _, err := p.pool.Subvolume(c.Local); err != nil { // retention may just have deleted it; another place can supply it
+		return btrfs.UUID{}, fmt.Errorf("find local snapshot %s: %w", c.Name, err)
+	}
 	unmodified, err := p.pool.IsAsTaken(ctx, c.source.Source)
 	if err != nil {
 		return btrfs.UUID{}, fmt.Errorf("check local snapshot %s: %w", c.Name, err)

@@ -153,7 +153,9 @@ func (r *rollingBack) beforeAlarm(
 	if root, found := which.find(history); found {
 		deciding := seq.Filter(alarms.own, func(b bound) bool { return b.Snapshot == root.Name })
 		r.noteEarlierStart(share, deciding)
-		r.noteUnjudged(share, root, history, deciding)
+		if later := laterCandidate(root, history, deciding); later != "" {
+			r.result.Notices = append(r.result.Notices, Notice{Kind: UnjudgedSnapshot, Share: share, Snapshot: later})
+		}
 		which.partsUntil = lastGoodMoment(root, history, open, alarms.nested)
 		return which, true, nil
 	}
@@ -175,19 +177,20 @@ func (r *rollingBack) noteEarlierStart(share string, bounds []bound) {
 	}
 }
 
-// noteUnjudged names a snapshot after root if no place with an alarm has seen it or an earlier one.
-func (r *rollingBack) noteUnjudged(share string, root model.Snapshot, history []model.Snapshot, bounds []bound) {
-	var later model.Snapshot
+// laterCandidate names a snapshot after root that may precede the attack too: one that a guard has pinned for that
+// reason, or one that comes before all that the guards have seen. It returns "" if there is none.
+func laterCandidate(root model.Snapshot, history []model.Snapshot, bounds []bound) (name string) {
+	if i := slices.IndexFunc(bounds, func(b bound) bool { return b.Later != "" }); i >= 0 {
+		return bounds[i].Later
+	}
 	for _, b := range bounds {
 		s, found := b.unjudged(root, history)
 		if !found {
-			return
+			return ""
 		}
-		later = s
+		name = s.Name
 	}
-	if later.Name != "" {
-		r.result.Notices = append(r.result.Notices, Notice{Kind: UnjudgedSnapshot, Share: share, Snapshot: later.Name})
-	}
+	return name
 }
 
 // lastGoodMoment returns the time up to which the parts of a share are presumed good, if root is its last good
