@@ -138,11 +138,26 @@ func TestPresence_ToleratesHighLatency(t *testing.T) {
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 		f.delay.Store(int64(400 * time.Millisecond))
 		time.Sleep(10 * time.Minute)
-		for _, m := range f.nodes {
-			if m.logContains("appliance offline") {
-				f.t.Errorf("%s reported a peer offline", m.name)
-			}
-		}
-		f.wantSeen(0, control.Online, f.nodes, f.nodes)
+		f.wantNeverOffline()
 	})
+}
+
+// A new member may hear from gossip that a peer is alive before it receives that peer's addresses.
+func TestPresence_NobodyIsOfflineWhileMembersJoin(t *testing.T) {
+	skipIfRace(t)
+	withMesh(t, 10, func(f *cluster) {
+		time.Sleep(10 * time.Second)
+		f.wantNeverOffline()
+	})
+}
+
+// wantNeverOffline checks that all nodes are online, and that none has reported a peer offline.
+func (f *cluster) wantNeverOffline() {
+	f.t.Helper()
+	for _, m := range f.nodes {
+		if m.logContains("appliance offline") {
+			f.t.Errorf("%s reported a peer offline", m.name)
+		}
+	}
+	f.wantSeen(0, control.Online, f.nodes, f.nodes)
 }

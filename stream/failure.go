@@ -67,10 +67,18 @@ func (e *Endpoint) Incompatible(peer certs.ID) (wire.Range, bool) {
 }
 
 // UnansweredAt returns when the latest attempt to connect to peer began, if the peer answered on no
-// path. Otherwise it returns the zero time.
+// path. Otherwise it returns the zero time. An attempt that lacked an address counts only until one is known.
 func (e *Endpoint) UnansweredAt(peer certs.ID) time.Time {
-	if last := e.failures.of(peer); unanswered(last.err) {
-		return last.began
+	last := e.failures.of(peer)
+	isOutdated := triedNothing(last.err) && len(e.c.Addresses(peer)) > 0
+	if isOutdated || !unanswered(last.err) {
+		return time.Time{}
 	}
-	return time.Time{}
+	return last.began
+}
+
+// triedNothing reports whether a dial failed because the peer had no known address.
+func triedNothing(err error) bool {
+	unreachable, ok := errors.AsType[*UnreachableError](err)
+	return ok && len(unreachable.Tried) == 0
 }

@@ -61,3 +61,22 @@ func TestEndpoint_IdentifiesProtocol1(t *testing.T) {
 		}
 	})
 }
+
+func TestUnansweredAt_ForgetsDialWithoutAddressOnceOneIsKnown(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
+		t.Helper()
+		self, peer := f.nodes[0], f.nodes[1]
+		self.peers = func(certs.ID) []string { return nil }
+		if _, err := self.Ping(t.Context(), peer.id); err == nil || self.UnansweredAt(peer.id).IsZero() {
+			t.Fatalf("Ping without an address = %v, want an unanswered dial", err)
+		}
+
+		self.peers = func(certs.ID) []string { return []string{f.spare.LocalAddr().String()} }
+		if at := self.UnansweredAt(peer.id); !at.IsZero() {
+			t.Errorf("UnansweredAt = %v, although the address was never tried", at)
+		}
+		if _, err := self.Ping(t.Context(), peer.id); err == nil || self.UnansweredAt(peer.id).IsZero() {
+			t.Errorf("Ping of a silent address = %v, want an unanswered dial", err)
+		}
+	})
+}

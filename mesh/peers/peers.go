@@ -163,7 +163,10 @@ func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) {
 	answering := s.Gossip.Answering()
 	for _, m := range members {
 		l, linked := links[m.ID]
-		unanswered := s.Net.UnansweredAt(m.ID)
+		var unanswered time.Time
+		if m.HasDescription { // the addresses of a new member arrive after its admission
+			unanswered = s.Net.UnansweredAt(m.ID)
+		}
 		before, view := s.Change(m.ID, func(v *View) {
 			v.poll(l, linked, answering[m.ID], unanswered, now)
 		})
