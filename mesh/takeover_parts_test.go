@@ -129,3 +129,28 @@ func TestFailback_OfAnAttackedShareDoesNotCountAsARollback(t *testing.T) {
 		a.wantFile("docs", "7", "good")
 	})
 }
+
+func TestHandover_RepeatedLeavesAnExcludedPartOut(t *testing.T) {
+	policies := map[string]control.SetPolicy{
+		"all shares":  {Exclude: []string{"photos/raw"}},
+		"named share": {Shares: []string{"photos"}, Exclude: []string{"photos/raw"}},
+	}
+	for name, policy := range policies {
+		t.Run(name, func(t *testing.T) {
+			withUncheckedCluster(t, 2, func(f *cluster) {
+				a, b := f.nodes[0], f.nodes[1]
+				pairNodes(a, b)
+				a.newShare("photos", map[string]string{"one": "good"})
+				a.newShare("photos/raw", map[string]string{"two": "private"})
+				a.newShare("photos/raw/2026", map[string]string{"three": "private"})
+				a.protect(policy)
+				a.handOverAll(b)
+				time.Sleep(11 * time.Minute)
+				a.handOverAll(b)
+				if tasks := a.overview().Send; len(tasks) != 1 {
+					a.t.Errorf("nas-a has %d tasks, want only that of photos", len(tasks))
+				}
+			})
+		})
+	}
+}

@@ -87,9 +87,11 @@ func TestProtection_NestedSubvolume(t *testing.T) {
 	wantShares("safe", a, b)
 	mustRun(t, "btrfs", "subvolume", "create", share+"/raw")
 	wantShares("incomplete", a, b)
-	out := a.must("task", "handover", "photos-nas-b")
-	if strings.Contains(out, "has a complete copy") || !strings.Contains(out, "omits") {
-		t.Errorf("the handover printed:\n%s", out)
+	for _, attempt := range []string{"first", "repeated"} {
+		out := a.must("task", "handover", "photos-nas-b")
+		if strings.Contains(out, "has a complete copy") || !strings.Contains(out, "omits") {
+			t.Errorf("the %s handover printed:\n%s", attempt, out)
+		}
 	}
 	mustRun(t, "mv", share, share+"-renamed")
 	a.must("task", "takeback", "photos-nas-b")

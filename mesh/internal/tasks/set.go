@@ -87,7 +87,11 @@ func (svc *Service) omittedFrom(ctx context.Context, set tree) ([]string, error)
 	first := set.tasks[0]
 	var wanted []string
 	for _, t := range report.Tasks {
-		if t.Pool != first.Pool || t.Kind != lifecycle.Replicate || !t.Phase.Runs() || t.Drift == inventory.Deleted {
+		// The tasks of the tree stop running as soon as they have handed over.
+		isInTree := slices.ContainsFunc(set.tasks, func(own state.Task) bool { return own.Name == t.Name })
+		isReplicating := t.Pool == first.Pool && t.Kind == lifecycle.Replicate && t.Phase.Runs()
+		isRelevant := isInTree || isReplicating
+		if !isRelevant || t.Drift == inventory.Deleted {
 			continue
 		}
 		wanted = append(wanted, t.ShareName)
