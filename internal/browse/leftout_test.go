@@ -95,3 +95,18 @@ func TestRestore_MissingPutsNoDatabaseBesideANewerJournal(t *testing.T) {
 		t.Errorf("the share has %s", got)
 	}
 }
+
+func TestRestore_SuggestsNoVersionThatARollbackRejected(t *testing.T) {
+	f := newFixture(t, "echo first >a", "echo good >a", "echo encrypted >a", "echo good >a")
+	share := btrfs.UUID{99}
+	rollback := model.Rollback{To: btrfs.UUID{2}, Share: share, Sequence: 2, Left: 3}
+	for i, p := range []model.Provenance{{Sequence: 1}, {Sequence: 2}, {Sequence: 3}, {Sequence: 4, Rollback: rollback}} {
+		f.setProvenance(i, p)
+		f.local.snapshots[i].Share = share
+	}
+	f.shell(f.share, "cp -p "+f.dirs[btrfs.UUID{4}]+"/a .")
+	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/a", Missing: true, Overwrite: true})
+	if rejected := btrfs.SnapshotName(december(3)); err == nil || strings.Contains(control.AsError(err).Text(), rejected) {
+		t.Errorf("the restore ended with %v, want a refusal that does not suggest snapshot %s", err, rejected)
+	}
+}

@@ -36,13 +36,20 @@ func (s selection) equalsLive(ctx context.Context) bool {
 	return err == nil && stored == now.Digest
 }
 
-// previousVersion returns the newest snapshot before the selected one in which the file differs, or nil.
+// previousVersion returns the newest snapshot before the selected one in which the file differs, or nil. It passes
+// over the states that a rollback rejected.
 func (s selection) previousVersion(ctx context.Context) *snapshot {
 	h := s.history
 	isSelected := func(one sighting) bool { return one.snapshot == s.root.snapshot }
 	for _, v := range h.mergeEqual(ctx, groupIdentical(h.stat(ctx, StatQuery{Path: h.path}, (*holder).has))) {
-		if !slices.ContainsFunc(v, isSelected) && v[0].snapshot.age > s.root.snapshot.age && !v[0].snapshot.isUnfinished() {
-			return v[0].snapshot
+		if slices.ContainsFunc(v, isSelected) {
+			continue
+		}
+		for _, seen := range v {
+			isAccepted := !seen.snapshot.isUnfinished() && !h.isRejected(seen.snapshot)
+			if isAccepted && seen.snapshot.age > s.root.snapshot.age {
+				return seen.snapshot
+			}
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 func FileRestored(r control.FileRestore) string {
 	switch {
 	case r.Unchanged:
-		return r.To + " is the same as its only version, so there is nothing to restore"
+		return r.To + " is the same as its newest version, so there is nothing to restore"
 	case r.MissingOnly && r.MissingPaths == 0:
 		return "Nothing is missing in " + r.To
 	case r.MissingOnly:
