@@ -108,4 +108,7 @@ func TestRollback_StopsForAnImageThatTheKernelHolds(t *testing.T) {
 	mustRun(t, "mount", "-o", "loop", filepath.Join(share, "disk.img"), mount)
 	t.Cleanup(func() { mustRun(t, "umount", mount) })
 	a.refuses(control.ExitConflict, "disk.img", "rollback", "photos", "--to", good, "--yes")
+	for _, name := range []string{"photos/disk.img", "photos"} {
+		a.refuses(control.ExitConflict, "disk.img is open", "restore", name, "--at", good, "--overwrite")
+	}
 }

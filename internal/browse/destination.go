@@ -122,6 +122,9 @@ func (d destination) explain(err error) error {
 		return err
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return fail.NoSpaceToRestore(d.name, path.Dir(d.name))
+	case errors.Is(err, filetree.ErrUnsaved):
+		return control.Errorf(control.CodeShareInUse, "cannot overwrite %s: %s.", d.name, control.EscapePath(err.Error())).
+			Fact("stop the programs that write there and repeat the command, or restore to a new place with --to")
 	}
 	return fail.BadDestination(d.name, control.EscapePath(err.Error()))
 }

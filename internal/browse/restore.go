@@ -139,7 +139,8 @@ type restoring struct {
 	browser  *Browser
 	accept   tolerance
 	dest     destination
-	undoable bool // see control.RestoreFile
+	undoable bool      // see control.RestoreFile
+	savedAt  time.Time // see filetree.Writer
 	room     room
 
 	kept        *filetree.Kept // of the destination
@@ -164,7 +165,7 @@ func (r *restoring) warn(warning string) {
 
 func (r *restoring) run(ctx context.Context) error {
 	if r.dest.Exists { // before the staging directory would become part of the snapshot
-		if err := r.saveDestination(ctx); err != nil {
+		if err := r.saveBeforeOverwrite(ctx); err != nil {
 			return err
 		}
 	}
@@ -176,6 +177,7 @@ func (r *restoring) write(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	w.SavedAt = r.savedAt
 	r.kept = filetree.NewKept(r.dest.Destination, ctx.Err)
 	defer func() { err = r.settleKept(ctx, r.kept, errors.Join(err, w.Close())) }()
 	if err := r.createParents(ctx, w); err != nil {
@@ -345,6 +347,7 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err 
 	if err != nil {
 		return err
 	}
+	w.SavedAt = r.savedAt
 	kept := r.kept
 	if r.dest.Exists { // it goes straight into the live tree
 		kept = filetree.NewKept(dest, ctx.Err)

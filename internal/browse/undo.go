@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/filetree"
 	"btrmesh/mesh/control"
 )
 
@@ -35,6 +36,22 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 	}
 	return control.Errorf(control.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
 		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
+}
+
+// saveBeforeOverwrite keeps the state of the destination. An undoable restore then replaces no file with later writes.
+func (r *restoring) saveBeforeOverwrite(ctx context.Context) error {
+	if !r.undoable {
+		return r.saveDestination(ctx)
+	}
+	if err := r.dest.CheckClosed(); err != nil { // before a large image is fetched
+		return err
+	}
+	if err := r.saveDestination(ctx); err != nil {
+		return err
+	}
+	now, err := filetree.FileTime() // afterwards, because the hooks of a snapshot may write to the share
+	r.savedAt = now
+	return err
 }
 
 // saveBeforeRefill keeps the state to which a rollback can return after missing entries have been added.

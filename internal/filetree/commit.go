@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,6 +17,9 @@ import (
 func (w *Writer) Commit() error {
 	staged, live := w.staging.content(), w.dest.node
 	if !w.dest.IsDir {
+		if err := live.checkSaved(live.name, w.SavedAt); err != nil {
+			return err
+		}
 		err := rename(staged, live, w.dest.Exists)
 		if w.fidelity.refusesName(err) && !errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%w: %w", ErrCannotStore, err)
@@ -25,7 +29,7 @@ func (w *Writer) Commit() error {
 		}
 		return errors.Join(w.Close(), w.syncDir(live.dir))
 	}
-	for _, m := range []merger{{checkOnly: true}, {fidelity: w.fidelity}} {
+	for _, m := range []merger{{checkOnly: true, savedAt: w.SavedAt}, {fidelity: w.fidelity}} {
 		if err := m.merge(staged, live, w.root.Path); err != nil {
 			return err
 		}
@@ -86,6 +90,7 @@ func renameIfFree(from, to node) error {
 // merger moves a staged tree into a live one.
 type merger struct {
 	checkOnly bool
+	savedAt   time.Time // see Writer
 	fidelity  fidelity
 }
 
@@ -106,7 +111,7 @@ func (m merger) merge(staged, live node, name string) error {
 	case exists && isDir(to):
 		return m.mergeDir(staged, live, name)
 	case m.checkOnly:
-		return nil
+		return live.checkSaved(name, m.savedAt)
 	}
 	return rename(staged, live, exists)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -25,6 +26,10 @@ type Totals struct {
 type Writer struct {
 	Totals
 	Lost Losses
+
+	// SavedAt is the FileTime at which the destination was saved in a snapshot. Unless it is zero, Commit refuses to replace
+	// a file that may have later writes, with ErrUnsaved.
+	SavedAt time.Time
 
 	dest    *Destination
 	root    Entry
