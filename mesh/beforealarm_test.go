@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 )
 
@@ -163,4 +165,126 @@ func TestRollback_BeforeAlarmNamesTheStateAfterALargerCleanUp(t *testing.T) {
 		a.wantFile("docs", "1", "edited")
 		a.wantFile("docs", "50", "good")
 	})
+}
+
+// rollBackUnderAttack encrypts docs and rolls it back. Before that has finished, the attack encrypts some files again.
+func (m *member) rollBackUnderAttack(files int) control.ShareOperation {
+	m.t.Helper()
+	m.write("docs", numberedFiles(0, 105, "encrypted"))
+	time.Sleep(6 * time.Minute)
+	m.fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Pause: time.Minute})
+	var result control.ShareOperation
+	var rollback sync.WaitGroup
+	rollback.Go(func() { result = m.tryRollback(control.Rollback{BeforeAlarm: true}) })
+	time.Sleep(30 * time.Second)
+	m.write("docs", numberedFiles(0, files, "encrypted again"))
+	rollback.Wait()
+	return result
+}
+
+func TestRollback_StopsWhileTheAttackContinues(t *testing.T) {
+	for name, repeat := range map[string]control.Rollback{
+		"repeated": {BeforeAlarm: true},
+		"resumed":  {Shares: []string{"docs"}, Resume: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withUnequalPlaces(t, func(a, _ *member, good map[string]string, _ func()) {
+				a.wantRefusal(a.rollBackUnderAttack(105), control.CodeRestoreIncomplete)
+				time.Sleep(6 * time.Minute)
+				if warnings := fmt.Sprint(a.overview().Warnings); strings.Contains(warnings, "since been rolled back") {
+					a.t.Errorf("status calls the attack reversed: %s", warnings)
+				}
+				a.succeeds(a.tryRollback(repeat))
+				a.wantExactly("docs", good)
+			})
+		})
+	}
+}
+
+func TestRollback_BeforeAlarmReversesAnAttackThatOutlastedARollback(t *testing.T) {
+	for name, test := range map[string]struct {
+		encrypted int // in the end
+		pause     time.Duration
+	}{
+		"before the next run":          {105, 0},
+		"after another alarm":          {105, 6 * time.Minute},
+		"mass change only in two sums": {40, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withUnequalPlaces(t, func(a, _ *member, good map[string]string, _ func()) {
+				a.succeeds(a.rollBackUnderAttack(20))
+				time.Sleep(time.Minute)
+				a.write("docs", numberedFiles(20, test.encrypted, "encrypted again"))
+				time.Sleep(test.pause)
+				a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+				a.wantExactly("docs", good)
+			})
+		})
+	}
+}
+
+func TestRollback_BeforeAlarmReportsFilesThatChangedDuringARollback(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, good map[string]string, _ func()) {
+		first := a.succeeds(a.rollBackUnderAttack(20)).Shares[0]
+		time.Sleep(6 * time.Minute)
+		repeated := a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true})).Shares[0]
+		for _, change := range []control.ShareChange{first, repeated} {
+			warnings := fmt.Sprint(change.Warnings)
+			if !strings.Contains(warnings, "20 files") || !strings.Contains(warnings, "--to "+first.Snapshot) {
+				a.t.Errorf("the warnings %s do not lead back to snapshot %s", warnings, first.Snapshot)
+			}
+		}
+		a.rollBack("docs", first.Snapshot)
+		a.wantExactly("docs", good)
+	})
+}
+
+// attackAndStopFastPlace leaves the last good snapshot of docs only on b, which is off. It returns the snapshot's name.
+func attackAndStopFastPlace(a, b *member, runSlow func()) string {
+	a.t.Helper()
+	last := a.shown("docs-nas-b").Base
+	for i := range 3 {
+		a.write("docs", numberedFiles(0, 105, fmt.Sprint("encrypted ", i)))
+		time.Sleep(6 * time.Minute)
+		runSlow()
+	}
+	b.crash()
+	time.Sleep(time.Minute)
+	return last
+}
+
+func TestRollback_BeforeAlarmRefusesWhileANewerPinIsOutOfReach(t *testing.T) {
+	withUnequalPlaces(t, func(a, b *member, good map[string]string, runSlow func()) {
+		last := attackAndStopFastPlace(a, b, runSlow)
+		refused := a.tryRollback(control.Rollback{BeforeAlarm: true})
+		a.wantRefusal(refused, control.CodePeerUnreachable)
+		if text := refused.Error.Text(); !strings.Contains(text, last) || !strings.Contains(text, "--allow-missing") {
+			a.t.Errorf("the error does not name snapshot %s and the way around it: %s", last, text)
+		}
+		b.start()
+		time.Sleep(6 * time.Minute)
+		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+		a.wantExactly("docs", good)
+	})
+}
+
+func TestRollback_BeforeAlarmNamesTheNewerPinThatItPassesOver(t *testing.T) {
+	for name, isAway := range map[string]bool{"allowed": false, "away on purpose": true} {
+		t.Run(name, func(t *testing.T) {
+			withUnequalPlaces(t, func(a, b *member, _ map[string]string, runSlow func()) {
+				last := attackAndStopFastPlace(a, b, runSlow)
+				if isAway {
+					_, err := a.ArchiveTask(a.ctx(), control.TaskRequest{Task: "docs-nas-b"})
+					a.check(err)
+				}
+				request := control.Rollback{BeforeAlarm: true, AllowMissing: !isAway}
+				if warnings := fmt.Sprint(a.succeeds(a.tryRollback(request)).Warnings); !strings.Contains(warnings, last) {
+					a.t.Errorf("the warnings %s do not name snapshot %s", warnings, last)
+				}
+				time.Sleep(6 * time.Minute)
+				a.succeeds(a.tryRollback(request))
+				a.wantExactly("docs", numberedFiles(0, 100, "good"))
+			})
+		})
+	}
 }

@@ -1,6 +1,10 @@
 package mesh
 
 import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -119,5 +123,45 @@ func TestFailover_HintsAtPromoteIfTheNameIsTaken(t *testing.T) {
 			b.t.Errorf("the hints are %q, want %q", hints, want)
 		}
 		b.wantFile("docs", "letter", "own")
+	})
+}
+
+func TestRollback_NamesThePinOfFilesThatWereSavedDuringAnInterruption(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, _ *member) {
+		stopHalfWay(a, spoilTree(a))
+		a.write("photos", map[string]string{"meanwhile": "work"})
+		a.crash()
+		a.start()
+		time.Sleep(time.Minute)
+		a.wantGoodTree()
+
+		resumed := a.succeeds(a.tryRollback(control.Rollback{Shares: []string{"photos"}, Resume: true})).Shares[0]
+		pinned := regexp.MustCompile(`\d{8}T[\d.]+Z`).FindString(fmt.Sprint(resumed.Warnings))
+		if pinned == "" {
+			a.t.Fatalf("the warnings %q name no snapshot", resumed.Warnings)
+		}
+		if warnings := fmt.Sprint(a.undoRollback("photos").Warnings); !strings.Contains(warnings, pinned) {
+			a.t.Errorf("the warnings of the undo, %s, do not name snapshot %s", warnings, pinned)
+		}
+		a.rollBack("photos", pinned)
+		a.wantFile("photos", "meanwhile", "work")
+	})
+}
+
+func TestSync_FailsForAShareWhoseRollbackHasStopped(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, _ *member) {
+		stopHalfWay(a, spoilTree(a))
+		ctx, cancel := context.WithTimeout(a.ctx(), time.Minute)
+		defer cancel()
+		var result control.Sync
+		a.check(a.Sync(ctx, control.SyncShares{}, func(progress control.Sync) error {
+			result = progress
+			return nil
+		}))
+		if result.Error == nil || !strings.Contains(result.Error.Text(), "--resume") {
+			a.t.Errorf("sync ended with %+v, want the hint to resume", result)
+		}
+		a.succeeds(a.tryRollback(control.Rollback{Shares: []string{"photos"}, Resume: true}))
+		a.wantSynced()
 	})
 }

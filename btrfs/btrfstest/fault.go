@@ -53,7 +53,7 @@ type Fault struct {
 	Bytes int64 // Send, Receive and Revert only: fail after this many bytes; shorter ones succeed
 	Late  bool  // fail after doing the work, as if the reply were lost
 
-	Pause time.Duration // not for Send, Receive and Revert: wait after the work, so that others see its result first
+	Pause time.Duration // not for Send and Receive: wait after the work, so that others see its result first
 }
 
 // faults counts calls and matches them against injected faults. It is safe for concurrent use. The

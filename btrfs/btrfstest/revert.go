@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -139,6 +140,7 @@ func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (
 			r.Progress(int64(i+1), int64(len(plan.names)))
 		}
 	}
+	time.Sleep(fault.Pause) //nolint:forbidigo // the delay is the fault
 	if err := fault.late(); err != nil {
 		return btrfs.Reversion{}, err
 	}

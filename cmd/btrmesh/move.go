@@ -19,7 +19,7 @@ func rollbackCommand() *cli.Command {
 			flagBeforeAlarm.define("return to the state before the last mass change"),
 			flagUndo.define("return to the state before the last rollback"),
 			flagResume.define("finish a rollback or failback that has stopped half-way"),
-			flagAllowMissing.define("leave a nested subvolume as it is if no copy of it is found"),
+			flagAllowMissing.define("leave a nested subvolume without a copy as it is, and pass over a newer pin that is out of reach"),
 			noLimitFlag(),
 		},
 	}.command()

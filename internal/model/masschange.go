@@ -22,6 +22,12 @@ func (t Threshold) IsReached(lost, files int64) bool {
 	return t > 0 && lost >= MinLostFiles && lost*100 >= files*int64(t)
 }
 
+// IsNearlyAll reports whether part is so much of a loss that the rest counts as ordinary work.
+func IsNearlyAll(part, loss int64) bool {
+	const percent = 95
+	return part >= loss*percent/100
+}
+
 // GuardSetting is the owner's exception for one replica. The zero value leaves the guard to the replica's grant. It is
 // stored as JSON, so its fields may only be added to.
 type GuardSetting struct {

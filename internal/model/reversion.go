@@ -114,6 +114,9 @@ type RevertedPart struct {
 	To    btrfs.UUID `json:"to,omitzero"`
 	Saved btrfs.UUID `json:"saved,omitzero"`
 
+	// Altered counts the files of To that programs had changed or deleted again when a rollback finished.
+	Altered int64 `json:"altered,omitempty"`
+
 	// The later snapshots of the subvolume carry these.
 	Rollback Rollback   `json:"rollback,omitzero"`
 	Forks    Forks      `json:"forks,omitempty"`

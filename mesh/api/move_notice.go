@@ -29,11 +29,16 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 	case recovery.WritesLeft:
 		return "these stay as programs saved or deleted them meanwhile: " + control.EscapePath(btrfs.Some(n.Names)), true
 	case recovery.ChangedSinceRollback:
-		return fmt.Sprintf("%s of %s changed after its rollback, too few for a mass change. To discard that as well, run: ",
+		return fmt.Sprintf("%s of %s changed during or after its rollback, too few for a mass change. To discard that as well, run: ",
 			control.Count(int64(n.Count), "file"), subject) + shell.Command("sudo btrmesh rollback %s --to %s", subject, n.Snapshot), true
 	case recovery.UnjudgedSnapshot:
 		return fmt.Sprintf("snapshot %s of %s is newer and may also precede the mass change; if it is intact, choose it with --to",
 			n.Snapshot, subject), true
+	case recovery.PinOutOfReach:
+		return fmt.Sprintf("%s cannot be searched, and has pinned a newer state of %s. Once it is back, you can run: ", n.Appliance, subject) +
+			shell.Command("sudo btrmesh rollback %s --to %s", subject, n.Snapshot), true
+	case recovery.InterimPins:
+		return "any files that programs saved while it was unfinished are pinned as snapshot " + strings.Join(n.Names, ", "), true
 	case recovery.EarlierStart:
 		return fmt.Sprintf("at least %s of %s had changed before that state; if the attack began there, choose snapshot %s with --to",
 			control.Count(int64(n.Count), "file"), subject, n.Snapshot), true

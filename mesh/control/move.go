@@ -10,7 +10,9 @@ type Rollback struct {
 	Undo        bool     `json:"undo,omitempty"`         // the state before the last rollback
 	Resume      bool     `json:"resume,omitempty"`       // finish a rollback or failback that has stopped half-way
 
-	AllowMissing bool `json:"allow_missing,omitempty"` // leave a nested subvolume as it is if it cannot be rolled back
+	// AllowMissing leaves a nested subvolume as it is if it cannot be rolled back. With BeforeAlarm, it also passes over
+	// a newer pin in a place that cannot be searched.
+	AllowMissing bool `json:"allow_missing,omitempty"`
 	Bandwidth
 	Dry
 }

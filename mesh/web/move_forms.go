@@ -111,6 +111,9 @@ func (s *Server) rollBack(r *http.Request) (*form, error) {
 		})
 	}
 	missing := checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing)
+	if req.BeforeAlarm {
+		missing.Help = "This also accepts an older restore point if a place that has pinned a newer one cannot be reached."
+	}
 	missing.Advanced = true
 	f.Fields = append(f.Fields, missing, noLimitField(&req.NoLimit))
 	selection := selectionOf(r.Form)

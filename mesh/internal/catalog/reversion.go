@@ -56,12 +56,18 @@ func (list Reversions) Pending(share btrfs.UUID) (model.Reversion, bool) {
 
 // Last returns what the last finished reversion that changed a live subvolume did to it.
 func (list Reversions) Last(share btrfs.UUID) (model.RevertedPart, bool) {
+	r, _ := list.LastChanging(share)
+	return r.Part(share)
+}
+
+// LastChanging returns the last finished reversion that changed a live subvolume.
+func (list Reversions) LastChanging(share btrfs.UUID) (model.Reversion, bool) {
 	for _, r := range slices.Backward(list) {
 		if part, isPart := r.Part(share); isPart && r.Finished && !part.To.IsZero() {
-			return part, true
+			return r, true
 		}
 	}
-	return model.RevertedPart{}, false
+	return model.Reversion{}, false
 }
 
 // needed returns the local UUIDs of the snapshots that unfinished reversions read.

@@ -5,17 +5,11 @@ import (
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
-
-// isExcused reports whether the owner expects the target of a task to be unavailable at times.
-func isExcused(writer inventory.Task) bool {
-	return writer.Settings.MayBeAway() || writer.Phase == task.Archived
-}
 
 // asTargetOf adds what is known about a location that a task writes. One that is out of reach for good stays empty.
 func asTargetOf(writer inventory.Task, location browse.Location, extent browse.Extent) browse.Location {
-	location.Excused = isExcused(writer)
+	location.Excused = writer.IsExcused()
 	if !location.Extent.Empty {
 		location.Extent = extent
 	}

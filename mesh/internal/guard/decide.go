@@ -60,13 +60,12 @@ func decide(t model.Threshold, baselines []baseline, alarms int, now time.Time) 
 // last snapshot that only added files to it. It also pins the oldest, in case the small loss in
 // between was the start of the attack, and the newest, which has the latest work.
 func alarmPins(tripped []baseline, now time.Time) []newPin {
-	const nearlyAll = 95 // percent
 	var best baseline
 	var most int64
 	for _, b := range tripped {
 		b = b.latest()
 		most = max(most, b.certainLoss())
-		if b.lost >= most*nearlyAll/100 {
+		if model.IsNearlyAll(b.lost, most) {
 			best = b
 		}
 	}

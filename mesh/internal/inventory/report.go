@@ -225,6 +225,9 @@ type Route struct {
 // Route returns the route of the replica that t writes.
 func (t Task) Route() Route { return Route{t.Share.Appliance, t.Target, t.TargetPool, t.Key} }
 
+// IsExcused reports whether the owner expects the target of t to be unavailable at times.
+func (t Task) IsExcused() bool { return t.Settings.MayBeAway() || t.Phase == task.Archived }
+
 // Route returns the route by which tasks reach c.
 func (c Copy) Route() Route { return Route{c.ID.Source, c.ID.Holder, c.PoolName, c.ID.Key} }
 

@@ -14,27 +14,27 @@ func (f *finder) massChangeBefore(s model.Snapshot) string {
 	tasks := f.tasksOf(s)
 	history := f.history(s.Share, tasks)
 	var bounds []bound
-	add := func(alarms []model.Alarm, place inventory.ReplicaID, there []model.Snapshot) {
+	add := func(alarms []model.Alarm, in inventory.Copy, there []model.Snapshot) {
 		for _, alarm := range seq.Filter(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange }) {
-			bounds = append(bounds, bound{Alarm: alarm, place: place, history: there})
+			bounds = append(bounds, bound{Alarm: alarm, copy: in, history: there})
 		}
 	}
 	listed := map[inventory.ReplicaID]bool{}
 	for _, at := range f.shelves {
 		if at.HasShare(s.Share) || slices.ContainsFunc(tasks, at.isWrittenBy) {
 			listed[at.Copy.ID] = true
-			add(alarmsOf(at.Copy), at.Copy.ID, f.records(at))
+			add(alarmsOf(at.Copy), at.Copy, f.records(at))
 		}
 	}
 	for _, c := range f.reported().CopiesOf(s.Share) {
 		if !listed[c.ID] { // its holder was not asked, or is offline
-			add(c.Alarms, c.ID, nil)
+			add(c.Alarms, c, nil)
 		}
 	}
 	unreported := slices.DeleteFunc(model.Alarms(history), func(a model.Alarm) bool {
 		return slices.ContainsFunc(bounds, func(b bound) bool { return b.Snapshot == a.Snapshot })
 	})
-	add(unreported, inventory.ReplicaID{}, history)
+	add(unreported, inventory.Copy{}, history)
 	wasRolledBack := slices.ContainsFunc(history, func(later model.Snapshot) bool { return later.Declines(s) })
 	followsRollback := len(s.Provenance.Forks) > 0 || !s.Provenance.Rollback.To.IsZero()
 	first := s.Name

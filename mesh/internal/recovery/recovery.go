@@ -60,7 +60,7 @@ type Service struct {
 	Deps
 
 	reverting turns.Set // see takeTurn
-	attempted sync.Map  // the shares, by UUID, whose reversion this daemon has worked on
+	attempted sync.Map  // by the UUID of each subvolume that this daemon has tried to revert: the error, if that has stopped
 }
 
 // New returns a Service.

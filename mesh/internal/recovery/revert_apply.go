@@ -155,6 +155,12 @@ func (svc *Service) carryOut(ctx context.Context, a *attempt, p progress) error 
 			return unfinished(pool, r, root.Name, err)
 		}
 	}
+	if r.Kind == model.RolledBack {
+		if err := a.countAltered(ctx); err != nil {
+			return unfinished(pool, r, root.Name, err)
+		}
+		r.Parts = a.Parts
+	}
 	r.Finished = true
 	if err := svc.Catalog.In(pool).NoteReversion(r); err != nil {
 		return unfinished(pool, r, root.Name, err)

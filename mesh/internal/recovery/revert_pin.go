@@ -58,6 +58,21 @@ func snapshotOf(saved []btrfs.Snapshot, live btrfs.Share) (btrfs.UUID, error) {
 	return saved[i].UUID, nil
 }
 
+// interimPins names the snapshots that were pinned while a reversion of the share was unfinished, if there are any.
+func (f *finder) interimPins(r model.Reversion) []Notice {
+	var names []string
+	for _, e := range f.own {
+		isInterim := e.Share == r.Root() && e.Provenance.Unfinished && isNamedBefore(r.Saved, e.Name)
+		if isInterim && slices.ContainsFunc(e.Pins, model.Pin.SavesState) {
+			names = append(names, e.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []Notice{{Kind: InterimPins, Names: names}}
+}
+
 // notices says what became of the writes during an attempt.
 func (a *attempt) notices() []Notice {
 	var notices []Notice
@@ -66,6 +81,11 @@ func (a *attempt) notices() []Notice {
 	}
 	if len(a.left) > 0 {
 		notices = append(notices, Notice{Kind: WritesLeft, Names: slices.Compact(slices.Sorted(slices.Values(a.left)))})
+	}
+	for _, part := range a.Parts {
+		if part.Altered > 0 {
+			notices = append(notices, Notice{Kind: ChangedSinceRollback, Part: partName(part.Path), Snapshot: a.Snapshot, Count: int(part.Altered)})
+		}
 	}
 	return notices
 }

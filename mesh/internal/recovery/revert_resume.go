@@ -60,8 +60,22 @@ func (svc *Service) ResumeReversions(ctx context.Context) error {
 
 // finish carries out a reversion that this daemon has begun or resumed.
 func (svc *Service) finish(ctx context.Context, a *attempt, p progress) error {
-	svc.attempted.Store(a.Root(), true)
-	return svc.carryOut(ctx, a, p)
+	note := func(result error) {
+		for _, part := range a.Parts {
+			svc.attempted.Store(part.Share, result)
+		}
+	}
+	note(nil)
+	err := svc.carryOut(ctx, a, p)
+	note(err)
+	return err
+}
+
+// Stopped returns the error that ended the last attempt to revert a subvolume. It is nil while one is running.
+func (svc *Service) Stopped(share btrfs.UUID) error {
+	result, _ := svc.attempted.Load(share)
+	err, _ := result.(error)
+	return err
 }
 
 // resume finishes an interrupted reversion. Programs may have written to the share since, so it first pins the
@@ -104,6 +118,7 @@ func (svc *Service) resume(ctx context.Context, pool *pools.Pool, r model.Revers
 	if err != nil {
 		return Change{}, unfinished(pool, r, root.Name, err)
 	}
+	svc.Log.Warn("pinned a half-restored share before resuming", "kind", r.Kind, "share", root.Name, "snapshot", a.saved[0].Name)
 	err = svc.finish(ctx, a, p)
 	change.Notices = a.notices()
 	return change, err

@@ -36,7 +36,9 @@ type RollbackRequest struct {
 	Undo        bool
 	Resume      bool
 
-	AllowMissing bool // a nested subvolume that cannot be rolled back stays as it is
+	// AllowMissing leaves a nested subvolume as it is if it cannot be rolled back. With BeforeAlarm, it also passes over
+	// a newer pin in a place that cannot be searched.
+	AllowMissing bool
 }
 
 // Rollback returns the work of making shares equal to earlier snapshots, in place. It checks all shares before it
@@ -236,6 +238,9 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 	}
 	p := &revertPlan{kind: model.RolledBack, pool: in.Pool, finder: in.finder, beforeAlarm: r.req.BeforeAlarm}
 	p.notices = seq.Filter(c.notices(nil, nil), func(n Notice) bool { return n.Kind != PartLeftEmpty })
+	if last, found := in.reversions.Of(live.UUID); found && last.Snapshot == c.root.Name { // the command is repeated
+		p.notices = append(p.notices, in.finder.interimPins(last)...)
+	}
 	r.plans = append(r.plans, p)
 	return true, r.planRevert(ctx, p, in.shares, live, c, accept)
 }
@@ -250,6 +255,10 @@ func (r *rollingBack) resumeShare(ctx context.Context, in rollbackPool, live bou
 	if err != nil {
 		return err
 	}
+	if err := r.readOwn(ctx, in.finder, in.Pool); err != nil { // it has pinned another snapshot
+		return err
+	}
+	change.Notices = append(change.Notices, in.finder.interimPins(pending)...)
 	r.result.Shares = append(r.result.Shares, change)
 	return nil
 }
@@ -259,8 +268,9 @@ func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare, notices ...
 	change := Change{Share: live.Name, Pool: in.Name, Path: live.Path, InPlace: true, Unchanged: true}
 	if last, found := in.reversions.Of(live.UUID); found {
 		change = describeRecorded(in.Pool, live.Share, last)
+		change.Notices = in.finder.interimPins(last)
 	}
-	change.Notices = notices
+	change.Notices = append(change.Notices, notices...)
 	r.result.Shares = append(r.result.Shares, change)
 }
 
@@ -281,7 +291,7 @@ func (r *rollingBack) planUndo(in rollbackPool, live boundShare) error {
 		r.addUnchanged(in, live)
 		return nil
 	}
-	p := &revertPlan{kind: model.Undone, pool: in.Pool, finder: in.finder}
+	p := &revertPlan{kind: model.Undone, pool: in.Pool, finder: in.finder, notices: in.finder.interimPins(last)}
 	for _, part := range last.Parts {
 		name := path.Join(live.Name, part.Path)
 		step := &revertStep{path: part.Path, live: in.shares[name]}

@@ -40,7 +40,7 @@ func massChanges(inv *inventory.Inventory, t inventory.Task) []bound {
 	}
 	for _, c := range copies {
 		for _, alarm := range c.Alarms {
-			bounds = append(bounds, bound{Alarm: alarm, place: c.ID})
+			bounds = append(bounds, bound{Alarm: alarm, copy: c})
 		}
 	}
 	return seq.Filter(bounds, func(b bound) bool { return b.Kind == model.MassChange })
@@ -100,21 +100,31 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 			}
 		}
 		rel, isNested := inside(share, name)
+		altered := in.alterationOf(live.UUID)
 		if len(open) == 0 {
 			loss, err := in.lossSinceReversal(ctx, live.Share)
 			if err != nil {
 				return shareAlarms{}, err
 			}
-			if model.DefaultThreshold.IsReached(loss.Lost, loss.Files) {
+			notice := Notice{Kind: ChangedSinceRollback, Snapshot: loss.Snapshot, Count: int(loss.Lost + altered.files)}
+			if altered.files > 0 {
+				notice.Snapshot = altered.snapshot
+			}
+			if isNested {
+				notice.Part = rel
+			}
+			if loss.Lost > 0 && model.DefaultThreshold.IsReached(loss.Lost+altered.files, loss.Files) {
 				loss.Until = r.Now().Add(model.GuardPinDuration)
 				open = append(open, bound{Alarm: loss})
-			} else if loss.Lost > 0 {
-				notice := Notice{Kind: ChangedSinceRollback, Snapshot: loss.Snapshot, Count: int(loss.Lost)}
-				if isNested {
-					notice.Part = rel
-				}
+			} else if notice.Count > 0 {
 				found.notices = append(found.notices, notice)
 			}
+		}
+		if err := r.checkOutOfReach(in, name, open); err != nil {
+			return shareAlarms{}, err
+		}
+		for i, b := range open {
+			open[i] = altered.extend(b)
 		}
 		if isNested {
 			found.nested = append(found.nested, open...)
@@ -165,6 +175,26 @@ func (r *rollingBack) beforeAlarm(
 	}
 	which.partsUntil = which.Before
 	return which, true, nil
+}
+
+// checkOutOfReach fails if a place that cannot be searched has pinned a state that may be the last before an attack on
+// a subvolume. It only adds a notice if the owner has accepted that, or expects the place to be away.
+func (r *rollingBack) checkOutOfReach(in rollbackPool, share string, open []bound) error {
+	newer, found := outOfReach(open)
+	if !found {
+		return nil
+	}
+	inv := in.finder.reported()
+	c := newer.copy
+	place := r.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
+	if writer, _ := inv.Writer(c.Route()); writer.IsExcused() || r.req.AllowMissing {
+		r.result.Notices = append(r.result.Notices, Notice{Kind: PinOutOfReach, Share: share, Snapshot: newer.Snapshot, Appliance: place})
+		return nil
+	}
+	e := control.Errorf(control.CodePeerUnreachable, "%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.",
+		place, newer.Snapshot, share)
+	return withGaps(e, in.finder.gapsAt(c.ID.Holder, c.PoolName)).
+		Fact("bring that place back and repeat the command; with --allow-missing, it uses an older snapshot")
 }
 
 // noteEarlierStart names an older snapshot if a few changes before the chosen one may be work or the start of the attack.

@@ -10,7 +10,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/state"
@@ -22,9 +21,13 @@ import (
 // bound is a mass-change alarm with the history of the place that raised it.
 type bound struct {
 	model.Alarm
-	place   inventory.ReplicaID // zero for the source's own snapshots
-	history []model.Snapshot    // oldest first; empty if the place cannot be asked
+	copy    inventory.Copy   // zero for the source's own snapshots
+	history []model.Snapshot // oldest first; empty if the place cannot be asked
 }
+
+func (b bound) isLocal() bool { return b.copy.ID == inventory.ReplicaID{} }
+
+func (b bound) isOutOfReach() bool { return !b.isLocal() && len(b.history) == 0 }
 
 func (b bound) raised() time.Time { return b.Until.Add(-model.GuardPinDuration) }
 
@@ -40,7 +43,7 @@ func (b bound) next() (model.Snapshot, bool) {
 // tightens reports whether b shows that the change which raised loose began later than loose says.
 func (b bound) tightens(loose bound) bool {
 	pinned, isListed := Selector{Text: b.Snapshot}.find(b.history)
-	if !isListed || b.place == loose.place || !isNamedBefore(loose.Snapshot, b.Snapshot) {
+	if !isListed || b.copy.ID == loose.copy.ID || !isNamedBefore(loose.Snapshot, b.Snapshot) {
 		return false
 	}
 	// A place whose first copy dates from the middle of an attack has seen less of it.
@@ -72,6 +75,29 @@ func (b bound) unjudged(pinned model.Snapshot, history []model.Snapshot) (model.
 	return model.Snapshot{}, false
 }
 
+// outOfReach returns the bound that would decide, if its place could be asked whether it tightens the others.
+func outOfReach(bounds []bound) (bound, bool) {
+	if len(bounds) == 0 {
+		return bound{}, false
+	}
+	first, _ := lastIncident(bounds)
+	loose := bounds[slices.IndexFunc(bounds, func(b bound) bool { return b.Snapshot == first })]
+	end := loose.raised().UTC().Format(snapshotLayout)
+	if next, isKnown := loose.next(); isKnown {
+		end = next.Name
+	}
+	for _, b := range bounds { // those of one place are in order
+		hasEarlier := slices.ContainsFunc(bounds, func(other bound) bool {
+			return other.copy.ID == b.copy.ID && other.Snapshot == first
+		})
+		isWithin := isNamedBefore(first, b.Snapshot) && isNamedBefore(b.Snapshot, end)
+		if b.isOutOfReach() && isWithin && !hasEarlier {
+			return b, true
+		}
+	}
+	return bound{}, false
+}
+
 // tightest returns the bounds of one subvolume that no other tightens.
 func tightest(bounds []bound) []bound {
 	return seq.Filter(bounds, func(b bound) bool {
@@ -87,9 +113,9 @@ func (in rollbackPool) boundsOf(ctx context.Context, inv *inventory.Inventory, t
 	}
 	own := in.finder.takenOf(tasks[0].Share.Subvolume)
 	for i, b := range bounds {
-		if b.place == (inventory.ReplicaID{}) {
+		if b.isLocal() {
 			bounds[i].history = own
-		} else if n := slices.IndexFunc(in.finder.shelves, func(s *shelf) bool { return s.Copy.ID == b.place }); n >= 0 {
+		} else if n := slices.IndexFunc(in.finder.shelves, func(s *shelf) bool { return s.Copy.ID == b.copy.ID }); n >= 0 {
 			bounds[i].history = in.finder.records(in.finder.shelves[n])
 		}
 	}
@@ -149,6 +175,11 @@ func (in rollbackPool) wasPruned(failure error, compared ...model.Snapshot) bool
 	})
 }
 
+// historyOf returns the snapshots of a live subvolume in all places, oldest first.
+func (in rollbackPool) historyOf(share btrfs.UUID) []model.Snapshot {
+	return in.finder.history(share, in.finder.tasksWhere(func(t state.Task) bool { return t.ShareUUID == share }))
+}
+
 // hasReversed reports whether the share of t has been rolled back past the mass change of an alarm.
 func (in rollbackPool) hasReversed(t inventory.Task, alarm bound) bool {
 	share := t.Share.Subvolume
@@ -160,49 +191,13 @@ func (in rollbackPool) hasReversed(t inventory.Task, alarm bound) bool {
 		return alarm.Reversed && t.Drift == ""
 	}
 	next, _ := alarm.next()
-	history := in.finder.history(share, in.finder.tasksWhere(func(other state.Task) bool { return other.ShareUUID == share }))
+	history := in.historyOf(share)
 	if s, isListed := (Selector{Text: alarm.Snapshot}).find(history); isListed {
 		staysAfterSwap := alarm.Reversed && s.Share != share && last.Rollback.Share == share
 		return staysAfterSwap || last.Rollback.ReversesChange(share, s, next, history)
 	}
-	return alarm.Reversed // its holder is offline
-}
-
-// lossSinceReversal compares a subvolume with its local snapshots since it was last restored. The result counts the
-// largest loss, and names the newest snapshot that precedes all of it.
-func (in rollbackPool) lossSinceReversal(ctx context.Context, live btrfs.Share) (model.Alarm, error) {
-	last, _ := in.reversions.Last(live.UUID)
-	since := seq.Filter(in.finder.takenOf(live.UUID), func(s model.Snapshot) bool { return s.Provenance.Rollback == last.Rollback })
-	if restored, isLocal := in.finder.ownByLocal(last.To); isLocal && len(since) == 0 {
-		since = append(since, restored.Snapshot)
-	}
-	loss := model.Alarm{Kind: model.MassChange}
-	for _, s := range since {
-		lost, files, err := in.countLost(ctx, live, s)
-		if in.wasPruned(err, s) {
-			continue
-		}
-		if err != nil {
-			return model.Alarm{}, fmt.Errorf("compare %s with snapshot %s: %w", live.Name, s.Name, err)
-		}
-		if lost >= loss.Lost {
-			loss = model.Alarm{Kind: model.MassChange, Snapshot: s.Name, Lost: lost, Files: files}
-		}
-	}
-	if loss.Snapshot == "" {
-		return model.Alarm{}, control.Errorf(control.CodeSnapshotNotFound,
-			"%s has been restored, but has no later snapshot that could show whether it is still intact.", live.Name).Hint("sudo btrmesh sync")
-	}
-	return loss, nil
-}
-
-// countLost counts the files of a snapshot that a subvolume lacks or has changed and, if there are any, all of its files.
-func (in rollbackPool) countLost(ctx context.Context, live btrfs.Share, s model.Snapshot) (lost, files int64, err error) {
-	differences, err := in.PlanRevert(ctx, btrfs.RevertRequest{Share: live, To: s.Local})
-	lost = differences.Restored + differences.Replaced
-	if err != nil || lost == 0 {
-		return 0, 0, err
-	}
-	all, err := in.CountChanges(ctx, btrfs.CountRequest{After: s.Local})
-	return lost, all.Added, err
+	// Its holder is offline, and may not know of the rollback.
+	r, _ := in.reversions.LastChanging(share)
+	wasPassedOver := r.Kind == model.RolledBack && isNamedBefore(r.Snapshot, alarm.Snapshot) && isNamedBefore(alarm.Snapshot, r.Saved)
+	return alarm.Reversed || wasPassedOver
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
@@ -185,7 +186,8 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone,
 		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview,
-		MayTakeBack: s.Source.MayTakeBack,
+		MayTakeBack:      s.Source.MayTakeBack,
+		ReversionStopped: func(share btrfs.UUID) error { return s.Recovery.Stopped(share) }, // it is built later
 	})
 	s.Policies = policy.New(policy.Deps{
 		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage,

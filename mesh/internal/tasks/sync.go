@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -123,7 +125,7 @@ func (svc *Service) requestPending(all []Syncing) error {
 func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 	name := one.Task.Name
 	// These are read before the run, so that a run that ends meanwhile is seen.
-	stopped := svc.CheckQueued(name)
+	stopped := cmp.Or(svc.CheckQueued(name), svc.checkNotHalfRestored(one.Task))
 	isLive := svc.isSending(name)
 	step := svc.Steps.Get(name)
 	run, err := svc.runOrLaterFailure(name, one.request.Run)
@@ -154,6 +156,16 @@ func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 		one.Reason = one.request.Waiting
 	case isPlanCurrent && (step.Blocked || step.Kind == plan.Pause):
 		one.State = SyncBlocked
+	}
+	return nil
+}
+
+// checkNotHalfRestored fails if the runs of a task wait for a rollback or failback that only the owner can resume.
+func (svc *Service) checkNotHalfRestored(t state.Task) error {
+	err := svc.ReversionStopped(t.ShareUUID)
+	isWaiting := func(own inventory.Task) bool { return own.Name == t.Name && own.Drift == inventory.Reverting }
+	if err != nil && slices.ContainsFunc(svc.Inventory.ReportOf(svc.Me).Tasks, isWaiting) {
+		return err
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/setting"
@@ -52,6 +53,8 @@ type Deps struct {
 	Preview func(context.Context, state.Task) (runs.Preview, error)
 	// MayTakeBack asks the target of a task whether it still accepts runs.
 	MayTakeBack func(context.Context, state.Task) error
+	// ReversionStopped returns the error that ended the last attempt to revert a subvolume, or nil.
+	ReversionStopped func(share btrfs.UUID) error
 }
 
 // Service manages the tasks of an appliance. Its methods take exact task names.
