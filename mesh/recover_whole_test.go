@@ -85,3 +85,20 @@ func TestRecover_KeepsAtSignsInRelayedNames(t *testing.T) {
 		}
 	})
 }
+
+func TestRecover_ShareWithoutATaskCanBeProtected(t *testing.T) {
+	withRelay(t, func(_ *cluster, a, b, c, d *member) {
+		a.halt()
+		b.halt()
+		time.Sleep(time.Minute)
+		c.replace("nas-a", d)
+		if err := d.recoverAll(); err == nil {
+			d.t.Error("the recovery does not report that the relay was not searched")
+		}
+		c.grant(d)
+		d.protect(control.SetPolicy{})
+		d.write("photos", map[string]string{"new": "work"})
+		time.Sleep(11 * time.Minute)
+		c.wantFile(c.newestPath("photos@nas-d"), "new", "work")
+	})
+}

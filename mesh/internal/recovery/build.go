@@ -40,7 +40,7 @@ type builder struct {
 	changed *receive.Received
 	// keepAncestry makes a salvaged subvolume a snapshot of the damaged one, even if other copies have more.
 	keepAncestry bool
-	promoting    bool
+	isLive       bool // the result takes the place of its original, and is no copy beside it
 
 	// These may be nil.
 	fetched       func(context.Context, model.Snapshot, receive.Received) error // while the received copy exists
@@ -404,7 +404,7 @@ func (a *assembling) noteRestorations() error {
 		}
 		restoration := model.Restoration{
 			Of: one.snapshot.Share, Lineage: one.snapshot.Lineage,
-			Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.promoting,
+			Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.isLive,
 		}
 		if err := a.Catalog.In(a.pool).NoteRestore(one.uuid, restoration); err != nil {
 			return err

@@ -42,7 +42,7 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, as string,
 // promote makes the share that b builds from r the live one.
 func (svc *Service) promote(ctx context.Context, b *builder, r inventory.Replica, dryRun bool) (Restored, error) {
 	b.keepAncestry = true
-	b.promoting = true
+	b.isLive = true
 	b.beforePublish = func(ctx context.Context, subvolumes []placed) error { return markPromoted(ctx, b, r, subvolumes) }
 	c, err := b.plan(ctx)
 	if err != nil {

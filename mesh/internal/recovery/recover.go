@@ -186,7 +186,7 @@ func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*l
 	}
 	defer func() { r.plan.finder.own = nil }()
 	b := &builder{
-		Service: r.Service, finder: r.plan.finder, pool: pool, as: s.name, subject: s.name, accept: r.plan.accept,
+		Service: r.Service, finder: r.plan.finder, pool: pool, as: s.name, subject: s.name, accept: r.plan.accept, isLive: true,
 		choose:   func() (choice, error) { return r.plan.choose(s) },
 		progress: func(_ string, bytes func() int64) { r.operation.CountWith(bytes) },
 		fetched: func(ctx context.Context, snap model.Snapshot, got receive.Received) error {
