@@ -203,18 +203,19 @@ func TestRollback_StopsWhileTheAttackContinues(t *testing.T) {
 
 func TestRollback_BeforeAlarmReversesAnAttackThatOutlastedARollback(t *testing.T) {
 	for name, test := range map[string]struct {
-		encrypted int // in the end
-		pause     time.Duration
+		during, total int // encrypted files
+		pause         time.Duration
 	}{
-		"before the next run":          {105, 0},
-		"after another alarm":          {105, 6 * time.Minute},
-		"mass change only in two sums": {40, 0},
+		"before the next run":       {20, 105, 0},
+		"after another alarm":       {20, 105, 6 * time.Minute},
+		"mass change only in total": {20, 40, 0},
+		"few files during it":       {2, 105, 6 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withUnequalPlaces(t, func(a, _ *member, good map[string]string, _ func()) {
-				a.succeeds(a.rollBackUnderAttack(20))
+				a.succeeds(a.rollBackUnderAttack(test.during))
 				time.Sleep(time.Minute)
-				a.write("docs", numberedFiles(20, test.encrypted, "encrypted again"))
+				a.write("docs", numberedFiles(test.during, test.total, "encrypted again"))
 				time.Sleep(test.pause)
 				a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
 				a.wantExactly("docs", good)
@@ -287,4 +288,35 @@ func TestRollback_BeforeAlarmNamesTheNewerPinThatItPassesOver(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRollback_BeforeAlarmReversesASlowAttackAfterARollback(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, good map[string]string, runSlow func()) {
+		a.write("docs", numberedFiles(0, 105, "encrypted"))
+		time.Sleep(6 * time.Minute)
+		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+		for _, files := range []int{3, 10, 20, 25} { // too few for an alarm
+			time.Sleep(6 * time.Minute)
+			a.write("docs", numberedFiles(0, files, "encrypted again"))
+			runSlow()
+		}
+		time.Sleep(6 * time.Minute)
+		a.write("docs", numberedFiles(0, 105, "encrypted once more"))
+		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+		a.wantExactly("docs", good)
+	})
+}
+
+// The later alarms of the slow place pin encrypted states, which say nothing about the start of the attack.
+func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
+	withUnequalPlaces(t, func(a, b *member, _ map[string]string, runSlow func()) {
+		for i := range 3 {
+			a.write("docs", numberedFiles(0, 105, fmt.Sprint("encrypted ", i)))
+			runSlow()
+			time.Sleep(6 * time.Minute)
+		}
+		b.crash()
+		time.Sleep(time.Minute)
+		a.wantRefusal(a.tryRollback(control.Rollback{BeforeAlarm: true}), control.CodePeerUnreachable)
+	})
 }

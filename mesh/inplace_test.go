@@ -126,6 +126,8 @@ func TestFailover_HintsAtPromoteIfTheNameIsTaken(t *testing.T) {
 	})
 }
 
+var snapshotName = regexp.MustCompile(`\d{8}T[\d.]+Z`)
+
 func TestRollback_NamesThePinOfFilesThatWereSavedDuringAnInterruption(t *testing.T) {
 	withProtectedTree(t, func(_ *cluster, a, _ *member) {
 		stopHalfWay(a, spoilTree(a))
@@ -136,7 +138,7 @@ func TestRollback_NamesThePinOfFilesThatWereSavedDuringAnInterruption(t *testing
 		a.wantGoodTree()
 
 		resumed := a.succeeds(a.tryRollback(control.Rollback{Shares: []string{"photos"}, Resume: true})).Shares[0]
-		pinned := regexp.MustCompile(`\d{8}T[\d.]+Z`).FindString(fmt.Sprint(resumed.Warnings))
+		pinned := snapshotName.FindString(fmt.Sprint(resumed.Warnings))
 		if pinned == "" {
 			a.t.Fatalf("the warnings %q name no snapshot", resumed.Warnings)
 		}

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -179,6 +180,30 @@ func TestFailback_ResumesAfterACrash(t *testing.T) {
 		a.wantFile("photos/raw", "two", "away")
 		b.wantFile(b.newestPath("photos/raw@nas-a"), "two", "away")
 		a.wantQuiet()
+	})
+}
+
+func TestFailback_RepeatedAfterACrashNamesItsPins(t *testing.T) {
+	withQuickStart(t, func(_ *cluster, a, b *member) {
+		a.handOverAll(b)
+		b.succeeds(b.tryFailover(a))
+		b.write("photos", map[string]string{"one": "away"})
+		b.handOverAll(a)
+		a.fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Nth: 2, Late: true, Err: syscall.EIO})
+		a.wantRefusal(a.tryFailback(b), control.CodeRestoreIncomplete)
+		a.write("photos", map[string]string{"meanwhile": "work"})
+		a.crash()
+		a.start()
+		time.Sleep(6 * time.Minute)
+
+		pins := snapshotName.FindAllString(fmt.Sprint(a.succeeds(a.tryFailback(b)).Shares), -1)
+		if len(pins) != 2 {
+			a.t.Fatalf("the failback names the snapshots %q, want the previous and the half-restored state", pins)
+		}
+		a.rollBack("photos", pins[0])
+		a.wantFile("photos", "meanwhile", "work")
+		a.rollBack("photos", pins[1])
+		a.wantFile("photos", "one", "good")
 	})
 }
 

@@ -35,10 +35,11 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		return fmt.Sprintf("snapshot %s of %s is newer and may also precede the mass change; if it is intact, choose it with --to",
 			n.Snapshot, subject), true
 	case recovery.PinOutOfReach:
-		return fmt.Sprintf("%s cannot be searched, and has pinned a newer state of %s. Once it is back, you can run: ", n.Appliance, subject) +
-			shell.Command("sudo btrmesh rollback %s --to %s", subject, n.Snapshot), true
+		return fmt.Sprintf("%s cannot be searched, and has pinned a newer state of %s; once it is back, choose snapshot %s with --to",
+			n.Appliance, subject, n.Snapshot), true
 	case recovery.InterimPins:
-		return "any files that programs saved while it was unfinished are pinned as snapshot " + strings.Join(n.Names, ", "), true
+		return fmt.Sprintf("any files that programs saved during the interruption are pinned as snapshot %s, and the state before it as %s",
+			strings.Join(n.Names, ", "), n.Snapshot), true
 	case recovery.EarlierStart:
 		return fmt.Sprintf("at least %s of %s had changed before that state; if the attack began there, choose snapshot %s with --to",
 			control.Count(int64(n.Count), "file"), subject, n.Snapshot), true

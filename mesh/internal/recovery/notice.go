@@ -56,7 +56,7 @@ const (
 	EarlierStart         // Count files of Share changed between Snapshot and the restored one
 	ChangedSinceRollback // Count files differ from Snapshot, which is too few for a mass change
 	PinOutOfReach        // the place Appliance cannot be searched, and has pinned the newer Snapshot of Share
-	InterimPins          // the snapshots Names have the files that programs saved while a reversion was unfinished
+	InterimPins          // the snapshots Names have the files that programs saved while a reversion from Snapshot was unfinished
 )
 
 // Notice is a fact that the owner should know about a restore.

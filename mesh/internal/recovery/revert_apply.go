@@ -281,6 +281,14 @@ func (svc *Service) sendResult(ctx context.Context, pool *pools.Pool, root strin
 		return nil
 	}
 	return svc.Source.Save(ctx, pool, tree, func(taken []btrfs.Snapshot) error {
+		hasAlarm := func(s source.Subvolume) bool {
+			return len(massChanges(svc.Inventory.Current(), svc.Inventory.Task(s.Task))) > 0
+		}
+		if r.Kind == model.RolledBack && slices.ContainsFunc(tree, hasAlarm) {
+			if err := svc.pinAll(pool, taken, baselinePin(svc.Now())); err != nil {
+				return err
+			}
+		}
 		for i, snap := range slices.Backward(taken) { // parts first, so that they are sent first
 			if err := svc.Source.Send(ctx, pool, snap, senders[i]); err != nil {
 				return err

@@ -70,7 +70,16 @@ func (f *finder) interimPins(r model.Reversion) []Notice {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Notice{{Kind: InterimPins, Names: names}}
+	return []Notice{{Kind: InterimPins, Names: names, Snapshot: r.Saved}}
+}
+
+// readInterimPins is like interimPins, for the snapshots that the pool has now.
+func (svc *Service) readInterimPins(ctx context.Context, pool *pools.Pool, r model.Reversion) ([]Notice, error) {
+	f := svc.newFinder(ctx)
+	if err := svc.readOwn(ctx, f, pool); err != nil {
+		return nil, err
+	}
+	return f.interimPins(r), nil
 }
 
 // notices says what became of the writes during an attempt.

@@ -119,8 +119,12 @@ func (svc *Service) resume(ctx context.Context, pool *pools.Pool, r model.Revers
 		return Change{}, unfinished(pool, r, root.Name, err)
 	}
 	svc.Log.Warn("pinned a half-restored share before resuming", "kind", r.Kind, "share", root.Name, "snapshot", a.saved[0].Name)
+	interim, err := svc.readInterimPins(ctx, pool, r)
+	if err != nil {
+		return Change{}, unfinished(pool, r, root.Name, err)
+	}
 	err = svc.finish(ctx, a, p)
-	change.Notices = a.notices()
+	change.Notices = append(a.notices(), interim...)
 	return change, err
 }
 

@@ -255,10 +255,6 @@ func (r *rollingBack) resumeShare(ctx context.Context, in rollbackPool, live bou
 	if err != nil {
 		return err
 	}
-	if err := r.readOwn(ctx, in.finder, in.Pool); err != nil { // it has pinned another snapshot
-		return err
-	}
-	change.Notices = append(change.Notices, in.finder.interimPins(pending)...)
 	r.result.Shares = append(r.result.Shares, change)
 	return nil
 }

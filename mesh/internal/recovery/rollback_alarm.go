@@ -100,29 +100,23 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 			}
 		}
 		rel, isNested := inside(share, name)
-		altered := in.alterationOf(live.UUID)
+		var notices []Notice
 		if len(open) == 0 {
-			loss, err := in.lossSinceReversal(ctx, live.Share)
+			open, notices, err = in.changeSinceReversal(ctx, live.Share, r.Now())
 			if err != nil {
 				return shareAlarms{}, err
 			}
-			notice := Notice{Kind: ChangedSinceRollback, Snapshot: loss.Snapshot, Count: int(loss.Lost + altered.files)}
-			if altered.files > 0 {
-				notice.Snapshot = altered.snapshot
-			}
+		}
+		for _, notice := range notices {
 			if isNested {
 				notice.Part = rel
 			}
-			if loss.Lost > 0 && model.DefaultThreshold.IsReached(loss.Lost+altered.files, loss.Files) {
-				loss.Until = r.Now().Add(model.GuardPinDuration)
-				open = append(open, bound{Alarm: loss})
-			} else if notice.Count > 0 {
-				found.notices = append(found.notices, notice)
-			}
+			found.notices = append(found.notices, notice)
 		}
 		if err := r.checkOutOfReach(in, name, open); err != nil {
 			return shareAlarms{}, err
 		}
+		altered := in.alterationOf(live.UUID)
 		for i, b := range open {
 			open[i] = altered.extend(b)
 		}

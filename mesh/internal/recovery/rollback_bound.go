@@ -40,6 +40,13 @@ func (b bound) next() (model.Snapshot, bool) {
 	return b.history[i], true
 }
 
+// followsAnother reports whether the place of b has an earlier one among bounds.
+func (b bound) followsAnother(bounds []bound) bool {
+	return slices.ContainsFunc(bounds, func(other bound) bool {
+		return other.copy.ID == b.copy.ID && isNamedBefore(other.Snapshot, b.Snapshot)
+	})
+}
+
 // tightens reports whether b shows that the change which raised loose began later than loose says.
 func (b bound) tightens(loose bound) bool {
 	pinned, isListed := Selector{Text: b.Snapshot}.find(b.history)
@@ -86,12 +93,10 @@ func outOfReach(bounds []bound) (bound, bool) {
 	if next, isKnown := loose.next(); isKnown {
 		end = next.Name
 	}
-	for _, b := range bounds { // those of one place are in order
-		hasEarlier := slices.ContainsFunc(bounds, func(other bound) bool {
-			return other.copy.ID == b.copy.ID && other.Snapshot == first
-		})
-		isWithin := isNamedBefore(first, b.Snapshot) && isNamedBefore(b.Snapshot, end)
-		if b.isOutOfReach() && isWithin && !hasEarlier {
+	incident := seq.Filter(bounds, func(b bound) bool { return !isNamedBefore(b.Snapshot, first) })
+	for _, b := range incident {
+		isWithin := b.Snapshot != first && isNamedBefore(b.Snapshot, end)
+		if b.isOutOfReach() && isWithin && !b.followsAnother(incident) {
 			return b, true
 		}
 	}
@@ -101,7 +106,11 @@ func outOfReach(bounds []bound) (bound, bool) {
 // tightest returns the bounds of one subvolume that no other tightens.
 func tightest(bounds []bound) []bound {
 	return seq.Filter(bounds, func(b bound) bool {
-		return !slices.ContainsFunc(bounds, func(other bound) bool { return other.tightens(b) })
+		return !slices.ContainsFunc(bounds, func(other bound) bool {
+			// Without the history of b, only a place's first alarm is known not to pin a state from within the attack.
+			mayBeAftermath := b.isOutOfReach() && other.followsAnother(bounds)
+			return other.tightens(b) && !mayBeAftermath
+		})
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
@@ -140,7 +141,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (Change,
 	}
 	switch {
 	case r.Promoted != nil:
-		return describePromoted(ctx, pool, r)
+		return t.describePromoted(ctx, pool, r, reversions)
 	case hadShare:
 		return t.inPlace(ctx, b, r, c, shares, former)
 	}
@@ -156,12 +157,19 @@ func countFound(parts []nesting.Part) int {
 	return len(seq.Filter(parts, func(p nesting.Part) bool { return p.State == nesting.Found }))
 }
 
-func describePromoted(ctx context.Context, pool *pools.Pool, r inventory.Replica) (Change, error) {
+// describePromoted reports a takeover that has already finished, perhaps unseen after a crash.
+func (svc *Service) describePromoted(
+	ctx context.Context, pool *pools.Pool, r inventory.Replica, reversions catalog.Reversions,
+) (Change, error) {
 	share, err := pool.ShareByUUID(ctx, r.Promoted.UUID)
 	if err != nil {
 		return Change{}, fmt.Errorf("find the promoted share: %w", err)
 	}
-	return Change{Share: share.Name, Path: share.Path, Unchanged: true}, nil
+	change := Change{Share: share.Name, Path: share.Path, Unchanged: true}
+	if last, found := reversions.Of(share.UUID); found && last.Kind.IsTakeover() {
+		change.Notices, err = svc.readInterimPins(ctx, pool, last)
+	}
+	return change, err
 }
 
 // formerShare returns the local share whose history the share of a replica continues.
