@@ -320,3 +320,22 @@ func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
 		a.wantRefusal(a.tryRollback(control.Rollback{BeforeAlarm: true}), control.CodePeerUnreachable)
 	})
 }
+
+func TestRollback_BeforeAlarmNamesWorkBetweenARollbackAndTheNextAttack(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, _ map[string]string, _ func()) {
+		a.write("docs", numberedFiles(0, 105, "encrypted"))
+		time.Sleep(6 * time.Minute)
+		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+		time.Sleep(6 * time.Minute)
+		a.write("docs", numberedFiles(0, 10, "edited"))
+		time.Sleep(6 * time.Minute)
+		edited := a.shown("docs-nas-b").Base
+		a.write("docs", numberedFiles(10, 105, "encrypted again"))
+		if warnings := fmt.Sprint(a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true})).Warnings); !strings.Contains(warnings, edited) {
+			a.t.Errorf("the warnings %s do not name snapshot %s", warnings, edited)
+		}
+		a.rollBack("docs", edited)
+		a.wantFile("docs", "1", "edited")
+		a.wantFile("docs", "50", "good")
+	})
+}

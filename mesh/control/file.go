@@ -195,7 +195,7 @@ type FileRestore struct {
 
 	ResumedBytes int64 `json:"resumed_bytes,omitempty"` // the part of DoneBytes that an interrupted restore had fetched
 
-	Unchanged     bool   `json:"unchanged,omitempty"`      // the live file is the only version that no rollback rejected, so nothing was written
+	Unchanged     bool   `json:"unchanged,omitempty"`      // there is no other accepted version, so nothing was written
 	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before the restore
 	SavedShare    string `json:"saved_share,omitempty"`    // with MissingOnly, the share to roll back to SavedSnapshot for an undo
 

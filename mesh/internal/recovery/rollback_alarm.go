@@ -185,8 +185,8 @@ func (r *rollingBack) checkOutOfReach(in rollbackPool, share string, open []boun
 		r.result.Notices = append(r.result.Notices, Notice{Kind: PinOutOfReach, Share: share, Snapshot: newer.Snapshot, Appliance: place})
 		return nil
 	}
-	e := control.Errorf(control.CodePeerUnreachable, "%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.",
-		place, newer.Snapshot, share)
+	e := control.Errorf(control.CodePeerUnreachable,
+		"%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.", place, newer.Snapshot, share)
 	return withGaps(e, in.finder.gapsAt(c.ID.Holder, c.PoolName)).
 		Fact("bring that place back and repeat the command; with --allow-missing, it uses an older snapshot")
 }

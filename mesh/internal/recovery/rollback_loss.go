@@ -125,13 +125,19 @@ func (in rollbackPool) changeSinceReversal(ctx context.Context, live btrfs.Share
 	}
 	first := losses[0].snapshot
 	last := largest
+	var later string // see model.Alarm
 	for _, l := range losses {
-		if model.IsNearlyAll(l.lost, largest.lost) {
+		switch {
+		case model.IsNearlyAll(l.lost, largest.lost):
 			last = l
+			later = ""
+		case model.DefaultThreshold.IsReached(l.lost, l.files):
+			later = l.snapshot.Name
 		}
 	}
 	b := bound{Alarm: model.Alarm{
-		Kind: model.MassChange, Snapshot: last.snapshot.Name, Lost: last.lost, Files: last.files, Until: now.Add(model.GuardPinDuration),
+		Kind: model.MassChange, Snapshot: last.snapshot.Name, Lost: last.lost, Files: last.files,
+		Until: now.Add(model.GuardPinDuration), Later: later,
 	}}
 	if last.snapshot.Local == first.Local {
 		return []bound{b}, nil, nil
