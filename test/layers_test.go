@@ -117,6 +117,7 @@ var layers = map[string][]string{
 
 	"internal/vault/recoverykey": {},
 
+	"test/internal/daemon":  {},
 	"test/internal/formats": {},
 	"test/internal/manual":  {},
 	"internal/ptytest":      {},
