@@ -1,20 +1,15 @@
-package mesh
+package mesh_test
 
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"io"
-	"log/slog"
-	"net"
-	"net/netip"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/certs"
+	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/runs"
@@ -22,87 +17,6 @@ import (
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
-
-// hostilePeer is an endpoint that has a member's key and sends arbitrary records and answers.
-type hostilePeer struct {
-	*stream.Endpoint
-	records [][]byte
-	receive func(context.Context, *stream.Inbound) // nil closes the session
-}
-
-func (t *hostilePeer) Digest() [32]byte { return [32]byte{0xee} }
-
-func (t *hostilePeer) All() [][]byte { return t.records }
-
-func (t *hostilePeer) Merge(context.Context, certs.ID, [][]byte) error { return nil }
-
-func (t *hostilePeer) Answer(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
-	return wire.Answer{Body: []byte(`{"items":[{"pool":"x"}],"more":true}`)}, nil
-}
-
-func (t *hostilePeer) Receive(ctx context.Context, in *stream.Inbound) {
-	if t.receive != nil {
-		t.receive(ctx, in)
-	}
-}
-
-func (t *hostilePeer) Redeem(context.Context, wire.JoinRequest) (wire.JoinAnswer, error) {
-	return wire.JoinAnswer{}, errors.New("no")
-}
-
-func (t *hostilePeer) Confirm(context.Context, certs.ID, []byte) error { return nil }
-
-// TellDigests sends random digests until send fails.
-func (t *hostilePeer) TellDigests(_ context.Context, _ certs.ID, _ wire.DigestQuery, send func(wire.Digests) error) error {
-	for {
-		d := wire.Digest{Name: make([]byte, 100), Sums: make([]uint64, 16)}
-		_, _ = rand.Read(d.Name) // never fails
-		if err := send(wire.Digests{All: []wire.Digest{d, d}}); err != nil {
-			return err
-		}
-	}
-}
-
-func (t *hostilePeer) Packet(certs.ID, netip.AddrPort, []byte) {}
-
-func (t *hostilePeer) Gossip(_ context.Context, _ certs.ID, conn net.Conn) {
-	_, _ = io.Copy(conn, randomReader{}) // until the peer closes the connection
-}
-
-// randomReader is an endless reader of random bytes.
-type randomReader struct{}
-
-func (randomReader) Read(p []byte) (int, error) { return rand.Read(p) }
-
-// replaceWithHostilePeer stops m and starts a hostile endpoint with its key and address.
-func (m *member) replaceWithHostilePeer() *hostilePeer {
-	m.t.Helper()
-	known := m.members.Snapshot()
-	m.halt()
-	m.cluster.silence(m, false)
-	t := &hostilePeer{}
-	var err error
-	t.Endpoint, err = stream.Listen(stream.Config{
-		Identity: m.identity, Conn: m.conn, Name: func() string { return m.name }, Version: "test", Handler: t, Records: t,
-		Member: known.Has, Pairing: func() bool { return false }, Log: slog.New(slog.DiscardHandler),
-		Addresses: func(id certs.ID) []string {
-			for _, other := range m.cluster.nodes {
-				if other.identity.ID() == id {
-					return []string{other.address()}
-				}
-			}
-			return nil
-		},
-	})
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- t.Run(ctx) }()
-	m.stop, m.ended = stop, ended
-	return t
-}
 
 // forgeRecords returns invalid records: random bytes, and valid records with one bit flipped.
 func forgeRecords(sound [][]byte) [][]byte {
@@ -120,91 +34,91 @@ func forgeRecords(sound [][]byte) [][]byte {
 }
 
 func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
-	withSerialCluster(t, 3, func(f *cluster) {
-		a, b, evil := f.nodes[0], f.nodes[1], f.nodes[2]
-		pairNodes(a, b)
-		pairNodes(a, evil)
+	meshtest.WithSerialCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, evil := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		meshtest.PairNodes(a, evil)
 		time.Sleep(10 * time.Second)
-		digest, records := a.members.Digest(), a.members.All()
+		digest, records := a.Members.Digest(), a.Members.All()
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
-		e := evil.replaceWithHostilePeer()
-		e.records = forgeRecords(records)
-		ctx, cancel := context.WithTimeout(a.ctx(), 30*time.Second)
+		e := evil.ReplaceWithHostilePeer()
+		e.Records = forgeRecords(records)
+		ctx, cancel := context.WithTimeout(a.Ctx(), 30*time.Second)
 		defer cancel()
-		_ = e.SyncRecords(ctx, a.identity.ID()) // the effect is checked below
+		_ = e.SyncRecords(ctx, a.Identity.ID()) // the effect is checked below
 		for range 2000 {
 			noise := make([]byte, 1200)
 			_, _ = rand.Read(noise) // never fails
-			e.SendPacket(a.identity.ID(), noise)
+			e.SendPacket(a.Identity.ID(), noise)
 			time.Sleep(time.Millisecond)
 		}
-		_, _, err := e.Offer(ctx, a.identity.ID(), wire.Offer{
+		_, _, err := e.Offer(ctx, a.Identity.ID(), wire.Offer{
 			Task: "t", Run: 1, Share: "photos", Pool: "tank", ShareUUID: btrfs.UUID{2},
 		})
 		if !runs.Refused(err, wire.NotGranted) {
 			t.Errorf("an offer without a grant ends with %v", err)
 		}
-		_, err = e.Query(ctx, a.identity.ID(), wire.Query{
+		_, err = e.Query(ctx, a.Identity.ID(), wire.Query{
 			Kind: wire.QueryStatus, Body: []byte(`{"section":"secrets","from":-1}`),
 		})
 		if !runs.Refused(err, wire.UnknownQuery) {
 			t.Errorf("query for an unknown section: %v", err)
 		}
-		a.wantUnaffected(b, digest)
+		wantUnaffected(a, b, digest)
 		runtime.GC()
 		runtime.ReadMemStats(&after)
 		if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 24<<20 {
 			t.Errorf("%d MiB more memory", grown>>20)
 		}
-		if !strings.Contains(a.log.String(), "membership records refused") ||
-			!strings.Contains(a.log.String(), evil.identity.ID().Short()) {
+		if !strings.Contains(a.Log.String(), "membership records refused") ||
+			!strings.Contains(a.Log.String(), evil.Identity.ID().Short()) {
 			t.Error("the log does not identify the hostile member")
 		}
-		f.wantConsistent()
+		f.WantConsistent()
 	})
 }
 
 // wantUnaffected checks that m's membership is unchanged, that it sees b online and that it has no replicas.
-func (m *member) wantUnaffected(b *member, digest [32]byte) {
-	m.t.Helper()
-	if m.members.Digest() != digest {
-		m.t.Error("the records changed")
+func wantUnaffected(m *meshtest.Member, b *meshtest.Member, digest [32]byte) {
+	m.T.Helper()
+	if m.Members.Digest() != digest {
+		m.T.Error("the records changed")
 	}
-	if !m.peers.Get(b.identity.ID()).Online {
-		m.t.Errorf("%s is reported offline", b.name)
+	if !m.Peers.Get(b.Identity.ID()).Online {
+		m.T.Errorf("%s is reported offline", b.Name)
 	}
-	m.view(func(tx *state.Tx) error {
+	m.View(func(tx *state.Tx) error {
 		replicas, err := tx.Replicas()
 		if len(replicas) != 0 {
-			m.t.Errorf("replicas: %+v", replicas)
+			m.T.Errorf("replicas: %+v", replicas)
 		}
 		return err
 	})
-	pools, err := m.API.Pools(m.ctx(), control.Where{All: true})
+	pools, err := m.API.Pools(m.Ctx(), control.Where{All: true})
 	if err != nil || len(pools) > 2+holder.MaxPages { // an endless list is truncated
-		m.t.Errorf("%d pools listed, %v", len(pools), err)
+		m.T.Errorf("%d pools listed, %v", len(pools), err)
 	}
 }
 
 func TestReceive_ExistingSnapshotIsReportedCommitted(t *testing.T) {
-	withUncheckedCluster(t, 2, func(f *cluster) {
-		a, b := f.nodes[0], f.nodes[1]
-		pairNodes(a, b)
-		a.newShare("photos", map[string]string{"one": "1"})
-		a.add("photos", b, 3600)
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		meshtest.PairNodes(a, b)
+		a.NewShare("photos", map[string]string{"one": "1"})
+		a.Add("photos", b, 3600)
 		time.Sleep(5 * time.Second)
-		there := b.committed(a, "photos")[0]
-		e := a.replaceWithHostilePeer()
-		out, _, err := e.Offer(b.ctx(), b.identity.ID(), wire.Offer{
+		there := b.Committed(a, "photos")[0]
+		e := a.ReplaceWithHostilePeer()
+		out, _, err := e.Offer(b.Ctx(), b.Identity.ID(), wire.Offer{
 			Task: "photos-nas-b", Run: 7, Share: "photos", ShareUUID: btrfs.UUID{2}, Pool: "tank",
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer out.Close()
-		if err := out.Begin(b.ctx(), wire.Begin{
+		if err := out.Begin(b.Ctx(), wire.Begin{
 			Snapshot: there.Snapshot, Taken: there.Taken, EstimateBytes: 1, StreamVersion: 1,
 		}); err != nil {
 			t.Fatal(err)
@@ -212,23 +126,23 @@ func TestReceive_ExistingSnapshotIsReportedCommitted(t *testing.T) {
 		if _, err := out.Write([]byte("it does not matter what")); err != nil {
 			t.Error(err)
 		}
-		if done, err := out.End(b.ctx()); err != nil || done.Snapshot != there.Snapshot {
+		if done, err := out.End(b.Ctx()); err != nil || done.Snapshot != there.Snapshot {
 			t.Errorf("the answer is %+v, %v", done, err)
 		}
-		if got := b.committed(a, "photos"); len(got) != 1 || b.run(state.Receive, "photos-nas-b", 7).State != state.Done {
-			t.Errorf("%d snapshots, run %+v", len(got), b.run(state.Receive, "photos-nas-b", 7))
+		if got := b.Committed(a, "photos"); len(got) != 1 || b.Run(state.Receive, "photos-nas-b", 7).State != state.Done {
+			t.Errorf("%d snapshots, run %+v", len(got), b.Run(state.Receive, "photos-nas-b", 7))
 		}
 	})
 }
 
 func TestRun_WaitsWhenTargetIsBusyAtBegin(t *testing.T) {
-	withUncheckedCluster(t, 2, func(f *cluster) {
-		a, b := f.nodes[0], f.nodes[1]
-		pairNodes(a, b)
-		a.newShare("photos", map[string]string{"one": "1"})
-		a.switchService(false)
-		task := a.add("photos", b, 60)
-		b.replaceWithHostilePeer().receive = func(ctx context.Context, in *stream.Inbound) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		meshtest.PairNodes(a, b)
+		a.NewShare("photos", map[string]string{"one": "1"})
+		a.SwitchService(false)
+		task := a.Add("photos", b, 60)
+		b.ReplaceWithHostilePeer().OnReceive = func(ctx context.Context, in *stream.Inbound) {
 			if err := in.Have(ctx, wire.Have{StreamVersion: 1}); err != nil {
 				return
 			}
@@ -236,9 +150,9 @@ func TestRun_WaitsWhenTargetIsBusyAtBegin(t *testing.T) {
 				_ = in.Refuse(ctx, wire.Refusal{Code: wire.Busy, Text: "not now"}) // the source may be gone
 			}
 		}
-		a.switchService(true)
+		a.SwitchService(true)
 		time.Sleep(20 * time.Second)
-		a.wantHistory(task)
-		a.wantState(task, control.StateWaiting, "nas-b: not now")
+		a.WantHistory(task)
+		a.WantState(task, control.StateWaiting, "nas-b: not now")
 	})
 }

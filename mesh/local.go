@@ -50,9 +50,9 @@ func (n *Node) loopback(ctx context.Context) (from *stream.Endpoint, cleanup fun
 		}
 	}
 	for i := range ends {
-		if conns[i], err = n.local(ctx); err == nil {
+		if conns[i], err = n.host.Loopback(ctx); err == nil {
 			ends[i], err = stream.Listen(stream.Config{
-				Identity: n.identity, Conn: conns[i], Name: n.name, Version: n.cfg.Version, Instance: n.instance,
+				Identity: n.host.Identity, Conn: conns[i], Name: n.name, Version: n.cfg.Version, Instance: n.instance,
 				Handler: n, Log: n.log,
 				Records: n.members, Pairing: func() bool { return false },
 				Member:    func(id certs.ID) bool { return id == n.me },

@@ -5,9 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"net"
 	"net/netip"
 	"path/filepath"
 	"sync/atomic"
@@ -16,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
+	"btrmesh/internal/platform"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/api"
@@ -27,7 +26,7 @@ import (
 	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/services"
 	"btrmesh/mesh/internal/traffic"
-	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/member"
 	"btrmesh/mesh/metrics"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -38,8 +37,6 @@ import (
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
-
-// the tests declare a type named member
 
 // Config configures the daemon.
 type Config struct {
@@ -64,34 +61,17 @@ type Config struct {
 	Web web.Settings
 }
 
-// parts holds the dependencies of a Node. Tests substitute fakes.
-type parts struct {
-	identity      *certs.Identity
-	store         *state.Store
-	repairs       state.Mended
-	pools         *pools.Set
-	conn          net.PacketConn                                // the UDP port
-	tcp           net.Listener                                  // same port number as conn; may be nil
-	local         func(context.Context) (net.PacketConn, error) // opens a loopback socket
-	interfaces    func() ([]net.Addr, error)                    // lists host addresses; nil in simulations
-	socket        net.Listener                                  // nil: no local API
-	streamVersion uint32                                        // the kernel's newest send stream version
-	limitations   []control.Condition                           // see Limitations
-	clock         func() time.Time
-	dialTCP       func(ctx context.Context, address string) (net.Conn, error)          // nil outside simulations
-	dialBucket    func(ctx context.Context, network, address string) (net.Conn, error) // nil outside simulations
-	opened        []io.Closer                                                          // resources to close, in the order they were opened
-}
-
 // Node is a running appliance.
 type Node struct {
-	parts
+	host        platform.Resources
+	store       *state.Store
+	pools       *pools.Set
 	cfg         Config
 	log         *slog.Logger
 	me          certs.ID
 	net         *stream.Endpoint
 	control     *control.Server
-	members     *membership.Registry
+	members     *member.Registry
 	peers       *peers.Set
 	gateways    *gateways.Service
 	api         *api.API
@@ -112,23 +92,23 @@ type Node struct {
 	started     time.Time
 }
 
-func newNode(cfg Config, p parts) (*Node, error) {
+func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	events := api.NewEvents()
 	cfg.Log = events.Listen(cfg.Log)
-	p.pools.Log = cfg.Log
+	p.Pools.Log = cfg.Log
 	n := &Node{
-		parts: p, cfg: cfg, log: cfg.Log, me: p.identity.ID(), events: events, started: time.Now(),
+		host: p, store: p.Store, pools: p.Pools, cfg: cfg, log: cfg.Log, me: p.Identity.ID(), events: events, started: time.Now(),
 		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log},
 		wake: make(chan struct{}, 1),
 	}
 	rand.Read(n.instance[:])
-	at, err := netip.ParseAddrPort(p.conn.LocalAddr().String())
+	at, err := netip.ParseAddrPort(p.Conn.LocalAddr().String())
 	if err != nil {
 		return nil, err
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.interfaces, Came: n.wakeUp,
+		Interfaces: p.Interfaces, Came: n.wakeUp,
 		Heard: func(peer certs.ID, pools []wire.PoolInfo) {
 			n.services.Source.NoticeDisks(peer, pools)
 			n.services.Source.NoticeGrants(peer, pools)
@@ -143,11 +123,11 @@ func newNode(cfg Config, p parts) (*Node, error) {
 		return nil, err
 	}
 	endpoint, err := stream.Listen(stream.Config{
-		Identity: p.identity, Conn: p.conn, Name: n.name, Version: cfg.Version, Instance: n.instance,
+		Identity: p.Identity, Conn: p.Conn, Name: n.name, Version: cfg.Version, Instance: n.instance,
 		Member: n.members.Has, Removed: n.members.Removed, Refused: n.peers.HearRejection, Records: n.members,
 		Pairing: n.members.Pairing, Addresses: n.peers.Addresses, Quiet: n.peers.IsQuiet, LanePolicy: n.peers.LanePolicy,
 		Gateways: n.peers.GatewaysOf, Gateway: n.gateways.Server(), Guests: guests{n},
-		Handler: n, TCP: p.tcp, DialTCP: p.dialTCP, Log: cfg.Log,
+		Handler: n, TCP: p.TCP, DialTCP: p.DialTCP, Log: cfg.Log,
 	})
 	if err != nil {
 		return nil, err
@@ -156,11 +136,11 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.peers.Connect(endpoint)
 	n.gateways.Net = endpoint
 	n.services = services.New(services.Appliance{
-		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.streamVersion,
-		Machine: monitor.Config{StateDir: cfg.StateDir, Wanted: cfg.Pools, Limitations: n.limitations, Noted: n.configConditions},
+		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.host.StreamVersion,
+		Machine: monitor.Config{StateDir: cfg.StateDir, Wanted: cfg.Pools, Limitations: n.host.Limitations, Noted: n.configConditions},
 		Store:   n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
 		Members: n.members, Peers: n.peers, Net: n.net, Gateways: n.gateways, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
-		DialBucket: p.dialBucket,
+		DialBucket: p.DialBucket,
 		WakeUp:     n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	})
 	n.services.Inventory.Load()
@@ -189,7 +169,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: n.setName,
 		Store: n.store, Pools: n.pools, Wanted: cfg.Pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
 		Members: n.members, Peers: n.peers, Net: n.net, Events: n.events, Log: n.log, WakeUp: n.wakeUp, Now: n.now, Zone: cfg.Zone,
-		Noted: n.configConditions, Limitations: n.limitations, StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
+		Noted: n.configConditions, Limitations: n.host.Limitations, StreamVersion: n.host.StreamVersion, Build: cfg.Version, Started: n.started,
 		Teller: n.alerts,
 	}, n.services)
 	n.api.Routes(n.control)
@@ -199,7 +179,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	control.Handle(n.control, control.RouteMetrics, func(ctx context.Context, _ control.None) (string, error) {
 		return n.metrics.Text(ctx)
 	})
-	certificate, err := p.identity.PageCertificate()
+	certificate, err := p.Identity.PageCertificate()
 	if err != nil {
 		return nil, err
 	}
@@ -244,8 +224,8 @@ func (n *Node) load() error {
 	if err != nil {
 		return err
 	}
-	n.members, err = membership.New(membership.Config{
-		Identity: n.identity, Store: n.store, Log: n.log, Now: n.now, Describe: n.description, Changed: n.membersChanged,
+	n.members, err = member.New(member.Config{
+		Identity: n.host.Identity, Store: n.store, Log: n.log, Now: n.now, Describe: n.description, Changed: n.membersChanged,
 	})
 	n.peers.Members = n.members
 	return err
@@ -310,8 +290,8 @@ func (n *Node) work(ctx context.Context) error {
 		g.Go(func() error { return part(ctx) })
 	}
 	g.Go(func() error { return n.members.Run(ctx, n.net) })
-	if n.socket != nil {
-		g.Go(func() error { return n.control.Serve(ctx, n.socket) })
+	if n.host.Socket != nil {
+		g.Go(func() error { return n.control.Serve(ctx, n.host.Socket) })
 		g.Go(func() error { return n.web.Run(ctx) })
 		g.Go(func() error { return n.metrics.Serve(ctx, n.cfg.Metrics, n.log) })
 	}
@@ -354,7 +334,7 @@ func every(ctx context.Context, interval time.Duration, do func()) error {
 }
 
 // now returns the wall-clock time in UTC, for display and for invite expiry.
-func (n *Node) now() time.Time { return n.clock().UTC() }
+func (n *Node) now() time.Time { return n.host.Clock().UTC() }
 
 // wakeUp asks the scheduler to re-evaluate its tasks. It never blocks.
 func (n *Node) wakeUp() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"net"
@@ -17,6 +18,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/platform"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
@@ -131,24 +133,31 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	p := parts{identity: identity, clock: time.Now, local: localSocket}
+	p := parts{Resources: platform.Resources{Identity: identity, Clock: time.Now, Loopback: localSocket}}
 	defer func() { err = errors.Join(err, p.close()) }()
 	if err := p.open(ctx, cfg); err != nil {
 		return err
 	}
-	node, err := newNode(cfg, p)
+	node, err := newNode(cfg, p.Resources)
 	if err != nil {
 		return err
 	}
 	reportRepairs(node.log, p.repairs)
 	cfg.Log.Info("appliance starts", "appliance", node.name(), "id", identity.ID().Short(), "version", cfg.Version,
-		"listen", p.conn.LocalAddr())
+		"listen", p.Conn.LocalAddr())
 	for _, w := range node.peers.ListenConditions() {
 		cfg.Log.Warn("not reachable yet", "why", w.Text)
 	}
 	err = node.run(ctx)
 	cfg.Log.Info("appliance stopped", "appliance", node.name())
 	return err
+}
+
+// parts holds the real resources of a daemon.
+type parts struct {
+	platform.Resources
+	repairs state.Mended
+	opened  []io.Closer // in the order in which they were opened
 }
 
 // open opens the dependencies of a Node. The caller must call close even if open fails.
@@ -160,18 +169,18 @@ func (p *parts) open(ctx context.Context, cfg Config) error {
 		return err
 	}
 	var err error
-	if p.limitations, err = Limitations(); err != nil {
+	if p.Limitations, err = Limitations(); err != nil {
 		return err
 	}
-	for _, w := range p.limitations {
+	for _, w := range p.Limitations {
 		cfg.Log.Warn("limited", "what", w.Text)
 	}
 	version, err := btrfs.StreamVersion()
 	if err != nil {
 		return err
 	}
-	p.streamVersion = min(version, newestStream)
-	p.pools = pools.New(cfg.Pools, cfg.Log)
+	p.StreamVersion = min(version, newestStream)
+	p.Pools = pools.New(cfg.Pools, cfg.Log)
 	return nil
 }
 
@@ -193,8 +202,8 @@ func (p *parts) openStore(cfg Config) error {
 	if err != nil {
 		return err
 	}
-	p.store, p.repairs, p.opened = store, repairs, append(p.opened, store)
-	return identify(store, cfg.StateDir, p.identity.ID(), cfg.Name)
+	p.Store, p.repairs, p.opened = store, repairs, append(p.opened, store)
+	return identify(store, cfg.StateDir, p.Identity.ID(), cfg.Name)
 }
 
 // listen opens the UDP port, the TCP port with the same number, and the local API socket.
@@ -211,11 +220,11 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return fail.Listen(err)
 	}
-	p.conn, p.interfaces, p.opened = conn, net.InterfaceAddrs, append(p.opened, conn)
-	if p.tcp, err = open.Listen(ctx, "tcp", conn.LocalAddr().String()); err != nil {
+	p.Conn, p.Interfaces, p.opened = conn, net.InterfaceAddrs, append(p.opened, conn)
+	if p.TCP, err = open.Listen(ctx, "tcp", conn.LocalAddr().String()); err != nil {
 		cfg.Log.Warn("cannot listen on TCP, using QUIC only", "err", err)
 	} else {
-		p.opened = append(p.opened, p.tcp)
+		p.opened = append(p.opened, p.TCP)
 	}
 	socket, err := control.Listen(ctx, cfg.Socket)
 	if errors.Is(err, control.ErrSocketInUse) {
@@ -224,7 +233,7 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	p.socket, p.opened = socket, append(p.opened, socket)
+	p.Socket, p.opened = socket, append(p.opened, socket)
 	return nil
 }
 

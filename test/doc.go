@@ -1,3 +1,3 @@
-// Package test contains whole-program tests: checks of the import layers, and fault tests and benchmarks
-// that run real daemons on real btrfs in network namespaces. The product does not import it.
+// Package test checks the source tree and the manual: import layers, links and quoted messages. The packages
+// below it test whole appliances, and are named after the owner's jobs.
 package test

@@ -27,7 +27,7 @@ var layers = map[string][]string{
 	"mesh": {
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control",
 		"mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools",
-		"mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire",
+		"mesh/runs", "mesh/web", "internal/platform", "state", "state/task", "stream", "stream/transfer", "stream/wire",
 	},
 	"mesh/alert": {"mesh/control", "mesh/plan", "state"},
 	"mesh/api": {
@@ -57,6 +57,7 @@ var layers = map[string][]string{
 		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
 	},
 	"internal/gateway":        {"certs", "stream/transfer"},
+	"internal/platform":       {"certs", "mesh/control", "mesh/pools", "state"},
 	"internal/simtcp":         {},
 	"stream":                  {"btrfs", "certs", "internal/gateway", "stream/transfer", "stream/wire"},
 	"stream/transfer":         {"stream/wire"},
@@ -90,10 +91,7 @@ var layers = map[string][]string{
 	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
 	"test/journal":     {},
 	"test/shaper":      {},
-	"test": {
-		"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs",
-		"mesh/control", "test/journal", "test/shaper",
-	},
+	"test":             {},
 
 	"btrfs/internal/decompress": {"btrfs/sendstream"},
 	"btrfs/internal/delta":      {"btrfs/internal/decompress", "btrfs/sendstream"},
@@ -118,10 +116,11 @@ var layers = map[string][]string{
 	"internal/vault/recoverykey": {},
 
 	"test/internal/daemon":  {},
+	"test/internal/runner":  {"test/internal/daemon"},
 	"test/internal/formats": {},
 	"test/internal/manual":  {},
 	"internal/ptytest":      {},
-	"internal/ownersim": {
+	"test/internal/ownersim": {
 		"btrfs", "btrfs/btrfstest", "mesh/control",
 		"internal/vault/backend", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo", "internal/vault/tree",
 	},
@@ -129,6 +128,10 @@ var layers = map[string][]string{
 	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan", "mesh/web"},
 	"cmd/btrmesh/internal/unpack": {"btrfs", "btrfs/receive", "btrfs/sendstream"},
 }
+
+// fixtures build whole appliances for tests. Like tests, they may import any package. No line of layers
+// names them, so only tests can import them.
+var fixtures = []string{"internal/meshtest", "test/internal/lab"}
 
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
@@ -237,6 +240,9 @@ func packages(t *testing.T) []listed {
 
 func TestLayers(t *testing.T) {
 	for _, p := range packages(t) {
+		if len(p.GoFiles) == 0 || slices.Contains(fixtures, p.name()) {
+			continue
+		}
 		allowed, known := allowedImports(p.name())
 		if !known {
 			t.Errorf("package %s has no line in the layer table", p.name())
@@ -297,7 +303,7 @@ func imports(f *ast.File, pkg string) bool {
 
 func TestPackageDocs(t *testing.T) {
 	for _, p := range packages(t) {
-		if p.Doc == "" {
+		if p.Doc == "" && len(p.GoFiles) > 0 {
 			t.Errorf("package %s has no comment", p.name())
 		}
 		if n := packageComments(t, p); n > 1 {

@@ -1,0 +1,147 @@
+package meshtest
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+// FailOver promotes a replica and replicates the new share back. It returns the task that does so.
+func (m *Member) FailOver(replica string) control.Task {
+	m.T.Helper()
+	_, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: replica})
+	m.Check(err)
+	reversed, err := m.ReverseReplica(m.Ctx(), control.ReverseReplica{Replica: replica, EverySeconds: 300})
+	m.Check(err)
+	time.Sleep(10 * time.Second)
+	return *reversed.Task
+}
+
+func (m *Member) Promote(replica string) control.RestoredShare {
+	m.T.Helper()
+	done, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: replica})
+	m.Check(err)
+	return done
+}
+
+func (m *Member) Replace(lost string, successor *Member) {
+	m.T.Helper()
+	_, err := m.ReplaceAppliance(m.Ctx(), control.ReplaceAppliance{Appliance: lost, Successor: successor.Name})
+	m.Check(err)
+}
+
+func (m *Member) RecoverAll() error {
+	return m.Recover(m.Ctx(), control.Recover{}, func(o control.Operation) error {
+		if o.Error != nil {
+			return o.Error
+		}
+		return nil
+	})
+}
+
+// RestoreFromTask restores a snapshot of a task's share and returns the operation's error.
+func (m *Member) RestoreFromTask(req control.RestoreTask) error {
+	m.T.Helper()
+	var last control.Operation
+	err := m.RestoreTask(m.Ctx(), req, func(o control.Operation) error {
+		last = o
+		return nil
+	})
+	if err == nil && last.Error != nil {
+		return last.Error
+	}
+	return err
+}
+
+// WantNoShare checks that a restore has created nothing at name.
+func (m *Member) WantNoShare(name string) {
+	m.T.Helper()
+	if files, err := m.Fake.Files(name); err == nil {
+		m.T.Errorf("%s has the share %s with %q", m.Name, name, files)
+	}
+}
+
+// WantError checks the code of an error, and that its text contains each of the given words.
+func WantError(t *testing.T, err error, code string, words ...string) {
+	t.Helper()
+	WantCode(t, err, code)
+	for _, word := range words {
+		if err != nil && !strings.Contains(control.AsError(err).Text(), word) {
+			t.Errorf("the error lacks %q:\n%s", word, control.AsError(err).Text())
+		}
+	}
+}
+
+// RestoredFile returns the content that a restore of one file reads.
+func (m *Member) RestoredFile(req control.RestoreFile) (string, error) {
+	var content strings.Builder
+	download := control.DownloadFile{Path: req.Path, At: req.At, NoLimit: req.NoLimit}
+	err := m.DownloadFile(m.Ctx(), download, func(control.Attachment) io.Writer { return &content })
+	return content.String(), err
+}
+
+// LastOf returns a function that keeps the last item of a stream.
+func LastOf(last *control.ShareOperation) func(control.ShareOperation) error {
+	return func(o control.ShareOperation) error {
+		*last = o
+		return nil
+	}
+}
+
+// TryRollback returns the end of a rollback, with any refusal as its error.
+func (m *Member) TryRollback(req control.Rollback) (last control.ShareOperation) {
+	if err := m.Rollback(m.Ctx(), req, LastOf(&last)); err != nil {
+		last.Error = control.AsError(err)
+	}
+	return last
+}
+
+func (m *Member) Succeeds(o control.ShareOperation) control.ShareOperation {
+	m.T.Helper()
+	if o.Error != nil {
+		m.T.Fatalf("%s on %s: %s", o.Kind, m.Name, o.Error.Text())
+	}
+	return o
+}
+
+func (m *Member) WantRefusal(o control.ShareOperation, code string) {
+	m.T.Helper()
+	if o.Error == nil || o.Error.Code != code {
+		m.T.Fatalf("%s on %s ended with %+v, want %s", o.Kind, m.Name, o.Error, code)
+	}
+}
+
+func (m *Member) RollBack(share, to string) control.ShareChange {
+	m.T.Helper()
+	return m.Succeeds(m.TryRollback(control.Rollback{Shares: []string{share}, To: to})).Shares[0]
+}
+
+// MustHandOver starts the handover of a task's share and waits ten seconds.
+func (m *Member) MustHandOver(task string) {
+	m.T.Helper()
+	if _, err := m.HandOver(m.Ctx(), control.TaskRequest{Task: task}); err != nil {
+		m.T.Fatal(err)
+	}
+	time.Sleep(10 * time.Second)
+}
+
+func (m *Member) TryFailover(from *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.Failover(m.Ctx(), control.TakeOver{All: true, From: from.Name}, LastOf(&last)))
+	return last
+}
+
+func (m *Member) TryFailback(from *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.Failback(m.Ctx(), control.TakeOver{All: true, From: from.Name}, LastOf(&last)))
+	return last
+}
+
+func (m *Member) HandOverAll(to *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.HandOverShares(m.Ctx(), control.HandOverShares{All: true, To: to.Name}, LastOf(&last)))
+	return m.Succeeds(last)
+}

@@ -1,0 +1,10 @@
+// Package connect tests pairing, membership, networks and gateways.
+package connect
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

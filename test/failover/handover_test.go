@@ -1,0 +1,151 @@
+package failover
+
+import (
+	"errors"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+)
+
+// startHandover begins a handover. It calls between after the runs that precede it.
+func startHandover(m *meshtest.Member, task string, between func()) {
+	m.T.Helper()
+	t, err := state.Read(m.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(task) })
+	m.Check(err)
+	planned, err := m.Daemon.Services.Tasks.HandOver(m.Ctx(), t, true, nil)
+	m.Check(err)
+	last := append([]state.Task{t}, planned.Nested...)[len(planned.Nested)].Name
+	once := sync.OnceFunc(between)
+	_, err = m.Daemon.Services.Tasks.HandOver(m.Ctx(), t, false, func(name string, number uint64) error {
+		run, err := m.RunAt(name, number)
+		if name == last && run.Result.Final() {
+			once()
+		}
+		return err
+	})
+	m.Check(err)
+}
+
+func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
+	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		startHandover(a, task, func() { a.Write("photos", map[string]string{"last": "word"}) })
+		time.Sleep(10 * time.Second)
+		if err := a.Fake.WriteFile("photos", "lost", nil); !errors.Is(err, syscall.EROFS) {
+			t.Errorf("the share can be written to: %v", err)
+		}
+		a.WantHistory(task, "1 full ok", "2 unchanged", "3 incremental ok")
+		b.WantReplicaOf(a, "photos")
+		if shown := a.Shown(task); shown.Enabled || shown.HandedOverAt.IsZero() {
+			t.Errorf("the task is %+v", shown)
+		}
+		_, err := a.RunTask(a.Ctx(), control.RunTask{Task: task})
+		meshtest.WantCode(t, err, control.CodeShareHandedOver)
+		_, err = a.EnableTask(a.Ctx(), control.TaskRequest{Task: task})
+		meshtest.WantCode(t, err, control.CodeShareHandedOver)
+
+		if _, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task}); err != nil {
+			t.Fatal(err)
+		}
+		a.Write("photos", map[string]string{"and": "on"})
+		a.Trigger(task, false)
+		b.WantReplicaOf(a, "photos")
+		_, err = a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
+		meshtest.WantCode(t, err, control.CodeNotHandedOver)
+	})
+}
+
+// The share stays handed over after an interruption, and the next run completes the handover.
+func TestHandover_CompletesAfterInterruption(t *testing.T) {
+	for name, cut := range map[string]func(a, b *meshtest.Member){
+		"the source crashes":    func(a, _ *meshtest.Member) { a.Crash(); a.Start() },
+		"the target crashes":    func(_, b *meshtest.Member) { b.Crash(); b.Start() },
+		"the target has faults": func(_, b *meshtest.Member) { b.Fake.Inject(meshtest.Fault(btrfstest.OpReceive)) },
+		"the snapshot fails":    func(a, _ *meshtest.Member) { a.Fake.Inject(meshtest.Fault(btrfstest.OpSnapshot)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+				time.Sleep(5 * time.Second)
+				startHandover(a, task, func() { a.Write("photos", map[string]string{"last": "word"}) })
+				cut(a, b)
+				time.Sleep(20 * time.Minute)
+				if shown := a.Shown(task); shown.Enabled {
+					f.T.Errorf("the task is still enabled: %+v", shown)
+				}
+				b.WantReplicaOf(a, "photos")
+			})
+		})
+	}
+}
+
+func TestHandover_BacksOffAfterFailure(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		time.Sleep(5 * time.Second)
+		startHandover(a, task, func() {
+			a.Write("photos", map[string]string{"last": "word"})
+			b.Volume.Unmount(syscall.ENOENT)
+		})
+		time.Sleep(10 * time.Minute)
+		if runs := len(a.RunLog(task)); runs > 20 {
+			f.T.Errorf("%d runs in 10 minutes", runs)
+		}
+		b.Volume.Unmount(nil)
+		time.Sleep(10 * time.Minute)
+		b.WantReplicaOf(a, "photos")
+	})
+}
+
+func TestHandover_UnchangedShare(t *testing.T) {
+	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, _ *meshtest.Member, task string) {
+		time.Sleep(5 * time.Minute)
+		a.MustHandOver(task)
+		if shown := a.Shown(task); shown.Enabled {
+			f.T.Errorf("the task is still enabled: %+v", shown)
+		}
+	})
+}
+
+func TestTakeBack_DuringHandover(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		a.Volume.Slow(1 << 10)
+		startHandover(a, task, func() { a.Write("photos", map[string]string{"last": meshtest.Blob(1, 1<<20)}) })
+		time.Sleep(10 * time.Second)
+		if _, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task}); err != nil {
+			t.Fatal(err)
+		}
+		a.Volume.Slow(0)
+		a.Write("photos", map[string]string{"and": "on"})
+		time.Sleep(5 * time.Minute)
+		a.Write("photos", map[string]string{"and": "on and on"})
+		time.Sleep(2 * time.Minute)
+		b.WantReplicaOf(a, "photos")
+	})
+}
+
+func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
+	meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
+		a.NewShare("photos", map[string]string{"one": "1"})
+		first, second := a.Add("photos", b, 60), a.Add("photos", c, 60)
+		time.Sleep(5 * time.Second)
+		if _, err := c.AllowPool(c.Ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
+			f.T.Fatal(err)
+		}
+		relay := b.Add("photos@nas-a", c, 60)
+		a.MustHandOver(first)
+		_, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: second})
+		meshtest.WantCode(f.T, err, control.CodeShareHandedOver)
+		_, err = b.HandOver(b.Ctx(), control.TaskRequest{Task: relay})
+		meshtest.WantCode(f.T, err, control.CodeUsage)
+	})
+}

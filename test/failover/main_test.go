@@ -1,0 +1,10 @@
+// Package failover tests handovers, failovers and failbacks.
+package failover
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -1,0 +1,307 @@
+package failover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func TestRestoreReplica_CreatesShare(t *testing.T) {
+	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		a.Write("photos", map[string]string{"one": "changed"})
+		time.Sleep(time.Minute)
+		all, err := b.ReplicaSnapshots(b.Ctx(), control.SnapshotsRequest{Replica: "photos@nas-a"})
+		if err != nil || len(all) != 2 || !slices.Equal(all[0].KeptBy, []string{"base", "last", "hourly", "daily", "weekly", "monthly"}) ||
+			!slices.Contains(all[1].KeptBy, "last") {
+			t.Fatalf("snapshots are %+v, %v", all, err)
+		}
+		for _, req := range []control.RestoreReplica{
+			{Replica: "photos", As: "newest"}, {Replica: "photos@nas-a", Snapshot: all[1].Name, As: "older"},
+		} {
+			req.DryRun = true
+			if done, err := b.RestoreReplica(b.Ctx(), req); err != nil || done.Plan == nil {
+				t.Errorf("dry run: %+v, %v", done, err)
+			}
+			req.DryRun = false
+			if done, err := b.RestoreReplica(b.Ctx(), req); err != nil || done.Share != req.As {
+				t.Errorf("restored: %+v, %v", done, err)
+			}
+			_, err := b.RestoreReplica(b.Ctx(), req)
+			meshtest.WantCode(t, err, control.CodeShareExists)
+		}
+		for share, want := range map[string]string{"newest": "changed", "older": "1"} {
+			if files, err := b.Fake.Files(share); err != nil || files["one"] != want {
+				t.Errorf("%s has %q, %v", share, files, err)
+			}
+		}
+		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: "1999", As: "x"})
+		meshtest.WantCode(t, err, control.CodeSnapshotNotFound)
+		_, err = b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60})
+		meshtest.WantCode(t, err, control.CodeNotPromoted)
+		a.Write("photos", map[string]string{"one": "again"})
+		time.Sleep(time.Minute)
+		b.WantReplicaOf(a, "photos")
+		a.WantHistory(task, "1 full ok", "2 incremental ok", "3 incremental ok")
+	})
+}
+
+// The source fails, and its replica is promoted and modified. The source returns with conflicting
+// changes and receives an incremental stream. A second promotion makes it the source again.
+func TestFailover_AndFailback(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
+		time.Sleep(2 * time.Minute)
+		if _, err := a.AllowPool(a.Ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
+			t.Fatal(err)
+		}
+		a.Write("photos", map[string]string{"lost": "written when nobody looked"})
+		a.Crash()
+		time.Sleep(time.Minute)
+		done, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		if err != nil || done.Share != "photos" || done.SourceOnline || done.Task != task {
+			t.Fatalf("promoted: %+v, %v", done, err)
+		}
+		_, err = b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		meshtest.WantCode(t, err, control.CodeReplicaPromoted)
+		if all, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || all[0].State != control.StatePromoted {
+			t.Errorf("the replica is %+v, %v", all, err)
+		}
+		b.Write("photos", map[string]string{"new": "of the promoted one"})
+
+		a.Start()
+		time.Sleep(3 * time.Minute)
+		a.WantState(task, control.StateRefused, "")
+		a.WantFailure(task, control.CodeReplicaPromoted,
+			"photos@nas-a was promoted on nas-b on 2000-01-01; runs from nas-a are refused.")
+		back, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60})
+		if err != nil || back.Task.Target != "nas-a" || back.Task.Replica != "photos@nas-b" ||
+			back.Base != done.Snapshot || *back.EstimateBytes > 1000 {
+			t.Fatalf("reversed: %+v, %v", back, err)
+		}
+		time.Sleep(5 * time.Second)
+		a.WantReplicaOf(b, "photos")
+		if first := b.Last(back.Task.Name); first.Kind != "incremental" || first.StreamBytes > 1000 {
+			t.Errorf("first reverse run = %+v", first)
+		}
+		found, err := a.Conflicts(a.Ctx(), control.TaskRequest{Task: task})
+		if err != nil || found.Count != 1 || found.Files[0].Path != "lost" || !found.Files[0].New {
+			t.Errorf("conflicts are %+v, %v", found, err)
+		}
+		if files, err := a.Fake.Files("photos"); err != nil || files["lost"] == "" || files["new"] != "" {
+			t.Errorf("the old share has %v, %v", files, err)
+		}
+		b.Write("photos", map[string]string{"new": "changed"})
+		time.Sleep(2 * time.Minute)
+		a.WantReplicaOf(b, "photos")
+		b.WantHistory(back.Task.Name, "1 incremental ok", "2 incremental ok")
+
+		// Fail back: nas-a promotes the reverse replica next to its old share.
+		if _, err := a.PromoteReplica(a.Ctx(), control.PromoteReplica{
+			Replica: "photos@nas-b", As: "photos-2",
+		}); err != nil {
+			t.Fatal(err)
+		}
+		a.Write("photos-2", map[string]string{"new": "at home"})
+		again, err := a.ReverseReplica(a.Ctx(), control.ReverseReplica{
+			Replica: "photos@nas-b", EverySeconds: 60, Pool: "tank",
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Minute)
+		b.WantReplicaOf(a, "photos-2")
+		a.WantHistory(again.Task.Name, "1 incremental ok")
+		b.WantState(back.Task.Name, control.StateDisabled, "")
+	})
+}
+
+// The share is handed over before its replica is promoted.
+func TestFailover_PlannedLosesNothing(t *testing.T) {
+	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		if _, err := a.AllowPool(a.Ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
+			t.Fatal(err)
+		}
+		a.Write("photos", map[string]string{"last": "word"})
+		a.MustHandOver(task)
+		if _, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"}); err != nil {
+			t.Fatal(err)
+		}
+		if files, err := b.Fake.Files("photos"); err != nil || files["last"] != "word" {
+			t.Errorf("promoted files = %v, %v", files, err)
+		}
+		_, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
+		meshtest.WantCode(t, err, control.CodeReplicaPromoted)
+		if _, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
+			Replica: "photos@nas-a", EverySeconds: 60,
+		}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		a.WantReplicaOf(b, "photos")
+		b.WantHistory("photos-nas-a", "1 incremental ok")
+	})
+}
+
+// The share moves to nas-b and back under the same name. The superseded share is renamed each time, and
+// its task must stop writing to the replica.
+func TestFailback_ReusesOriginalTask(t *testing.T) {
+	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		if _, err := a.AllowPool(a.Ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
+			t.Fatal(err)
+		}
+		move := func(from, to *meshtest.Member) string {
+			t.Helper()
+			if _, err := to.PromoteReplica(to.Ctx(), control.PromoteReplica{Replica: "photos@" + from.Name}); err != nil {
+				t.Fatal(err)
+			}
+			to.Write("photos", map[string]string{"at": to.Name})
+			back, err := to.ReverseReplica(to.Ctx(), control.ReverseReplica{
+				Replica: "photos@" + from.Name, EverySeconds: 60, Pool: "tank",
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Second)
+			from.WantReplicaOf(to, "photos")
+			time.Sleep(3 * time.Minute)
+			from.WantReplicaOf(to, "photos")
+			return back.Task.Name
+		}
+		aside := func(m *meshtest.Member, as string) {
+			t.Helper()
+			if err := m.Fake.RenameShare("photos", as); err != nil {
+				t.Fatal(err)
+			}
+		}
+		home := move(a, b) // unplanned: the task of nas-a is refused from now on
+		b.MustHandOver(home)
+		aside(a, "photos.old")
+		time.Sleep(2 * time.Minute) // the old task follows its share
+		if again := move(b, a); again != task {
+			t.Errorf("task after failback = %s, want %s", again, task)
+		}
+		a.MustHandOver(task)
+		aside(b, "photos.old")
+		if again := move(a, b); again != home {
+			t.Errorf("the share that was handed over has the task %s, want %s", again, home)
+		}
+	})
+}
+
+// A task follows its renamed share and keeps its replica.
+func TestReusedShareName_GetsOwnReplica(t *testing.T) {
+	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		if err := a.Fake.RenameShare("photos", "photos.old"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if there, err := b.Replicas(b.Ctx(), control.Where{}); err != nil ||
+			there[0].Reason != "the share was renamed to photos.old" {
+			t.Errorf("replicas after the rename = %+v, %v", there, err)
+		}
+		a.NewShare("photos", map[string]string{"new": "one"})
+		if got := a.Add("photos", b, 60); got == task {
+			t.Errorf("task %s was reused for another share", got)
+		}
+		time.Sleep(2 * time.Minute)
+		replicas, err := b.Replicas(b.Ctx(), control.Where{})
+		if err != nil || len(replicas) != 2 || replicas[0].Name != "photos@nas-a" ||
+			replicas[1].Name != "tank:photos@nas-a" {
+			t.Errorf("replicas are %+v, %v", replicas, err)
+		}
+		a.Halt()
+		time.Sleep(2 * time.Minute)
+		lost, err := b.ShowAppliance(b.Ctx(), control.ApplianceRequest{Appliance: "nas-a"})
+		if err != nil || len(lost.AddTasks) != 2 || !strings.Contains(lost.AddTasks[0], " photos.old ") ||
+			!strings.Contains(lost.AddTasks[1], " photos ") {
+			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)
+		}
+		a.Start()
+	})
+}
+
+// The shares are listed before the task's next run notices the rename.
+func TestReusedShareName_NotShownAsReplicated(t *testing.T) {
+	meshtest.WithPair(t, 86400, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		if err := a.Fake.RenameShare("photos", "photos.old"); err != nil {
+			t.Fatal(err)
+		}
+		a.NewShare("photos", map[string]string{"new": "one"})
+		shares, err := a.Shares(a.Ctx(), control.Where{})
+		if err != nil || len(shares) != 2 || len(shares[0].ReplicatesTo) != 0 || len(shares[1].ReplicatesTo) != 1 {
+			t.Errorf("shares are %+v, %v", shares, err)
+		}
+		if got := a.Add("photos", b, 86400); got == task {
+			t.Errorf("task %s was reused for another share", got)
+		}
+		time.Sleep(5 * time.Second)
+		if replicas, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || len(replicas) != 2 {
+			t.Errorf("replicas are %+v, %v", replicas, err)
+		}
+	})
+}
+
+// Two replicas are promoted. One becomes the share "tank:photos", which is also the pool-qualified name
+// of the other.
+func TestReverseReplica_AmbiguousShareName(t *testing.T) {
+	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		t := f.T
+		time.Sleep(5 * time.Second)
+		if err := a.Fake.RenameShare("photos", "archive"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		a.NewShare("photos", map[string]string{"new": "one"})
+		a.Add("photos", b, 60)
+		time.Sleep(time.Minute)
+		meshtest.Allow(t, a, control.AllowPool{Appliance: "nas-b"})
+		for _, share := range []string{"photos", "tank:photos"} {
+			if _, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: share + "@nas-a"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, _, err := b.FindShare(b.Ctx(), "tank:photos")
+		meshtest.WantCode(t, err, control.CodeAmbiguous)
+		for _, share := range []string{"photos", "tank:photos"} {
+			back, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
+				Replica: share + "@nas-a", EverySeconds: 60, Pool: "tank",
+			})
+			if err != nil || back.Task.Share != share || back.Task.Replica != share+"@nas-b" {
+				t.Errorf("reverse task of %s = %+v, %v", share, back.Task, err)
+			}
+		}
+		time.Sleep(5 * time.Second)
+		a.WantReplicaOf(b, "photos")
+		a.WantReplicaOf(b, "tank:photos")
+	})
+}
+
+func TestFailover_ReturningSourceLearnsOfPromotion(t *testing.T) {
+	meshtest.WithPair(t, 24*3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		time.Sleep(time.Minute)
+		a.Crash()
+		time.Sleep(time.Minute)
+		if _, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"}); err != nil {
+			f.T.Fatal(err)
+		}
+		a.Start()
+		time.Sleep(2 * time.Minute)
+		a.WantState(task, control.StateRefused, "")
+	})
+}

@@ -1,0 +1,2 @@
+// Package guides tests the commands and output that the manual shows.
+package guides

@@ -1,0 +1,184 @@
+//go:build root
+
+package guides
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+func wantPhoto(r *lab.Reader, a *lab.Appliance, dir, want string) {
+	r.T.Helper()
+	if got := lab.ReadText(r.T, filepath.Join(a.Pool.Path(), dir, "beach.jpg")); got != lab.Photo(want) {
+		r.T.Errorf("%s: the photo in %s begins with %.20q, want %q", a.Name, dir, got, want)
+	}
+}
+
+func wantTree(r *lab.Reader, a *lab.Appliance, share, want string) {
+	r.T.Helper()
+	wantPhoto(r, a, share, want)
+	for _, part := range r.Parts {
+		wantPhoto(r, a, share+"/"+part, want)
+	}
+}
+
+// deleteTree deletes a writable copy of photos that is no longer needed.
+func deleteTree(r *lab.Reader, a *lab.Appliance, share string) {
+	r.T.Helper()
+	root := filepath.Join(a.Pool.Path(), share)
+	for _, part := range slices.Backward(r.Parts) {
+		lab.MustRun(r.T, "btrfs", "subvolume", "delete", filepath.Join(root, part))
+	}
+	lab.MustRun(r.T, "btrfs", "subvolume", "delete", root)
+	r.Reconcile()
+}
+
+// wantHealthy checks that new work on source reaches the replicas of nas-b, that it has no others, and that neither side warns.
+func wantHealthy(r *lab.Reader, source *lab.Appliance, content string) {
+	r.T.Helper()
+	r.Write(source, content)
+	source.Must("task", "run", "photos-nas-b", "--wait")
+	r.B.Must("replica", "restore", "photos@"+source.Name, "--as", "check")
+	wantTree(r, r.B, "check", content)
+	deleteTree(r, r.B, "check")
+	if replicas := lab.Items[control.Replica](r.B, "replica", "list"); len(replicas) != 1+len(r.Parts) {
+		r.T.Errorf("nas-b has the replicas %+v", replicas)
+	}
+	lab.WantShares("safe"+strings.Repeat(" safe", len(r.Parts)), source, r.B)
+}
+
+func TestManual_Files(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	r.Follow("files.md", "Test a restore")
+	r.Write(r.A, "overwritten")
+	r.Follow("files.md", "Restore a file")
+	wantPhoto(r, r.A, ".", "first")
+	wantPhoto(r, r.A, "photos", "first")
+
+	share := filepath.Join(r.A.Pool.Path(), "photos")
+	lost := []string{"2026/harbour.jpg", "scans/letter.jpg"}
+	for _, name := range lost {
+		lab.MustRun(t, "install", "-D", filepath.Join(share, "beach.jpg"), filepath.Join(share, name))
+	}
+	r.Follow("tasks.md", "Copy now")
+	r.Follow("policies.md", "Protect shares")
+	lab.MustRun(t, "rm", "-r", filepath.Join(share, "2026/harbour.jpg"), filepath.Join(share, "scans"))
+	r.Follow("files.md", "Find a file")
+	r.Follow("files.md", "Restore a folder")
+	for _, name := range lost {
+		if got := lab.ReadText(t, filepath.Join(share, name)); got != lab.Photo("first") {
+			t.Errorf("%s begins with %.20q, want the first photo", name, got)
+		}
+	}
+
+	r.A.Kill(syscall.SIGKILL)
+	r.Follow("files.md", "When the source is down")
+	wantPhoto(r, r.B, ".", "first")
+}
+
+func TestManual_Restoring(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	r.Write(r.A, "overwritten")
+	r.Follow("restoring.md", "Restore a share")
+	r.Follow("restoring.md", "Replace the original")
+	wantTree(r, r.A, "photos", "first")
+	wantTree(r, r.A, "photos-old", "overwritten")
+	wantTree(r, r.B, "photos-restored", "first")
+	deleteTree(r, r.A, "photos-old")
+	wantHealthy(r, r.A, "second")
+	r.Follow("restoring.md", "Restore from the backup disk alone")
+	wantTree(r, r.B, "rescued", "second")
+	wantPhoto(r, r.B, "by-hand", "second")
+	r.Follow("restoring.md", "Verify a replica")
+	r.Follow("restoring.md", "Repair a replica")
+}
+
+func TestManual_Failover(t *testing.T) {
+	t.Parallel()
+	for name, failOver := range map[string]func(*lab.Reader){
+		"planned": func(r *lab.Reader) { r.Follow("failover.md", "Planned move") },
+		"unplanned": func(r *lab.Reader) {
+			r.A.Kill(syscall.SIGTERM)
+			r.Follow("failover.md", "When the source fails")
+			r.A.Start()
+			r.Follow("failover.md", "When the source returns")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := lab.NewReader(t, "raw/2026")
+			failOver(r)
+			wantTree(r, r.B, "photos", "first")
+			r.Write(r.B, "second")
+			r.Follow("failover.md", "Fail back")
+			wantTree(r, r.A, "photos", "second")
+			r.Follow("failover.md", "Clean up")
+			wantGone(r, r.B, "photos")
+			wantHealthy(r, r.A, "third")
+
+			r.Follow("failover.md", "Planned move") // also works after the clean-up
+			wantTree(r, r.B, "photos", "third")
+			r.Follow("failover.md", "Fail back")
+			wantHealthy(r, r.A, "fourth")
+		})
+	}
+}
+
+// The commands for single replicas swap subvolumes. After the first round, the parts of the share are themselves
+// made from snapshots.
+func TestPromote_NoticeDeletesOldShare(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t, "raw/2026")
+	r.A.Must("pool", "allow", "tank", "nas-b")
+	for range 2 {
+		r.A.Must("task", "handover", "photos-nas-b")
+		r.B.Must("replica", "promote", "photos@nas-a", "--reverse-every", "5m", "--yes")
+		r.B.Must("task", "handover", "photos-nas-a")
+		lab.MustRun(t, "mv", filepath.Join(r.A.Pool.Path(), "photos"), filepath.Join(r.A.Pool.Path(), "photos.old"))
+		r.A.Must("replica", "promote", "photos@nas-b", "--reverse-every", "5m", "--yes")
+		r.A.Must("task", "run", "photos-nas-b", "--wait")
+		r.Reconcile()
+		lab.MustRun(t, "bash", "-c", `sudo() { "$@"; }; `+deleteHint(r, r.A))
+		wantGone(r, r.A, "photos.old")
+		wantTree(r, r.A, "photos", "first")
+		r.Follow("failover.md", "Clean up")
+	}
+}
+
+func TestManual_Rollback(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	r.Write(r.A, "mistake")
+	r.Follow("rollback.md", "Roll back a share")
+	wantTree(r, r.A, "photos", "first")
+	r.Follow("rollback.md", "Undo a rollback")
+	wantTree(r, r.A, "photos", "mistake")
+	wantHealthy(r, r.A, "second")
+}
+
+// deleteHint returns the command with which status offers to delete photos.old.
+func deleteHint(r *lab.Reader, a *lab.Appliance) string {
+	r.T.Helper()
+	status := a.Must("status")
+	found := regexp.MustCompile(`when you no longer need it: (.*photos\.old)\n`).FindStringSubmatch(status)
+	if found == nil {
+		r.T.Fatalf("status does not say how to delete photos.old:\n%s", status)
+	}
+	return found[1]
+}
+
+func wantGone(r *lab.Reader, a *lab.Appliance, share string) {
+	r.T.Helper()
+	if _, err := os.Stat(filepath.Join(a.Pool.Path(), share)); !os.IsNotExist(err) {
+		r.T.Errorf("%s still has %s: %v", a.Name, share, err)
+	}
+}

@@ -1,0 +1,226 @@
+//go:build root
+
+package guides
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/lifecycle"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/test/internal/lab"
+)
+
+const (
+	ransomwareGuide = "guides/ransomware.md"
+	lostNASGuide    = "guides/lost-nas.md"
+	s3Guide         = "guides/s3.md"
+	usbGuide        = "guides/usb-disks.md"
+)
+
+// attack adds documents to photos and copies them. It then encrypts the share, and waits for the alarm.
+// It returns the state before the attack.
+func attack(r *lab.Reader) btrfstest.Tree {
+	r.T.Helper()
+	share := filepath.Join(r.A.Pool.Path(), "photos")
+	lab.FillDocuments(r.T, share, "")
+	r.A.Must("sync")
+	before := lab.DigestOf(r.T, share)
+	lab.FillDocuments(r.T, share, ".locked")
+	r.Write(r.A, "encrypted")
+	r.A.Must("sync")
+	r.A.AwaitWarning("guard.mass_change")
+	return before
+}
+
+// wantUnharmed checks that photos is in its state before an attack.
+func wantUnharmed(r *lab.Reader, a *lab.Appliance, before btrfstest.Tree) {
+	r.T.Helper()
+	if diff := btrfstest.Diff(before, lab.DigestOf(r.T, filepath.Join(a.Pool.Path(), "photos"))); diff != "" {
+		r.T.Errorf("photos on %s differs from its state before the attack:\n%s", a.Name, diff)
+	}
+	wantTree(r, a, "photos", "first")
+}
+
+func TestGuide_Ransomware(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	before := attack(r)
+	for _, heading := range []string{"1. Read the alarm", "3. Find the last good state", "4. Roll back", "5. End the alarm"} {
+		r.Follow(ransomwareGuide, heading)
+	}
+	wantUnharmed(r, r.A, before)
+	wantHealthy(r, r.A, "second")
+}
+
+func TestGuide_RansomwareOnTheNAS(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	before := attack(r)
+	r.A.Kill(syscall.SIGKILL)
+	r.Follow(lostNASGuide, "The whole NAS died")
+	r.Follow(ransomwareGuide, "If the NAS itself is compromised")
+	wantUnharmed(r, r.C, before)
+	wantHealthy(r, r.C, "second")
+}
+
+func TestGuide_LostNAS(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	r.A.ReplaceDisk()
+	r.Follow(lostNASGuide, "The source disk died")
+	wantTree(r, r.A, "photos", "first")
+	wantHealthy(r, r.A, "second")
+
+	r.B.ReplaceDisk()
+	r.Follow(lostNASGuide, "The backup disk died")
+	wantHealthy(r, r.A, "third")
+
+	r.A.Kill(syscall.SIGKILL)
+	r.Follow(lostNASGuide, "The whole NAS died")
+	wantTree(r, r.C, "photos", "third")
+	wantHealthy(r, r.C, "fourth")
+}
+
+func TestGuide_LostDiskWithAVaultSendsOnlyChanges(t *testing.T) {
+	t.Parallel()
+	r, _ := newBucketReader(t) // the vault has the later snapshots of the same files
+	r.A.Must("sync")
+	r.A.ReplaceDisk()
+	r.Follow(lostNASGuide, "The source disk died")
+	wantTree(r, r.A, "photos", "first")
+	for _, task := range []string{"photos-nas-b", "photos-raw-nas-b"} {
+		if history := r.A.Must("task", "history", task); strings.Count(history, "full") != 1 {
+			t.Errorf("only the first run of %s should be full:\n%s", task, history)
+		}
+	}
+	wantHealthy(r, r.A, "second")
+}
+
+// newBucketReader runs the quick start, and sends the shares to a bucket as the S3 guide does.
+func newBucketReader(t *testing.T) (*lab.Reader, *s3test.Server) {
+	t.Helper()
+	server := s3test.StartReal(t, s3test.Options{Versioning: true, Restricted: true})
+	rule := lifecycle.Rule{ID: "undo", Status: "Enabled"}
+	rule.NoncurrentVersionExpiration.NoncurrentDays = 30
+	rules := &lifecycle.Configuration{Rules: []lifecycle.Rule{rule}}
+	if err := server.Admin(t).SetBucketLifecycle(t.Context(), server.Location.Bucket, rules); err != nil {
+		t.Fatal(err)
+	}
+	r := lab.NewReader(t)
+	r.Substitute("s3:https://s3.example.org/nas-backup", server.Location.String())
+	for _, a := range []*lab.Appliance{r.A, r.C} {
+		a.Forward(server.Location.Host)
+		if err := os.WriteFile(filepath.Join(a.Dir, "s3.env"), []byte(server.Credentials), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.Follow(s3Guide, "Add the vault")
+	r.Follow(s3Guide, "Send the shares")
+	return r, server
+}
+
+func TestGuide_S3And321(t *testing.T) {
+	t.Parallel()
+	r, _ := newBucketReader(t)
+	for _, heading := range []string{"Protect the copies from nas-a", "Check it", "Test it"} {
+		r.Follow("guides/3-2-1.md", heading)
+	}
+	r.Write(r.A, "second")
+	r.A.Must("sync")
+	r.A.Kill(syscall.SIGKILL)
+	r.B.Kill(syscall.SIGKILL)
+	r.Follow(s3Guide, "Recover on a new machine")
+	wantTree(r, r.C, "photos", "second")
+	lab.WantCheapIncrement(t, r.C, "photos-cloud")
+}
+
+func TestGuide_RansomwareEmptiesTheBucket(t *testing.T) {
+	t.Parallel()
+	r, server := newBucketReader(t)
+	// A time stands for its whole second, so the attack must begin after the end of both.
+	good := time.Now().Truncate(time.Second).Add(time.Second)
+	alsoGood := good.Add(time.Second)
+	r.A.Eventually(lab.Patience, "the good times have passed", func() bool { return time.Since(alsoGood) > time.Second })
+	r.Write(r.A, "encrypted")
+	r.A.Must("sync")
+	r.A.Kill(syscall.SIGKILL)
+	r.B.Kill(syscall.SIGKILL)
+	server.DeleteAll(t)
+
+	r.Substitute("2026-12-20 14:00", good.Format(time.DateTime))
+	r.Follow(ransomwareGuide, "If the attacker deleted the vault")
+	wantTree(r, r.C, "photos", "first")
+	_, stderr, code := r.C.Run("recover", "--from", server.Location.String(), "--credentials", filepath.Join(r.C.Dir, "s3.env"),
+		"--key-file", r.KeyFile(), "--as-of", alsoGood.Format(time.DateTime), "--yes")
+	if code == 0 || !strings.Contains(stderr, "this appliance has recovered from vault cloud as of") {
+		t.Errorf("a recovery as of another time exits with %d:\n%s", code, stderr)
+	}
+}
+
+// unmount repeats an attempt that finds the disk busy, as the guide says.
+func unmount(a *lab.Appliance, path string) {
+	a.T.Helper()
+	a.Eventually(lab.Patience, path+" is unmounted", func() bool { return syscall.Unmount(path, 0) == nil })
+}
+
+func TestGuide_USBPools(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	first, second := lab.NewDisk(t), lab.NewDisk(t)
+	usb1, usb2 := lab.MountPoint(t, t.TempDir()), lab.MountPoint(t, t.TempDir())
+	a := l.Nodes[0]
+	a.Finds = true // the pools come from the file; discovery would find the disks of other tests
+	pools := fmt.Sprintf("[pools]\ntank = %q\nusb1 = %q\nusb2 = %q\n", a.Pool.Path(), usb1, usb2)
+	if err := os.WriteFile(a.Config, []byte(pools), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	lab.MustRun(t, "mount", first.Device, usb1)
+	r := lab.ReaderOf(l)
+	r.Follow("../README.md", "Quick start")
+	r.Follow(usbGuide, "Set up two pools")
+
+	r.Write(a, "second")
+	lab.MustRun(t, "mount", second.Device, usb2)
+	r.Follow(usbGuide, "Swap the disks")
+	a.Eventually(lab.Patience, "the first disk can be unplugged", func() bool {
+		return strings.Contains(a.Must("status"), "nas-a:usb1 can be unmounted")
+	})
+	r.Follow(usbGuide, "Unplug a disk")
+	unmount(a, usb1)
+	lab.WantShares("safe safe", a)
+	a.Kill(syscall.SIGKILL)
+	a.Must("replica", "restore", "photos@nas-a", "--from-disk", usb2, "--as", filepath.Join(a.Pool.Path(), "check"))
+	wantTree(r, a, "check", "second")
+}
+
+func TestGuide_USBVaults(t *testing.T) {
+	t.Parallel()
+	red, blue := lab.NewDisk(t), lab.NewDisk(t)
+	usb := lab.MountPoint(t, t.TempDir())
+	r := lab.NewReader(t)
+	r.Substitute("/mnt/usb", usb)
+	lab.MustRun(t, "mount", red.Device, usb)
+	r.Follow(usbGuide, "Rotate encrypted vaults")
+	redKey := r.Key
+	unmount(r.A, usb)
+	lab.MustRun(t, "mount", blue.Device, usb)
+	r.Follow(usbGuide, "Add the second disk")
+
+	r.Write(r.A, "second")
+	unmount(r.A, usb)
+	lab.MustRun(t, "mount", red.Device, usb)
+	r.A.Must("sync")
+	lab.WantShares("safe safe", r.A)
+	r.A.Kill(syscall.SIGKILL)
+	r.Key = redKey
+	r.C.Must("recover", "--from", filepath.Join(usb, "vault"), "--key-file", r.KeyFile(), "--yes")
+	wantTree(r, r.C, "photos", "second")
+}

@@ -1,0 +1,2 @@
+// Package install tests the daemon as a service: its start, signals, privileges and socket.
+package install

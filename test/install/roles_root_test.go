@@ -1,0 +1,92 @@
+//go:build root
+
+package install
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+func TestSocket_EachGroupHasItsRole(t *testing.T) {
+	const readers, admins, strangers = 61001, 61002, 61003
+	a := lab.New(t, "nas-a").Nodes[0]
+	groups, client := filepath.Join(a.Dir, "group"), filepath.Join(a.Dir, "btrmesh")
+	if err := os.WriteFile(groups, fmt.Appendf(nil, "btrmesh:x:%d:\nbtrmesh-admin:x:%d:\n", readers, admins), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	lab.MustRun(t, "cp", lab.Program(t), client)
+	lab.MustRun(t, "chmod", "755", filepath.Dir(a.Dir), a.Dir, client)
+
+	// Only the daemon sees these groups, in a mount namespace of its own.
+	config := a.Daemon()
+	config.Wrapper = append(config.Wrapper, "unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/group && exec "$@"`, groups)
+	a.StartWith(config)
+	defer func() {
+		if exit := a.Process.Stop(syscall.SIGTERM); !exit.Success() {
+			t.Errorf("the daemon ended with %s", exit)
+		}
+	}()
+	exitCode := func(id uint32, args ...string) int {
+		cmd := exec.Command(client, append(args, "--socket", a.Socket())...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: id, Gid: id}}
+		if err := cmd.Run(); cmd.ProcessState == nil {
+			t.Fatal(err)
+		}
+		return cmd.ProcessState.ExitCode()
+	}
+
+	share := a.Share("photos")
+	lab.Fill(t, share, "file", 1<<20)
+	found, err := a.Pool.Share(t.Context(), "photos")
+	if err == nil {
+		_, err = a.Pool.Snapshot(t.Context(), found, "task", time.Now())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for gid, want := range map[uint32][3]int{
+		0:       {control.ExitOK, control.ExitOK, control.ExitOK},
+		admins:  {control.ExitOK, control.ExitOK, control.ExitNotAllowed},
+		readers: {control.ExitNotAllowed, control.ExitNotAllowed, control.ExitNotAllowed},
+	} {
+		restore := func(to string) int { return exitCode(gid, "file", "restore", "photos/file", "--overwrite", "--to", to) }
+		if got := [3]int{exitCode(gid, "file", "ls", "photos"), restore(share), restore(a.Dir)}; got != want {
+			t.Errorf("group %d: listing, and restoring inside and outside the pool exit with %v, want %v", gid, got, want)
+		}
+	}
+
+	private := filepath.Join(a.Dir, "restic")
+	lab.MustRun(t, "mkdir", "-p", filepath.Join(private, "keys"))
+	lab.MustRun(t, "ln", "-s", private, filepath.Join(share, "link"))
+	for dir, want := range map[string]int{
+		private:                      control.ExitNotAllowed,
+		filepath.Join(share, "link"): control.ExitNotAllowed,
+		filepath.Join(a.Pool.Path(), "guests", "friend"): control.ExitOK,
+	} {
+		if got := exitCode(admins, "vault", "host", dir, "--quota", "1G"); got != want {
+			t.Errorf("hosting in %s as an administrator exits with %d, want %d", dir, got, want)
+		}
+	}
+	if entries, err := os.ReadDir(private); err != nil || len(entries) != 1 {
+		t.Errorf("root's repository has %v, %v", entries, err)
+	}
+	a.Must("vault", "host", private, "--quota", "1G")
+
+	for gid, want := range map[uint32][2]int{
+		admins:    {control.ExitOK, control.ExitOK},
+		readers:   {control.ExitOK, control.ExitNotAllowed},
+		strangers: {control.ExitNotAllowed, control.ExitNotAllowed},
+	} {
+		if got := [2]int{exitCode(gid, "status"), exitCode(gid, "service", "on")}; got != want {
+			t.Errorf("group %d: reading and changing exit with %v, want %v", gid, got, want)
+		}
+	}
+}

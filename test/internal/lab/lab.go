@@ -1,0 +1,381 @@
+package lab
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/daemon"
+	"btrmesh/test/journal"
+)
+
+var buildProgram = sync.OnceValues(func() (string, error) { return daemon.Build(context.Background()) })
+
+// Program returns the path of the btrmesh binary, which is built once for all tests.
+func Program(tb testing.TB) string {
+	tb.Helper()
+	path, err := buildProgram()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return path
+}
+
+// Lab is a test network: a bridge that connects one network namespace per appliance.
+type Lab struct {
+	T      testing.TB
+	tag    string // makes device and namespace names unique
+	bridge string
+	Nodes  []*Appliance
+}
+
+// Appliance is a real daemon with its own network namespace, loop-device pool and state directory.
+type Appliance struct {
+	T         testing.TB
+	Name      string
+	Binary    string // the daemon and its client
+	Namespace string
+	Addr      string
+	Listen    string // defaults to addr with the default port
+	Wire      string // the bridge's end of eth0
+	Dir       string
+	Pool      *btrfs.Pool
+	Mount     string // path configured for pool "tank"; defaults to pool.Path()
+	Finds     bool   // configure no pools, so that the daemon discovers them
+	Shelf     string // path of an optional second pool, "usb"
+	Config    string
+	Client    *control.Client
+	Process   *daemon.Process // nil while the daemon is stopped
+}
+
+// PoolSize is generous because btrfs reclaims the space of deleted subvolumes in the background.
+const PoolSize = 6 << 30
+
+// New creates an appliance for each name. The appliances are neither started nor paired.
+func New(tb testing.TB, names ...string) *Lab {
+	tb.Helper()
+	return NewWithPoolSize(tb, PoolSize, names...)
+}
+
+// NewWithPoolSize is like newLab, with pools of size bytes.
+func NewWithPoolSize(tb testing.TB, size int64, names ...string) *Lab {
+	tb.Helper()
+	l := &Lab{T: tb, tag: nextTag()}
+	l.bridge = "bmb" + l.tag
+	MustRun(tb, "ip", "link", "add", l.bridge, "type", "bridge")
+	tb.Cleanup(func() { MustRun(tb, "ip", "link", "del", l.bridge) })
+	MustRun(tb, "ip", "link", "set", l.bridge, "up")
+	for i, name := range names {
+		l.Nodes = append(l.Nodes, l.Add(name, i, size))
+	}
+	return l
+}
+
+// nextTag returns a unique suffix for a lab's devices. It is random because process IDs repeat
+// across PID namespaces.
+func nextTag() string { return fmt.Sprintf("%08x", rand.Uint32()) }
+
+func (l *Lab) Add(name string, i int, size int64) *Appliance {
+	l.T.Helper()
+	a := l.Prepare(name, fmt.Sprintf("10.77.0.%d", i+1), size)
+	a.Namespace, a.Wire = l.Namespace(name), l.Plug(name, i, a.Addr)
+	return a
+}
+
+// Prepare creates an appliance without connecting it to a network.
+func (l *Lab) Prepare(name, addr string, size int64) *Appliance {
+	l.T.Helper()
+	a := &Appliance{T: l.T, Name: name, Binary: Program(l.T), Addr: addr, Dir: l.T.TempDir()}
+	a.Client = control.NewClient(a.Socket(), 10*time.Second)
+	a.Pool = btrfstest.NewPool(l.T, btrfstest.PoolOptions{Size: size})
+	a.Config = a.Daemon().ConfigFile()
+	if err := os.WriteFile(a.Config, nil, 0o640); err != nil {
+		l.T.Fatal(err)
+	}
+	a.T.Cleanup(func() {
+		a.Kill(syscall.SIGKILL)
+		journal.Show(a.T, a.Name, a.Daemon().Log())
+	})
+	return a
+}
+
+// space returns the name of the network namespace of an appliance or router.
+func (l *Lab) space(name string) string { return "bm" + l.tag + "-" + name }
+
+// Namespace creates a network namespace and returns its name.
+func (l *Lab) Namespace(name string) string {
+	l.T.Helper()
+	ns := l.space(name)
+	MustRun(l.T, "ip", "netns", "add", ns)
+	l.T.Cleanup(func() { MustRun(l.T, "ip", "netns", "del", ns) })
+	MustRun(l.T, "ip", "-n", ns, "link", "set", "lo", "up")
+	return ns
+}
+
+// Plug connects a namespace to the bridge with a veth pair. The namespace's end is eth0; plug returns
+// the name of the bridge's end.
+func (l *Lab) Plug(name string, i int, addr string) string {
+	l.T.Helper()
+	ns, wire := l.space(name), fmt.Sprintf("bm%s-%d", l.tag, i)
+	MustRun(l.T, "ip", "link", "add", wire, "type", "veth", "peer", "name", "eth0", "netns", ns)
+	MustRun(l.T, "ip", "link", "set", wire, "master", l.bridge, "up")
+	MustRun(l.T, "ip", "-n", ns, "addr", "add", addr+"/24", "dev", "eth0")
+	MustRun(l.T, "ip", "-n", ns, "link", "set", "eth0", "up")
+	return wire
+}
+
+// Daemon describes the appliance's daemon.
+func (a *Appliance) Daemon() daemon.Config {
+	c := daemon.Config{
+		Program: a.Binary, Name: a.Name, Dir: a.Dir, Listen: cmp.Or(a.Listen, a.Addr+":7945"),
+		Wrapper: []string{"nsenter", "--net=/run/netns/" + a.Namespace},
+	}
+	if a.Finds {
+		return c
+	}
+	if a.Shelf != "" {
+		c.Pools = append(c.Pools, "usb="+a.Shelf)
+	}
+	c.Pools = append(c.Pools, "tank="+cmp.Or(a.Mount, a.Pool.Path()))
+	return c
+}
+
+// Start starts the daemon with the privileges of the shipped unit and waits until it answers.
+func (a *Appliance) Start() {
+	a.T.Helper()
+	a.StartWith(a.Daemon())
+}
+
+// StartWith is like Start, for a daemon that differs from the usual one.
+func (a *Appliance) StartWith(c daemon.Config) {
+	a.T.Helper()
+	process, err := daemon.Start(a.T.Context(), c)
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	a.Process = process
+	a.Must("status", "--json")
+}
+
+func (a *Appliance) Socket() string { return daemon.Config{Dir: a.Dir}.Socket() }
+
+// Inside returns a command that runs in the appliance's network namespace.
+func (a *Appliance) Inside(name string, args ...string) *exec.Cmd {
+	return exec.Command("nsenter", append([]string{"--net=/run/netns/" + a.Namespace, name}, args...)...)
+}
+
+// Kill sends sig to the daemon and waits for it to exit.
+func (a *Appliance) Kill(sig syscall.Signal) {
+	if a.Process == nil {
+		return
+	}
+	a.Process.Stop(sig)
+	a.Process = nil
+}
+
+// Run runs a client command and returns its output and exit code.
+func (a *Appliance) Run(args ...string) (stdout, stderr string, code int) {
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, a.Binary, append([]string{"--socket", a.Socket()}, args...)...)
+	var out, diag bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &diag
+	err := cmd.Run()
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+		return out.String(), diag.String(), 0
+	case ctx.Err() != nil:
+		err = ctx.Err() // a hung command must not pass for a refusal
+	case errors.As(err, &exit):
+		return out.String(), diag.String(), exit.ExitCode()
+	}
+	a.T.Fatalf("%s: %v", strings.Join(args, " "), err)
+	return "", "", 0
+}
+
+// Must runs a client command and returns its stdout. It stops the test if the command fails.
+func (a *Appliance) Must(args ...string) string {
+	a.T.Helper()
+	out, diag, code := a.Run(args...)
+	if code != 0 {
+		a.T.Fatalf("%s: btrmesh %s: exit %d\n%s%s", a.Name, strings.Join(args, " "), code, out, diag)
+	}
+	return out
+}
+
+// Refuses checks that a client command exits with code, prints text to stderr and leaves stdout empty.
+func (a *Appliance) Refuses(code int, text string, args ...string) {
+	a.T.Helper()
+	out, diag, got := a.Run(args...)
+	if got != code || !strings.Contains(diag, text) {
+		a.T.Errorf("%s: btrmesh %s: exit %d, want %d with %q; got\n%s%s",
+			a.Name, strings.Join(args, " "), got, code, text, out, diag)
+	}
+	if out != "" {
+		a.T.Errorf("%s: btrmesh %s: failed, but wrote to stdout: %s", a.Name, strings.Join(args, " "), out)
+	}
+}
+
+// Items runs a list command with --json and returns the decoded items.
+func Items[T any](a *Appliance, args ...string) []T {
+	a.T.Helper()
+	var answer struct{ Items []T }
+	if err := json.Unmarshal([]byte(a.Must(append(args, "--json")...)), &answer); err != nil {
+		a.T.Fatalf("%s: %v", strings.Join(args, " "), err)
+	}
+	return answer.Items
+}
+
+func (a *Appliance) Eventually(limit time.Duration, what string, is func() bool) {
+	a.T.Helper()
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		if is() {
+			return
+		}
+	}
+	a.T.Fatalf("%s: timed out after %v waiting for: %s", a.Name, limit, what)
+}
+
+// Pair pairs b with a, and lets a write into b's pool.
+func Pair(a, b *Appliance) {
+	a.T.Helper()
+	var invite struct{ Item struct{ Code string } }
+	text := a.Must("pair", "invite", "--no-wait", "--json")
+	if err := json.Unmarshal([]byte(text), &invite); err != nil || invite.Item.Code == "" {
+		a.T.Fatalf("invite: %v in %s", err, text)
+	}
+	b.Must("pair", "join", invite.Item.Code, "--at", a.Addr, "--receive-into", "tank")
+}
+
+// Share creates a share in the appliance's pool and returns its path.
+func (a *Appliance) Share(name string) string {
+	a.T.Helper()
+	dir, err := os.Open(a.Pool.Path())
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	defer func() { _ = dir.Close() }() // opened for reading
+	if err := btrfs.CreateSubvolume(dir, name); err != nil {
+		a.T.Fatal(err)
+	}
+	return filepath.Join(a.Pool.Path(), name)
+}
+
+// Newest returns the path of a replica's newest committed snapshot.
+func (a *Appliance) Newest(source, share string) string {
+	a.T.Helper()
+	path, err := filepath.EvalSymlinks(filepath.Join(a.Pool.Path(), ".btrmesh/replicas", source, share, "latest"))
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	return path
+}
+
+// Sent returns the path of the snapshot that a task sent last.
+func (a *Appliance) Sent(task string) string {
+	a.T.Helper()
+	shown := JSONOf[control.Task](a.T, a.Must("task", "show", task, "--json"))
+	path, err := filepath.EvalSymlinks(filepath.Join(a.Pool.Path(), ".btrmesh/send", task, shown.Base))
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	return path
+}
+
+// Staged lists the staging directory of the appliance's pool.
+func (a *Appliance) Staged() []string {
+	entries, err := os.ReadDir(filepath.Join(a.Pool.Path(), ".btrmesh/incoming"))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		a.T.Fatal(err)
+	}
+	var names []string
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names
+}
+
+// WaitForCheckpoint waits until the run that the appliance is receiving can be resumed.
+func (a *Appliance) WaitForCheckpoint() {
+	a.T.Helper()
+	a.Eventually(2*Patience, "the target has a checkpoint", func() bool {
+		found, err := filepath.Glob(filepath.Join(a.Pool.Path(), ".btrmesh/incoming/*/ck-*"))
+		return err == nil && len(found) > 0
+	})
+}
+
+func MustRun(tb testing.TB, name string, args ...string) {
+	tb.Helper()
+	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+		tb.Errorf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+	}
+}
+
+func JSONOf[T any](tb testing.TB, text string) T {
+	tb.Helper()
+	var answer struct{ Item T }
+	if err := json.Unmarshal([]byte(text), &answer); err != nil {
+		tb.Fatalf("%v in %s", err, text)
+	}
+	return answer.Item
+}
+
+// Within calls open in the appliance's network namespace. The sockets that it opens stay there.
+func (a *Appliance) Within(open func() error) error {
+	var thread errgroup.Group
+	thread.Go(func() error {
+		runtime.LockOSThread() // the thread ends with the goroutine, so nothing else runs in the namespace
+		ns, err := os.Open(filepath.Join("/run/netns", a.Namespace))
+		if err != nil {
+			return err
+		}
+		defer ns.Close() //nolint:errcheck // opened for reading
+		if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
+			return err
+		}
+		return open()
+	})
+	return thread.Wait()
+}
+
+// Forward makes a loopback address of the test reachable under the same address on the appliance.
+func (a *Appliance) Forward(address string) {
+	a.T.Helper()
+	var listener net.Listener
+	err := a.Within(func() (err error) {
+		listener, err = new(net.ListenConfig).Listen(a.T.Context(), "tcp", address)
+		return err
+	})
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	server := &httptest.Server{Listener: listener, Config: &http.Server{ReadHeaderTimeout: Patience}}
+	server.Config.Handler = httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
+	server.Start()
+	a.T.Cleanup(server.Close)
+}

@@ -1,0 +1,74 @@
+package lab
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+
+	"btrmesh/test/internal/daemon"
+)
+
+// Release is an earlier version that replicates with this one.
+type Release struct {
+	Commit string
+	build  func() (binary string, err error) // builds it on the first call
+}
+
+var (
+	Release07e4518  = newRelease("07e4518")
+	ReleaseEca60df  = newRelease("eca60df")
+	Release829dfe29 = newRelease("829dfe29")
+	Releases        = []Release{Release07e4518, ReleaseEca60df, Release829dfe29} // oldest first
+)
+
+func newRelease(commit string) Release {
+	return Release{commit, sync.OnceValues(func() (string, error) { return daemon.BuildRelease(context.Background(), commit) })}
+}
+
+// ReleasesSince returns the release with the given commit and all later ones.
+func ReleasesSince(tb testing.TB, commit string) []Release {
+	tb.Helper()
+	i := slices.IndexFunc(Releases, func(r Release) bool { return r.Commit == commit })
+	if i < 0 {
+		tb.Fatalf("%q is not a release", commit)
+	}
+	return Releases[i:]
+}
+
+// ForReleasesSince runs a parallel subtest for a release and for each later one.
+func ForReleasesSince(t *testing.T, first Release, test func(*testing.T, Release)) {
+	t.Helper()
+	for _, r := range ReleasesSince(t, first.Commit) {
+		t.Run(r.Commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// Binary returns the path of the release's program.
+func (r Release) Binary(tb testing.TB) string {
+	tb.Helper()
+	path, err := r.build()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return path
+}
+
+// StartRelease starts the appliance with the daemon and the client of a release.
+func (a *Appliance) StartRelease(r Release) {
+	a.T.Helper()
+	a.Binary = r.Binary(a.T)
+	a.Start()
+}
+
+// Upgrade restarts the appliance with the current binary, as a package upgrade does.
+func (a *Appliance) Upgrade() {
+	a.T.Helper()
+	a.Kill(syscall.SIGTERM)
+	a.Binary = Program(a.T)
+	a.Start()
+}

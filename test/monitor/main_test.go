@@ -1,0 +1,10 @@
+// Package monitor tests status, alerts, alarms and verification.
+package monitor
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

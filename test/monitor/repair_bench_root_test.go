@@ -1,0 +1,96 @@
+//go:build root
+
+package monitor
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/btrfs/receive"
+	"btrmesh/test/internal/lab"
+)
+
+var (
+	repairMiB  = flag.Int64("repair.mib", 1024, "file size in BenchmarkRepair")
+	guardFiles = flag.Int("guard.files", 100_000, "files in the larger share of BenchmarkGuard")
+)
+
+// BenchmarkRepair reports the traffic in both directions and the space that repairing one block takes.
+func BenchmarkRepair(b *testing.B) {
+	for _, options := range []string{"compress=no", "compress-force=zstd"} {
+		b.Run(options, func(b *testing.B) {
+			f := lab.NewFileLab(b, lab.PoolSize+*repairMiB*2<<20)
+			remount(f, options)
+			f.Commit(fmt.Sprintf(`base64 /dev/urandom | head -c %dM >file`, *repairMiB))
+			measure := func() (traffic, used int64) {
+				for _, counter := range []string{"rx_bytes", "tx_bytes"} {
+					traffic += lab.Number(b, strings.TrimSpace(lab.ReadText(b, "/sys/class/net/"+f.B.Wire+"/statistics/"+counter)))
+				}
+				for _, kind := range []string{"data", "metadata"} {
+					at := fmt.Sprintf("/sys/fs/btrfs/%s/allocation/%s/disk_used", f.B.Pool.UUID(), kind)
+					used += lab.Number(b, strings.TrimSpace(lab.ReadText(b, at)))
+				}
+				return traffic, used
+			}
+			for b.Loop() {
+				f.CorruptReplica("file", uint64(*repairMiB<<19))
+				trafficBefore, usedBefore := measure()
+				if out := f.B.Must("replica", "repair", "photos@nas-a"); !strings.Contains(out, "Repaired 1 file") {
+					b.Fatal(out)
+				}
+				traffic, used := measure()
+				b.ReportMetric(float64(traffic-trafficBefore)/1024, "KiB-sent")
+				b.ReportMetric(float64(used-usedBefore)/1024, "KiB-stored")
+			}
+		})
+	}
+}
+
+// BenchmarkGuard relates the time of the guard's comparison to that of the run. The daemon compares after
+// it has acknowledged the run, so the benchmark repeats the comparison to time it.
+func BenchmarkGuard(b *testing.B) {
+	for _, files := range []int{*guardFiles / 10, *guardFiles} {
+		for _, changed := range []int{10, 1000} {
+			b.Run(fmt.Sprintf("files=%d/changed=%d", files, changed), func(b *testing.B) {
+				f := lab.NewFileLab(b, lab.PoolSize+int64(files)*16<<10)
+				if err := btrfstest.Fill(f.Share, files, 4096, 4096, 1); err != nil {
+					b.Fatal(err)
+				}
+				f.Commit(`find . -type f >../files`)
+				var running, comparing time.Duration
+				for b.Loop() {
+					f.Shell(fmt.Sprintf(`head -c 4096 /dev/urandom | tee $(shuf -n %d ../files) >/dev/null; sync -f .`, changed))
+					began := time.Now()
+					f.A.Must("task", "run", "photos-nas-b", "--wait")
+					running += time.Since(began)
+					comparing += timeComparison(f, int64(min(changed, files)))
+				}
+				b.ReportMetric(running.Seconds()*1000/float64(b.N), "ms-run")
+				b.ReportMetric(comparing.Seconds()*1000/float64(b.N), "ms-guard")
+				b.ReportMetric(100*comparing.Seconds()/running.Seconds(), "%-guard")
+			})
+		}
+	}
+}
+
+// timeComparison compares the two newest snapshots of the replica.
+func timeComparison(f *lab.FileLab, modified int64) time.Duration {
+	f.Tb.Helper()
+	replicas, err := receive.NewTarget(f.B.Pool, slog.New(slog.DiscardHandler)).Replicas(f.Tb.Context())
+	if err != nil {
+		f.Tb.Fatal(err)
+	}
+	last := replicas[0].Snapshots[len(replicas[0].Snapshots)-2:]
+	began := time.Now()
+	changes, err := f.B.Pool.CountChanges(f.Tb.Context(), btrfs.CountRequest{Before: last[0].UUID, After: last[1].UUID, Incremental: true})
+	if err != nil || changes.Modified != modified {
+		f.Tb.Fatalf("changes = %+v, %v, want %d modified", changes, err, modified)
+	}
+	return time.Since(began)
+}

@@ -1,0 +1,98 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func TestStatus_SuggestsOneReversalForAPromotedTree(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		a.MustHandOver("photos-nas-b")
+		b.Promote("photos@nas-a")
+		time.Sleep(time.Minute)
+		for _, m := range []*meshtest.Member{a, b} {
+			if got := m.HintsWith("replica reverse"); len(got) != 1 || !strings.Contains(got[0], "reverse photos@nas-a") {
+				f.T.Errorf("%s suggests %q", m.Name, got)
+			}
+		}
+	})
+}
+
+func TestStatus_SaysThatACopyIsDamaged(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		meshtest.PairNodes(a, c)
+		a.NewTree()
+		a.ProtectAll()
+		a.MustEditPolicy(control.SetPolicy{Copies: 2})
+		time.Sleep(6 * time.Minute)
+		rotPart(b, "/raw/2026")
+		b.Verify(control.VerifyReplica{Replica: "photos/raw/2026@nas-a", Deep: true})
+		time.Sleep(time.Minute)
+		if got := a.ProtectionOf("photos/raw/2026").Reason; !strings.Contains(got, "the copy on nas-b is damaged") {
+			f.T.Errorf("the reason is %q", got)
+		}
+		if all := fmt.Sprint(a.Overview().Warnings, a.Overview().Protection); strings.Contains(all, "no current copy yet") {
+			f.T.Errorf("the status is %s", all)
+		}
+	})
+}
+
+func TestFailback_ReportsResumedTaskAndReadOnlyOldShare(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		a.Grant(b)
+		a.MustHandOver("photos-nas-b")
+		reverse := func(m *meshtest.Member, replica string, wantResumed bool) {
+			m.Promote(replica)
+			made, err := m.ReverseReplica(m.Ctx(), control.ReverseReplica{Replica: replica, EverySeconds: 300})
+			m.Check(err)
+			if made.Resumed != wantResumed {
+				f.T.Errorf("%s is resumed: %t, want %t", made.Task.Name, made.Resumed, wantResumed)
+			}
+		}
+		reverse(b, "photos@nas-a", false)
+		time.Sleep(time.Minute)
+		b.MustHandOver("photos-nas-a")
+		a.Move("photos", "photos.old")
+		reverse(a, "photos@nas-b", true)
+		time.Sleep(6 * time.Minute)
+		const old = "/fake/tank/photos.old"
+		want := "when you no longer need it: sudo btrfs property set -ts " + old + " ro false && " +
+			"sudo btrfs property set -ts " + old + "/raw ro false && " +
+			"sudo btrfs subvolume delete " + old + "/raw/2026 " + old + "/raw " + old
+		if got := a.HintsWith("subvolume delete"); !slices.Equal(got, []string{want}) {
+			f.T.Errorf("the hints are %q, want %q", got, want)
+		}
+		a.DeleteShares("photos.old/raw/2026", "photos.old/raw", "photos.old")
+		if got := a.HintsWith("subvolume delete"); len(got) > 0 {
+			f.T.Errorf("the hints are %q after the deletion", got)
+		}
+	})
+}
+
+func TestSnapshotCreate_IncludesNestedSubvolumes(t *testing.T) {
+	for name, byPolicy := range map[string]bool{"policy": true, "tasks": false} {
+		for _, changed := range [][]string{meshtest.TreeShares, {"/raw/2026"}} {
+			t.Run(fmt.Sprint(name, len(changed)), func(t *testing.T) {
+				meshtest.WithTree(t, byPolicy, func(_ *meshtest.Cluster, a, _, _ *meshtest.Member) {
+					for _, share := range changed {
+						a.Write("photos"+share, map[string]string{"new": "wanted"})
+					}
+					made, err := a.CreateSnapshot(a.Ctx(), control.CreateSnapshot{Share: "photos", Pin: true})
+					a.Check(err)
+					a.Write("photos/raw/2026", map[string]string{"new": "later"})
+					time.Sleep(21 * time.Minute)
+					a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: made.Snapshots[0], As: "copy"}))
+					a.WantFile("copy/raw/2026", "new", "wanted")
+				})
+			})
+		}
+	}
+}

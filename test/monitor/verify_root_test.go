@@ -1,0 +1,43 @@
+//go:build root
+
+package monitor
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/internal/lab"
+)
+
+func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
+	a, b, share := lab.TwoPaired(t)
+	lab.Mutate(t, share, 1, 600)
+	for name, text := range map[string]string{"here": "on the disk of the source ", "there": "on the disk of the target "} {
+		if err := os.WriteFile(filepath.Join(share, name), bytes.Repeat([]byte(text), 1000), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
+	a.Must("task", "run", "photos-nas-b", "--wait")
+	out := b.Must("replica", "verify", "photos@nas-a")
+	if !strings.Contains(out, "1 of 1 snapshots: read-only, UUIDs as recorded") {
+		t.Errorf("verify printed: %s", out)
+	}
+	if out := b.Must("replica", "verify", "photos@nas-a", "--deep"); !strings.Contains(out, "equals the source") {
+		t.Errorf("verify --deep printed: %s", out)
+	}
+	btrfstest.Corrupt(t, b.Pool, []byte("on the disk of the target "))
+	b.Refuses(1, "there: cannot be read on the target", "replica", "verify", "photos@nas-a", "--deep")
+	b.Refuses(1, "on this appliance", "replica", "verify", "photos@nas-a", "--deep")
+	btrfstest.Corrupt(t, a.Pool, []byte("on the disk of the source "))
+	b.Refuses(1, "here: cannot be read on the source", "replica", "verify", "photos@nas-a", "--deep")
+	if out, _, code := b.Run("status", "--check"); code != 11 ||
+		!strings.Contains(out, "photos@nas-a on nas-b:tank is damaged") {
+		t.Errorf("status: exit %d: %s", code, out)
+	}
+	a.Must("task", "run", "photos-nas-b", "--wait") // replication continues despite the corruption
+}

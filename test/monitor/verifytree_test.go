@@ -1,0 +1,122 @@
+package monitor
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// rotPart makes one subvolume of the tree, such as "/raw", read back wrongly on m.
+func rotPart(m *meshtest.Member, part string) {
+	m.Volume.CorruptReads(func(dir string) error {
+		version, err := os.ReadFile(filepath.Join(dir, "version"))
+		if err != nil || string(version) != part+"1" {
+			return err
+		}
+		return meshtest.Overwrite("version")(dir)
+	})
+}
+
+func repair(m *meshtest.Member, req control.RepairReplica) (end control.Operation) {
+	m.T.Helper()
+	m.Check(m.RepairReplica(m.Ctx(), req, func(o control.Operation) error { end = o; return nil }))
+	return end
+}
+
+func verifications(m *meshtest.Member) int {
+	return len(slices.DeleteFunc(eventTypes(m, control.EventsRequest{Types: "replica"}), func(kind string) bool {
+		return kind != "replica.verified"
+	}))
+}
+
+func TestVerifyTree_NamesDamagedPart(t *testing.T) {
+	for name, byPolicy := range map[string]bool{"policy": true, "tasks": false} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithTree(t, byPolicy, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
+				const part = "photos/raw/2026@nas-a"
+				rotPart(b, "/raw/2026")
+				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true}), control.CodeReplicaDamaged, part)
+				b.WantEnd(b.Verify(control.VerifyReplica{}), control.CodeReplicaDamaged, part)
+				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodeReplicaDamaged, part)
+				b.WantEnd(repair(b, control.RepairReplica{Replica: "photos@nas-a"}), control.CodeReplicaDamaged, part)
+			})
+		})
+	}
+}
+
+func TestVerifyTree_ContinuesAfterDamage(t *testing.T) {
+	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
+		b.Volume.CorruptReads(meshtest.Overwrite("version"))
+		end := b.Verify(control.VerifyReplica{Deep: true})
+		b.WantEnd(end, control.CodeReplicaDamaged, "photos@nas-a", "photos/raw@nas-a", "photos/raw/2026@nas-a")
+	})
+}
+
+func TestVerifyTree_NamesMissingPart(t *testing.T) {
+	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		a.SwitchService(false)
+		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: "photos-raw-2026-nas-b"})
+		a.Check(err)
+		time.Sleep(time.Minute)
+		_, err = b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos/raw/2026@nas-a"})
+		b.Check(err)
+		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy"})
+		meshtest.WantCode(b.T, err, control.CodePartMissing)
+		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodePartMissing, "raw/2026")
+		if end := b.Verify(control.VerifyReplica{}); end.Error != nil || len(end.Verified.Nested) != 1 {
+			b.T.Errorf("the replicas that exist were verified with %+v, %+v", end.Verified, end.Error)
+		}
+		for want, scope := range []control.VerifyScope{{NoNested: true}, {AllowMissing: true}} {
+			end := b.Verify(control.VerifyReplica{Deep: true, Restored: true, VerifyScope: scope})
+			if end.Error != nil || len(end.Verified.Nested) != want {
+				b.T.Errorf("with %+v, it ended with %+v, %+v", scope, end.Verified, end.Error)
+			}
+		}
+	})
+}
+
+func TestVerifyTree_ReadsEachPartOnce(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, _, b, _ *meshtest.Member) {
+		end := b.Verify(control.VerifyReplica{Deep: true, Restored: true})
+		if want := int64(len("1" + "/raw1" + "/raw/20261")); end.Error != nil || end.Verified.ReadBytes != want {
+			f.T.Fatalf("the test ended with %+v, %+v; want %d bytes read", end.Verified, end.Error, want)
+		}
+		if end.Subject != "photos@nas-a" || verifications(b) != 3 {
+			f.T.Errorf("%s took %d verifications, want 3", end.Subject, verifications(b))
+		}
+	})
+}
+
+func TestVerifyTree_ScheduleReadsEachPartOnce(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		change := control.SetPolicy{}
+		change.Set.VerifyEverySeconds = new(int64(3600))
+		a.MustEditPolicy(change)
+		a.WriteTree("2")
+		time.Sleep(40 * time.Minute)
+		if got := verifications(b); got != 3 {
+			f.T.Errorf("%d verifications, want 3", got)
+		}
+	})
+}
+
+func TestVerifyTree_CancelStopsTheCurrentPart(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		a.Volume.CorruptReads(func(string) error { time.Sleep(10 * time.Second); return nil })
+		b.Check(b.VerifyReplica(b.Ctx(), control.VerifyReplica{Replica: "photos@nas-a", Deep: true}, nil))
+		time.Sleep(15 * time.Second)
+		b.WantEnd(b.Verify(control.VerifyReplica{Cancel: true}), control.CodeRunCancelled)
+		if running := b.Operations(); len(running) > 0 {
+			f.T.Errorf("still running: %+v", running)
+		}
+		time.Sleep(time.Minute)
+		if got := verifications(b); got != 1 {
+			f.T.Errorf("%d verifications, want only that of the outer subvolume", got)
+		}
+	})
+}

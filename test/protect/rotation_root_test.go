@@ -1,0 +1,76 @@
+//go:build root
+
+package protect
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+// A disk that the status calls ready can be unmounted. It catches up incrementally after it was away across a restart.
+func TestRotation_UnmountsAndCatchesUp(t *testing.T) {
+	t.Parallel()
+	a, d := lab.New(t, "nas-a").Nodes[0], lab.NewDisk(t)
+	a.Shelf = lab.MountPoint(t, t.TempDir())
+	lab.MustRun(t, "mount", d.Device, a.Shelf)
+	a.Start()
+	path := a.Share("photos")
+	lab.Mutate(t, path, 7, 200)
+	a.Must("protect", "--to", "nas-a:usb", "--to", "nas-a:spare", "--away", "14d")
+	if out := a.Must("sync"); !strings.Contains(out, "nas-a:spare is away") {
+		t.Errorf("sync printed %q", out)
+	}
+	restored := filepath.Join(t.TempDir(), "photos")
+	a.Must("restore", path, "--to", restored)
+	a.Must("snapshot", "list", "photos")
+	unmountWhenReady(a)
+
+	lab.Mutate(t, path, 8, 50)
+	if _, stderr, code := a.Run("sync"); code == 0 || !strings.Contains(stderr, "not mounted") {
+		t.Errorf("without a disk, sync exits with %d:\n%s", code, stderr)
+	}
+	if out, _, code := a.Run("status", "--check"); code != control.ExitDegraded || !strings.Contains(out, "plug in nas-a:spare or nas-a:usb") {
+		t.Errorf("without a disk, the check exits with %d:\n%s", code, out)
+	}
+	a.Kill(syscall.SIGKILL)
+	a.Start()
+	lab.MustRun(t, "mount", d.Device, a.Shelf)
+	a.Must("sync")
+	lab.WantSame(t, path, a.Shelf+"/.btrmesh/replicas/nas-a/photos/latest/")
+	// Mounting starts a run by itself, so the one that sync requests may find nothing left to send.
+	var copies []string
+	for _, run := range lab.Items[control.Run](a, "task", "history", "photos-usb") {
+		if run.Result == control.ResultOK {
+			copies = append(copies, run.Kind)
+		}
+	}
+	if got := strings.Join(copies, " "); got != "incremental full" {
+		t.Errorf("the runs that sent data were %q, newest first", got)
+	}
+	unmountWhenReady(a)
+}
+
+// unmountWhenReady unmounts the second pool once the status allows it. As the manual says, a periodic listing can
+// make one attempt fail, so it tries twice.
+func unmountWhenReady(a *lab.Appliance) {
+	a.T.Helper()
+	for attempt := 1; ; attempt++ {
+		a.Eventually(lab.Patience, "the disk can be unplugged", func() bool {
+			return strings.Contains(a.Must("status"), "nas-a:usb can be unmounted and unplugged")
+		})
+		a.Must("status", "--check")
+		out, err := exec.CommandContext(a.T.Context(), "umount", a.Shelf).CombinedOutput()
+		if err == nil {
+			return
+		}
+		if attempt == 2 {
+			a.T.Fatalf("umount: %v\n%s", err, out)
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package protect
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+func TestWrongClock_EndsNoProtection(t *testing.T) {
+	protections := map[string]func(a, b *meshtest.Member){
+		"pin":         func(_, b *meshtest.Member) { b.Pin("photos@nas-a", 3600) },
+		"minimum age": func(_, b *meshtest.Member) { meshtest.Allow(b.T, b, control.AllowPool{MinKeepSeconds: 3600}) },
+	}
+	clocks := map[string]struct{ before, after time.Duration }{
+		"jumps ahead":             {0, meshtest.TenYears},
+		"jumps back":              {0, -meshtest.TenYears},
+		"was behind and is fixed": {-meshtest.TenYears, 0},
+		"was ahead and is fixed":  {meshtest.TenYears, 0},
+	}
+	for protection, protect := range protections {
+		for name, clock := range clocks {
+			t.Run(protection+"/"+name, func(t *testing.T) {
+				meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+					a.Set(task, `{"keep_target":"1"}`)
+					a.SetClock(clock.before)
+					b.SetClock(clock.before)
+					a.EditEachMinute(1, 1)
+					protect(a, b)
+					a.SetClock(clock.after)
+					b.SetClock(clock.after)
+					a.EditEachMinute(2, 3)
+					if !hasVersion(b, a, "1") {
+						f.T.Fatalf("the protected snapshot was deleted: %s", b.KeptBy("photos@nas-a"))
+					}
+
+					meshtest.Pause(time.Hour, a, b)
+					a.EditEachMinute(4, 5)
+					if hasVersion(b, a, "1") {
+						f.T.Errorf("the protection outlasts its hour: %s", b.KeptBy("photos@nas-a"))
+					}
+				})
+			})
+		}
+	}
+}
+
+// hasVersion reports whether a snapshot of the replica has a version of the file that editEachMinute writes.
+func hasVersion(m *meshtest.Member, source *meshtest.Member, version string) bool {
+	return slices.ContainsFunc(m.Committed(source, "photos"), func(snap receive.Received) bool {
+		files, err := m.Fake.FilesOf(snap.UUID)
+		m.Check(err)
+		return files["diary"] == version
+	})
+}
+
+func TestWrongClock_LongPauseCountsOnceAMemberAgrees(t *testing.T) {
+	meshtest.PairWithTask(t, 60, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		a.Set(task, `{"keep_target":"1"}`)
+		b.Pin("photos@nas-a", 10*24*3600)
+		meshtest.Pause(11*24*time.Hour, a, b)
+		a.EditEachMinute(1, 2)
+		b.WantVersions(a, "2")
+	})
+}
+
+func TestWrongClock_DisplacesNoHistory(t *testing.T) {
+	for _, skew := range []time.Duration{meshtest.TenYears, -meshtest.TenYears, 366 * 24 * time.Hour} {
+		t.Run(skew.String(), func(t *testing.T) {
+			meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+				a.Set(task, `{"keep_target":"last=1,daily=3"}`)
+				for day := 1; day <= 3; day++ {
+					meshtest.Pause(24*time.Hour, a, b)
+					a.EditEachMinute(day, day)
+				}
+				for i, now := range []time.Duration{skew, 0} {
+					a.SetClock(now)
+					b.SetClock(now)
+					a.EditEachMinute(4+i, 4+i)
+				}
+				for _, version := range []string{"1", "2", "5"} {
+					if !hasVersion(b, a, version) {
+						f.T.Errorf("version %s was deleted: %s", version, b.KeptBy("photos@nas-a"))
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestWrongClock_ReordersNoList(t *testing.T) {
+	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
+		a.SetClock(meshtest.TenYears)
+		a.EditEachMinute(1, 1)
+		a.SetClock(0)
+		a.EditEachMinute(2, 2)
+		committed := b.Committed(a, "photos")
+		newest := committed[len(committed)-1].Dir
+		if pinned := a.Pin("photos", 0); pinned != newest {
+			f.T.Errorf("the latest snapshot is %s, want %s", pinned, newest)
+		}
+	})
+}
+
+func TestWrongClock_KeepsTheBacklogInOrder(t *testing.T) {
+	meshtest.PairWithTask(t, 60, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		a.Set(task, `{"window":"12:00-12:01","keep_target":"2","keep_source":1}`)
+		a.SetClock(meshtest.TenYears)
+		a.EditEachMinute(1, 2)
+		a.SetClock(0)
+		a.EditEachMinute(3, 5)
+		a.Set(task, `{"window":""}`)
+		time.Sleep(time.Minute)
+		b.WantVersions(a, "4 5")
+	})
+}
+
+func TestRetention_CountsDaysInTheZoneOfTheSource(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		a.Zone.Store(time.FixedZone("PST", -8*3600))
+		meshtest.PairNodes(a, b)
+		meshtest.Small(a)
+		a.AddWith(control.AddTask{
+			Share: "photos", To: b.Name, TaskSettings: task.Settings{EverySeconds: 60, KeepTarget: "last=1,daily=2"},
+		})
+		start := time.Now().UTC().Truncate(24 * time.Hour)
+		for i, hour := range []int{23, 26, 33} { // 15:00, 18:00 and, the next day, 01:00 on the source
+			meshtest.Pause(time.Until(start.Add(time.Duration(hour)*time.Hour)), a, b)
+			a.EditEachMinute(i+1, i+1)
+		}
+		b.WantVersions(a, "2 3")
+	})
+}
+
+func TestWrongClock_MakesNoOldCopyCurrent(t *testing.T) {
+	meshtest.PairWithTask(t, 60, func(_ *meshtest.Cluster, a, b *meshtest.Member, _ string) {
+		a.SetClock(meshtest.TenYears)
+		a.EditEachMinute(1, 1)
+		a.SwitchService(false)
+		a.SetClock(0)
+		b.Update(func(tx *state.Tx) error { return tx.DeleteReplica(a.Identity.ID(), b.Fake.UUID(), "photos") })
+		a.EditEachMinute(2, 6)
+		meshtest.WantProtection("late", a, b)
+	})
+}

@@ -1,0 +1,129 @@
+//go:build root
+
+package replicate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+	"btrmesh/test/internal/lab"
+)
+
+// An idle appliance must use few resources, even with many tasks and a long history. The documented CPU
+// limit needs an idle machine, so only test/run -long enforces it.
+func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
+	tasks, rows := lab.InLongForm(10, 200), lab.InLongForm(500, 5000)
+	names := []string{"nas-a", "nas-b"}
+	for i := range lab.InLongForm(1, 10) {
+		names = append(names, fmt.Sprintf("nas-%02d", i+3))
+	}
+	l := lab.NewWithPoolSize(t, 8<<30, names...)
+	a, b, others := l.Nodes[0], l.Nodes[1], l.Nodes[2:]
+	a.Start()
+	b.Start()
+	lab.Pair(a, b)
+	for i := range tasks {
+		name := fmt.Sprintf("share-%03d", i)
+		a.Share(name)
+		a.Must("task", "add", name, "--to", "nas-b", "--pool", "tank", "--every", "86400")
+	}
+	a.Eventually(10*lab.Patience, "all first runs are ok", func() bool {
+		return !slices.ContainsFunc(lab.Items[control.Task](a, "task", "list"), func(task control.Task) bool {
+			return task.State != control.StateOK
+		})
+	})
+	a.Kill(syscall.SIGTERM)
+	seedHistory(a, tasks, rows)
+	a.Start()
+	a.Eventually(10*lab.Patience, "startup and the first health check have finished", func() bool {
+		written := bytesWritten(a)
+		time.Sleep(lab.Lasting(2*time.Second, 70*time.Second))
+		return bytesWritten(a) == written
+	})
+
+	was, written := a.ProcessorTime(), bytesWritten(a)
+	idle := lab.Lasting(5*time.Second, time.Minute)
+	time.Sleep(idle)
+	share, resident, writes := float64(a.ProcessorTime()-was)/float64(idle), a.Resident(), bytesWritten(a)-written
+	t.Logf("%d tasks, up to %d runs each: %.2f %% of a core, %d MiB resident, %d bytes written in %s",
+		tasks, rows, 100*share, resident>>20, writes, idle)
+	if share > float64(lab.InLongForm(100, 3))/1000 || resident > 150<<20 || writes > 0 {
+		t.Errorf("idle daemon used %.2f %% of a core and %d MiB, and wrote %d bytes; want at most 0.3, 150 and 0",
+			100*share, resident>>20, writes)
+	}
+	for _, other := range others {
+		other.Start()
+		lab.Pair(a, other)
+	}
+	cookie := a.LogIn()
+	for what, ask := range map[string]func(){
+		"web UI overview": func() {
+			if page := a.Page("/", cookie); len(page) > 100<<10 || !strings.Contains(page, "share-000") {
+				t.Errorf("the page has %d bytes, want at most 100 KiB: %.500s", len(page), page)
+			}
+		},
+		"one page of history": func() { _ = lab.Items[control.Run](a, "task", "history", "share-000-nas-b") },
+		"mesh status":         func() { a.Overview() },
+	} {
+		asked := time.Now()
+		ask()
+		t.Logf("%s: %s", what, time.Since(asked).Round(time.Millisecond))
+	}
+	lab.MustRun(t, "ip", "link", "set", others[0].Wire, "down")
+	slowest := time.Duration(0)
+	for end := time.Now().Add(lab.Lasting(5*time.Second, 30*time.Second)); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		_, took := a.Overview()
+		slowest = max(slowest, took)
+	}
+	t.Logf("slowest mesh status with 1 of %d appliances unreachable: %s", len(l.Nodes), slowest.Round(time.Millisecond))
+}
+
+// seedHistory adds rows runs to the first task's history and a tenth as many to each other task's. The
+// daemon must be stopped.
+func seedHistory(a *lab.Appliance, tasks, rows int) {
+	a.T.Helper()
+	store, closeStore := a.OpenStore()
+	defer closeStore()
+	for i := range tasks {
+		if i == 1 {
+			rows /= 10 // only the first task gets the full history
+		}
+		for range rows / batch {
+			if err := store.Update(func(tx *state.Tx) error { return repeatRun(tx, fmt.Sprintf("share-%03d-nas-b", i)) }); err != nil {
+				a.T.Fatal(err)
+			}
+		}
+	}
+}
+
+// batch is the number of runs stored per transaction. It must divide every history length.
+const batch = 50
+
+// repeatRun appends batch copies of a task's last run to its history.
+func repeatRun(tx *state.Tx, task string) error {
+	run, _, err := tx.LastRun(task)
+	if err != nil {
+		return err
+	}
+	for range batch {
+		run.Number++
+		if err := tx.PutRun(run); err != nil {
+			return err
+		}
+	}
+	return tx.ChangeTask(task, func(t *state.Task) { t.NextRun = run.Number + 1 })
+}
+
+// bytesWritten returns the number of bytes that the daemon has written to storage. See proc_pid_io(5).
+func bytesWritten(a *lab.Appliance) int64 {
+	a.T.Helper()
+	_, rest, _ := strings.Cut(lab.ReadText(a.T, fmt.Sprintf("/proc/%d/io", a.Process.PID())), "\nwrite_bytes: ")
+	line, _, _ := strings.Cut(rest, "\n")
+	return lab.Number(a.T, line)
+}

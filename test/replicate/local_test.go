@@ -1,0 +1,66 @@
+package replicate
+
+import (
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func TestLocalTarget_Replicates(t *testing.T) {
+	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		t := f.T
+		_, err := a.AddTask(a.Ctx(), control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
+		meshtest.WantCode(t, err, control.CodeSelfTarget)
+		task := a.AddWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
+		time.Sleep(30 * time.Second)
+		a.Write("photos", map[string]string{"two": "2"})
+		time.Sleep(2 * time.Minute)
+		a.WantHistory(task, "1 full ok", "2 incremental ok")
+		st := a.Overview()
+		if len(st.Receive) != 1 || st.Receive[0].Name != "photos@nas-a" || st.Receive[0].Pool != "usb" ||
+			len(st.Warnings) != 0 {
+			t.Errorf("status: %+v, %+v", st.Receive, st.Warnings)
+		}
+	})
+}
+
+func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		task := a.AddWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
+		})
+		time.Sleep(10 * time.Second)
+		a.USB.Unmount(syscall.ENOENT)
+		a.Write("photos", map[string]string{"two": "2"})
+		time.Sleep(3 * time.Hour)
+		a.WantState(task, control.StateLate, "pool usb is not mounted")
+		a.USB.Unmount(nil)
+		time.Sleep(15 * time.Second)
+		a.WantHistory(task, "1 full ok", "2 incremental ok")
+	})
+}
+
+func TestLocalTarget_RestoresSnapshot(t *testing.T) {
+	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		task := a.AddWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
+		time.Sleep(30 * time.Second)
+		old := a.SnapshotsOf()[0].Name
+		a.Churn("photos", 5)
+		if err := a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {
+			f.T.Fatal(err)
+		}
+		if files, err := a.Fake.Files("photos-then"); err != nil || len(files) != 1 {
+			f.T.Errorf("restored: %q, %v", files, err)
+		}
+	})
+}

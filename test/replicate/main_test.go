@@ -1,0 +1,10 @@
+// Package replicate tests runs: their schedule, their interruption and their results.
+package replicate
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -1,0 +1,108 @@
+package restore
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func TestLostDisk_EveryPlaceContinuesAfterTheRestore(t *testing.T) {
+	restores := map[string]func(a *meshtest.Member){
+		"rollback": func(a *meshtest.Member) { a.RollBack("photos", "latest") },
+		"task restore": func(a *meshtest.Member) {
+			a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "photos"}))
+		},
+	}
+	cases := map[string]struct {
+		ahead string // the task that alone has copied the last change
+		kind  string // of the next run to nas-b
+	}{
+		"nas-b is ahead": {"photos-nas-b", "incremental"},
+		"vault is ahead": {"photos-usb", "full"},
+	}
+	for command, restore := range restores {
+		for name, c := range cases {
+			t.Run(command+"/"+name, func(t *testing.T) {
+				meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+					a.MustAddVault("usb")
+					a.MustProtect(meshtest.HourlyTo("usb"))
+					const want = "newest"
+					a.Write("photos", map[string]string{"one": want})
+					a.Trigger(c.ahead, false)
+					a.ReplaceDisk()
+					time.Sleep(time.Minute)
+					restore(a)
+					a.WantFile("photos", "one", want)
+
+					a.Write("photos/raw", map[string]string{"two": "afterwards"})
+					a.WantSynced()
+					b.WantFile(b.NewestPath("photos@nas-a"), "one", want)
+					b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "afterwards")
+					history := strings.Join(a.RunLog("photos-nas-b"), " ")
+					if sentAgain := strings.Count(history, "full") > 1; sentAgain != (c.kind == "full") {
+						a.T.Errorf("the runs to nas-b are %s, want the last one %s", history, c.kind)
+					}
+					time.Sleep(time.Minute)
+					a.WantShare("photos", "safe", 1)
+				})
+			})
+		}
+	}
+}
+
+func TestLostDisk_RestoreSurvivesACrashAndAWrongClock(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, ahead := range []string{"photos-nas-b", "photos-usb"} {
+		for _, skew := range []time.Duration{0, -30 * day, 30 * day} {
+			t.Run(ahead+"/"+skew.String(), func(t *testing.T) {
+				meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+					a.MustAddVault("usb")
+					a.MustProtect(meshtest.HourlyTo("usb"))
+					a.Write("photos", map[string]string{"one": "newest"})
+					a.Trigger(ahead, false)
+					a.ReplaceDisk()
+					a.SetClock(skew)
+					time.Sleep(time.Minute)
+					a.RollBack("photos", "latest")
+					a.Crash()
+					a.Start()
+					a.WantFile("photos", "one", "newest")
+
+					a.Write("photos/raw", map[string]string{"two": "afterwards"})
+					time.Sleep(2 * time.Hour)
+					b.WantFile(b.NewestPath("photos@nas-a"), "one", "newest")
+					b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "afterwards")
+				})
+			})
+		}
+	}
+}
+
+func TestLostDisk_PendingFullRunDoesNotAcceptAnUnrelatedShare(t *testing.T) {
+	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		a.Write("photos", map[string]string{"one": "newest"})
+		a.Trigger("photos-usb", false)
+		a.ReplaceDisk()
+		time.Sleep(time.Minute)
+		before := b.NewestPath("photos@nas-a")
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "photos"}))
+
+		a.Fake.HideShare("photos/raw")
+		a.Fake.HideShare("photos")
+		a.NewShare("photos", map[string]string{"one": "unrelated"})
+		a.Crash()
+		a.Start()
+		time.Sleep(2 * time.Hour)
+		if newest := b.NewestPath("photos@nas-a"); newest != before {
+			a.T.Errorf("the replica gained %s without consent", newest)
+		}
+
+		a.Trigger("photos-nas-b", true)
+		b.WantFile(b.NewestPath("photos@nas-a"), "one", "unrelated")
+	})
+}

@@ -1,0 +1,10 @@
+// Package restore tests getting data back: files, shares, rollbacks and recoveries.
+package restore
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -1,0 +1,193 @@
+package restore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func TestRestore_ReturnsTheTreeOfTheSnapshot(t *testing.T) {
+	for name, byPolicy := range map[string]bool{"policy": true, "tasks": false} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithTree(t, byPolicy, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
+				first := b.NewestName(a, "photos")
+				a.WriteTree("2")
+				time.Sleep(11 * time.Minute)
+				a.SwitchService(false)
+				for version, snapshot := range map[string]string{"1": first, "2": ""} {
+					_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{
+						Replica: "photos@nas-a", Snapshot: snapshot, As: "copy" + version,
+					})
+					b.Check(err)
+					b.WantTree("copy"+version, version)
+				}
+				a.SwitchService(true)
+				a.ReplaceDisk()
+				for version, snapshot := range map[string]string{"1": first, "2": ""} {
+					a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: snapshot, As: "copy" + version}))
+					a.WantTree("copy"+version, version)
+				}
+				a.Grant(b)
+				b.Promote("photos@nas-a")
+				b.WantTree("photos", "2")
+				_, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
+				b.Check(err)
+				b.WantTasks("photos-nas-a photos-raw-2026-nas-a photos-raw-nas-a")
+			})
+		})
+	}
+}
+
+func TestRestore_IgnoresDeletedNamesakeOfAPart(t *testing.T) {
+	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		a.Fake.HideShare("photos/raw/2026")
+		time.Sleep(time.Minute)
+		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-2026-nas-b"})
+		a.Check(err)
+		a.NewShare("photos/raw/2026", nil)
+		a.WriteTree("2")
+		time.Sleep(11 * time.Minute)
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "copy"}))
+		a.WantTree("copy", "2")
+		wantNewestFile(a, "photos/raw/2026/version", "", "/raw/20262")
+		wantNewestFile(b, "photos@nas-a/raw/2026/version", "", "/raw/20262")
+	})
+}
+
+func TestFile_FollowsAPathOutOfItsSubvolume(t *testing.T) {
+	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		nested := b.NewestName(a, "photos")
+		a.Fake.HideShare("photos/raw/2026")
+		time.Sleep(time.Minute)
+		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-2026-nas-b"})
+		a.Check(err)
+		a.Write("photos/raw", map[string]string{"2026/version": "plain"})
+		time.Sleep(6 * time.Minute)
+		plain := b.NewestName(a, "photos")
+		for m, share := range map[*meshtest.Member]string{a: "photos", b: "photos@nas-a"} {
+			wantNewestFile(m, share+"/raw/2026/version", "", "plain")
+			wantNewestFile(m, share+"/raw/2026/version", plain, "plain")
+			wantNewestFile(m, share+"/raw/2026/version", nested, "/raw/20261")
+		}
+	})
+}
+
+func TestPromote_NamesPartThatWasNotRelayed(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, _, b, c *meshtest.Member) {
+		b.Add("photos@nas-a", c, 300)
+		b.Add("photos/raw@nas-a", c, 300)
+		time.Sleep(time.Minute)
+		req := control.PromoteReplica{Replica: "photos@nas-a@nas-b", As: "photos"}
+		_, err := c.PromoteReplica(c.Ctx(), req)
+		meshtest.WantError(f.T, err, "part_missing", "missing: raw/2026", "--as photos --allow-missing")
+		c.WantNoShare("photos")
+
+		req.AllowMissing = true
+		done, err := c.PromoteReplica(c.Ctx(), req)
+		if err != nil || !strings.Contains(done.Warning, "raw/2026 is left empty") {
+			f.T.Errorf("warning %q, error %v", done.Warning, err)
+		}
+		c.WantFile("photos/raw", "version", "/raw1")
+	})
+}
+
+func TestRestoreTask_NamedSnapshotNeedsItsOwnParts(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		first := b.NewestName(a, "photos")
+		a.WriteTree("2")
+		time.Sleep(6 * time.Minute)
+		a.ReplaceDisk()
+		raw, _, err := b.Fake.Find(b.Ctx(), a.ID(), "photos/raw")
+		b.Check(err)
+		for _, snap := range raw.Snapshots[:len(raw.Snapshots)-1] {
+			b.Check(b.Fake.Delete(b.Ctx(), raw, snap))
+		}
+		err = a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: first, As: "then"})
+		meshtest.WantError(f.T, err, "part_missing", "missing: raw")
+		a.WantNoShare("then")
+	})
+}
+
+func TestRestore_InterruptedSetExposesNothingAndCanBeRepeated(t *testing.T) {
+	type command struct {
+		op  btrfstest.Op
+		run func(a, b, c *meshtest.Member) (*meshtest.Member, func() error)
+	}
+	commands := map[string]command{
+		"task restore": {btrfstest.OpRestore, func(a, _, _ *meshtest.Member) (*meshtest.Member, func() error) {
+			a.ReplaceDisk()
+			return a, func() error { return a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}) }
+		}},
+		"replica restore": {btrfstest.OpRestore, func(_, b, _ *meshtest.Member) (*meshtest.Member, func() error) {
+			return b, func() error {
+				_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "photos"})
+				return err
+			}
+		}},
+		"promote": {btrfstest.OpPromote, func(_, b, _ *meshtest.Member) (*meshtest.Member, func() error) {
+			return b, func() error {
+				_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+				return err
+			}
+		}},
+		"recover": {btrfstest.OpRestore, func(a, b, c *meshtest.Member) (*meshtest.Member, func() error) {
+			a.Halt()
+			time.Sleep(time.Minute)
+			b.Replace("nas-a", c)
+			return c, func() error { return c.RecoverAll() }
+		}},
+	}
+	for name, command := range commands {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
+				m, run := command.run(a, b, c)
+				for step := range len(meshtest.TreeShares) {
+					m.Fake.Inject(btrfstest.Fault{Op: command.op, Nth: step + 1, Err: btrfstest.ErrCrashed, Every: true})
+					if run() == nil {
+						f.T.Fatalf("it succeeded although step %d failed", step+1)
+					}
+					m.Crash()
+					m.Start()
+					time.Sleep(time.Minute)
+					m.WantNoShare("photos")
+					if replicas := fmt.Sprint(b.Overview().Receive); strings.Contains(replicas, "promoted") {
+						f.T.Errorf("after step %d: %s", step+1, replicas)
+					}
+				}
+				m.Check(run())
+				m.WantTree("photos", "1")
+			})
+		})
+	}
+}
+
+func TestPromote_RefusesOrWarnsDuringHandoverOfAPart(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		a.Write("photos/raw", map[string]string{"first": meshtest.Blob(1, 32<<10)})
+		a.Volume.Slow(1 << 10)
+		begun := make(chan error)
+		go func() {
+			_, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"})
+			begun <- err
+		}()
+		time.Sleep(10 * time.Second)
+		a.Write("photos/raw", map[string]string{"last": meshtest.Blob(2, 1<<20)})
+		err := <-begun
+		a.Check(err)
+		time.Sleep(time.Minute)
+		_, err = b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		meshtest.WantError(f.T, err, control.CodeShareInUse, "raw", "on nas-a: sudo btrmesh task handover photos-nas-b")
+		b.WantNoShare("photos")
+
+		a.Crash()
+		time.Sleep(time.Minute)
+		if done := b.Promote("photos@nas-a"); !strings.Contains(done.Warning, "raw had not finished") {
+			f.T.Errorf("the warning is %q", done.Warning)
+		}
+	})
+}

@@ -1,0 +1,159 @@
+package restore
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// shareCommand creates the share as from the copies of a share of nas-a, and returns the appliance that has it.
+type shareCommand func(a, b *meshtest.Member, share, as string) (on *meshtest.Member, warning string, err error)
+
+var shareCommands = map[string]shareCommand{
+	"replica restore": func(_, b *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
+		done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: share + "@nas-a", As: as})
+		return b, done.Warning, err
+	},
+	"replica promote": func(_, b *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
+		done, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: share + "@nas-a", As: as})
+		return b, done.Warning, err
+	},
+	"task restore": func(a, _ *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
+		warning, err := restoreWithWarning(a, control.RestoreTask{Task: share, As: as})
+		return a, warning, err
+	},
+}
+
+func restoreWithWarning(m *meshtest.Member, req control.RestoreTask) (warning string, err error) {
+	err = m.RestoreTask(m.Ctx(), req, func(o control.Operation) error {
+		warning = o.Warning
+		if o.Error != nil {
+			return o.Error
+		}
+		return nil
+	})
+	return warning, err
+}
+
+func forEachShareCommand(t *testing.T, test func(*testing.T, shareCommand)) {
+	t.Helper()
+	for name, command := range shareCommands {
+		t.Run(name, func(t *testing.T) { test(t, command) })
+	}
+}
+
+func TestRestore_AcceptsOneCommandForEachPart(t *testing.T) {
+	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
+		t.Helper()
+		meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+			for _, part := range meshtest.TreeShares {
+				on, _, err := restore(a, b, "photos"+part, "copy"+part)
+				on.Check(err)
+				on.WantTree("copy", "1")
+			}
+			for share, as := range map[string]string{"photos": "copy", "photos/raw/2026": "copy/raw"} {
+				if _, _, err := restore(a, b, share, as); err == nil {
+					f.T.Errorf("%s was accepted as the existing %s", share, as)
+				}
+			}
+		})
+	})
+}
+
+func TestRestoreTask_ComparesAnExistingPart(t *testing.T) {
+	meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		first := b.NewestName(a, "photos")
+		for _, version := range []string{"2", "3", "4"} { // only nas-b keeps the first
+			a.WriteTree(version)
+			time.Sleep(6 * time.Minute)
+		}
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos", Snapshot: first, As: "copy"}))
+		part := control.RestoreTask{Task: "photos/raw", Snapshot: first, As: "copy/raw"}
+		a.Check(a.RestoreFromTask(part))
+		a.WantTree("copy", "1")
+		meshtest.WantCode(f.T, a.RestoreFromTask(control.RestoreTask{Task: "photos/raw", As: "copy/raw"}), control.CodeShareExists)
+
+		a.Write("copy/raw/2026", map[string]string{"version": "edited"})
+		meshtest.WantCode(f.T, a.RestoreFromTask(part), control.CodeShareExists)
+		a.WantFile("copy/raw/2026", "version", "edited")
+	})
+}
+
+func TestRestore_WarnsOfPartThatNeverHadATask(t *testing.T) {
+	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
+		t.Helper()
+		meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+			a.Add("photos", b, 60)
+			time.Sleep(time.Minute)
+			b.WantRefusal(b.TryFailover(a), control.CodePartMissing)
+			if end := b.Verify(control.VerifyReplica{Deep: true, Restored: true}); end.Error != nil || !strings.Contains(end.Warning, "raw") {
+				b.T.Errorf("the test restore ended with %v and the warning %q", end.Error, end.Warning)
+			}
+			on, warning, err := restore(a, b, "photos", "copy")
+			on.Check(err)
+			on.WantFile("copy", "one", "1")
+			if !strings.Contains(warning, "raw is left empty") {
+				on.T.Errorf("the warning is %q", warning)
+			}
+		})
+	})
+}
+
+func TestPromote_RefusesWithoutPartThatIsCopiedElsewhere(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
+		a.Add("photos", b, meshtest.Daily)
+		time.Sleep(time.Minute)
+		a.Add("photos/raw", c, meshtest.Daily)
+		time.Sleep(time.Minute)
+		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		meshtest.WantCode(b.T, err, control.CodePartMissing)
+		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodePartMissing, "raw")
+	})
+}
+
+func TestRestore_ContinuesPastPartWhosePathIsOccupied(t *testing.T) {
+	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
+		t.Helper()
+		meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+			a.NewShare("photos/scans", map[string]string{"page": "1"})
+			a.Write("photos", map[string]string{"raw": "file"}) // as if it had replaced the subvolume just before the snapshot
+			for _, share := range []string{"photos/raw", "photos/scans", "photos"} {
+				a.Add(share, b, 60)
+			}
+			time.Sleep(3 * time.Minute)
+			b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodeRestoreIncomplete)
+			on, _, err := restore(a, b, "photos", "copy")
+			meshtest.WantError(on.T, err, control.CodeRestoreIncomplete, "raw")
+			on.WantFile("copy", "raw", "file")
+			on.WantFile("copy/scans", "page", "1")
+		})
+	})
+}
+
+func TestRestore_WarnsOfMassChange(t *testing.T) {
+	meshtest.WithGuardedShare(t, func(a, b *meshtest.Member, task string) {
+		good := b.NewestName(a, "docs")
+		a.Rewrite(0, 100, "encrypted")
+		time.Sleep(time.Minute)
+		attacked := b.NewestName(a, "docs")
+		wantWarning := func(snapshot, as string, want bool) {
+			warning, err := restoreWithWarning(a, control.RestoreTask{Task: task, Snapshot: snapshot, As: as})
+			if err != nil || strings.Contains(warning, good) != want {
+				a.T.Errorf("%s: warning %q, error %v", as, warning, err)
+			}
+		}
+		wantWarning(good, "good", false)
+		wantWarning("", "newest", true)
+		wantWarning(attacked, "named", true)
+		a.Write("docs", map[string]string{"later": "1"})
+		if change := a.RollBack("docs", attacked); !strings.Contains(strings.Join(change.Warnings, " "), good) {
+			a.T.Errorf("the rollback warns of %q", change.Warnings)
+		}
+		b.Halt()
+		time.Sleep(time.Minute)
+		wantWarning("", "offline", true)
+	})
+}

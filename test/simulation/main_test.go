@@ -1,0 +1,10 @@
+// Package simulation tests random histories of owners, networks and kills.
+package simulation
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -1,0 +1,108 @@
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/ownersim"
+)
+
+var ownerSeeds = flag.Uint64("owner.seeds", 12, "number of owner simulations; select one with -run")
+
+func TestOwnerSimulation(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	t.Parallel()
+	tally := new(ownersim.Tally)
+	t.Cleanup(func() { t.Log(tally) })
+	for seed := range *ownerSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			// Half of the histories with a vault, and as many others, take place in homes behind NAT.
+			isInHomes := seed%10 == 7 || seed%10 == 9
+			size := 3
+			if isInHomes {
+				size++
+			}
+			meshtest.WithUncheckedCluster(t, size, func(f *meshtest.Cluster) {
+				config := ownersim.Config{Seed: seed, Steps: 18, Patience: 5 * time.Second, Virtual: true, Tally: tally}
+				if isInHomes {
+					h := &meshtest.Homes{Cluster: f}
+					h.IsStrict.Store(seed%20 >= 10)
+					h.Hide(f.Nodes[:3]...)
+					config.Outsider = newSimulatedAppliance(f.Nodes[3])
+				}
+				var appliances []ownersim.Appliance
+				for _, m := range f.Nodes[:3] {
+					appliances = append(appliances, newSimulatedAppliance(m))
+				}
+				ownersim.Run(f.T, config, appliances...)
+			})
+		})
+	}
+}
+
+// simulatedAppliance implements ownersim.Appliance.
+type simulatedAppliance struct {
+	m     *meshtest.Member
+	spare *meshtest.Volume
+}
+
+// newSimulatedAppliance restarts m with a second pool.
+func newSimulatedAppliance(m *meshtest.Member) *simulatedAppliance {
+	newDisk := func(label string) *meshtest.Volume {
+		v := meshtest.NewVolume(btrfstest.NewFake(label))
+		v.Scratch = m.Volume.Scratch
+		v.FailsOnRot = true
+		return v
+	}
+	m.Volume.FailsOnRot = true
+	m.USB = newDisk(ownersim.USB)
+	m.Restart()
+	return &simulatedAppliance{m, newDisk(ownersim.Pool)}
+}
+
+func (a *simulatedAppliance) Name() string    { return a.m.Name }
+func (a *simulatedAppliance) Address() string { return a.m.Addr() }
+func (a *simulatedAppliance) Kill()           { a.m.Crash() }
+func (a *simulatedAppliance) Stop()           { a.m.Halt() }
+func (a *simulatedAppliance) Start()          { a.m.Start() }
+func (a *simulatedAppliance) LoseDatabase()   { a.m.LoseDatabase() }
+
+func (a *simulatedAppliance) SetClock(offset time.Duration) {
+	synctest.Wait()
+	a.m.Skew = offset
+}
+
+func (a *simulatedAppliance) Disk(pool string) ownersim.Disk {
+	if pool == ownersim.USB {
+		return a.m.USB.Fake
+	}
+	return a.m.Fake
+}
+
+func (a *simulatedAppliance) PlugUSB(attached bool) {
+	if attached {
+		a.m.USB.Unmount(nil)
+	} else {
+		a.m.USB.Unmount(syscall.ENOENT)
+	}
+}
+
+func (a *simulatedAppliance) SwapDisk() {
+	a.m.Volume, a.spare = a.spare, a.m.Volume
+	a.m.Fake = a.m.Volume.Fake
+}
+
+func (a *simulatedAppliance) Request(r *http.Request) ([]byte, error) {
+	w := httptest.NewRecorder()
+	a.m.Daemon.Control.ServeHTTP(w, r.WithContext(control.WithAccess(control.WithRoot(r.Context(), true), control.Change)))
+	return w.Body.Bytes(), nil
+}

@@ -1,0 +1,10 @@
+// Package upgrade tests compatibility with earlier releases.
+package upgrade
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -1,0 +1,85 @@
+//go:build root
+
+package upgrade
+
+import (
+	"flag"
+	"slices"
+	"strings"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+var currentRelease = flag.String("sequences.current", "", "let this `release` play the current code in TestSequences")
+
+// TestSequences runs the same commands on a release and on the current code, and compares their results.
+func TestSequences(t *testing.T) {
+	t.Parallel()
+	current := lab.Program(t)
+	if *currentRelease != "" {
+		current = lab.ReleasesSince(t, *currentRelease)[0].Binary(t)
+	}
+	for _, s := range lab.ReadScripts(t, "sequences/*") {
+		t.Run(s.Name, func(t *testing.T) {
+			t.Parallel()
+			compareReleases(t, s, current)
+		})
+	}
+}
+
+func compareReleases(t *testing.T, s lab.Script, current string) {
+	t.Helper()
+	upgrades := slices.ContainsFunc(s.Steps, func(step lab.ScriptStep) bool { return step.Verb == "upgrade" })
+	var got map[int]lab.Facts
+	if !upgrades {
+		got = playSequence(t, "current", s, current, current)
+	}
+	for _, r := range lab.ReleasesSince(t, s.Since) {
+		old := r.Binary(t)
+		want := playSequence(t, r.Commit, s, old, old)
+		if upgrades {
+			got = playSequence(t, r.Commit+"-upgraded", s, old, current)
+		}
+		if want == nil || got == nil { // a subtest has failed, or -run left it out
+			continue
+		}
+		for _, step := range s.Steps {
+			compareStep(t, step, r, want[step.Line], got[step.Line])
+		}
+	}
+}
+
+// playSequence plays a script in a subtest. It returns the facts by line, or nil if the script did not reach its end.
+func playSequence(t *testing.T, name string, s lab.Script, binary, upgraded string) (observed map[int]lab.Facts) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) {
+		p := lab.NewPlayer(t, s, binary)
+		p.Upgraded = upgraded
+		p.Play()
+		observed = p.Observed
+	})
+	return observed
+}
+
+// compareStep reports each difference that has no exception, and each exception that has no difference.
+func compareStep(t *testing.T, step lab.ScriptStep, r lab.Release, want, got lab.Facts) {
+	t.Helper()
+	broken := lab.BrokenFacts(want, got)
+	for _, e := range step.Exceptions {
+		if !slices.Contains(e.Releases, r.Commit) {
+			continue
+		}
+		for _, pattern := range e.Facts {
+			prefix, isOpen := strings.CutSuffix(pattern, "*")
+			matches := func(name string) bool { return name == pattern || isOpen && strings.HasPrefix(name, prefix) }
+			if !slices.ContainsFunc(broken, matches) {
+				t.Errorf("line %d: %s is as in %s; delete it from the exception %q", step.Line, pattern, r.Commit, e.Reason)
+			}
+			broken = slices.DeleteFunc(broken, matches)
+		}
+	}
+	for _, name := range broken {
+		t.Errorf("line %d: %s: %s is %v, but was %v in %s", step.Line, step.Text, name, got[name], want[name], r.Commit)
+	}
+}

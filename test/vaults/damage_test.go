@@ -1,0 +1,155 @@
+package vaults
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func TestVault_UnpluggedDiskIsNotWrittenAndCatchesUp(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
+		plugIn := unplug(v, a.T)
+		a.Write("photos", map[string]string{"one": "changed"})
+		time.Sleep(time.Minute)
+		a.WantShare("photos", "offline", 0)
+		a.WantCondition("pool.gone", true)
+		skipDays(a, 3)
+		plugIn()
+		time.Sleep(5 * time.Minute)
+		a.WantShare("photos", "safe", 1)
+		a.WantCondition("pool.gone", false)
+		a.WantCondition("vault.harmed", false)
+	})
+}
+
+func TestVault_RepairsDeletedAndAlteredFiles(t *testing.T) {
+	remove := func(pattern string) func(*testing.T, meshtest.Vault) {
+		return func(t *testing.T, v meshtest.Vault) {
+			t.Helper()
+			for _, path := range files(v, t, pattern) {
+				must(t, os.Remove(path))
+			}
+		}
+	}
+	for name, harm := range map[string]func(*testing.T, meshtest.Vault){
+		"packs": remove("data/*/*"), "snapshots": remove("snapshots/*"), "config": remove("config"),
+		"altered packs": func(t *testing.T, v meshtest.Vault) {
+			t.Helper()
+			for _, path := range files(v, t, "data/*/*") {
+				content, err := os.ReadFile(path)
+				must(t, err)
+				content[20] ^= 1
+				must(t, os.WriteFile(path, content, 0o600))
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+				harm(a.T, v)
+				skipDays(a, 1)
+				a.WantCondition("vault.harmed", true)
+				a.WantShare("photos", "safe", 1)
+				if end := checkVault(a, "usb", true); end.Error != nil {
+					a.T.Errorf("the check after the repair fails: %s", end.Error.Text())
+				}
+				a.WantCondition("vault.harmed", false)
+				a.Halt()
+				recoverFrom(spare, v)
+				spare.WantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
+				spare.WantFile("photos/raw", "two", "good")
+			})
+		})
+	}
+}
+
+func TestVault_NoticesThatItWasRolledBack(t *testing.T) {
+	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+		must(a.T, os.CopyFS(v.Dir+".old", os.DirFS(v.Dir)))
+		a.Write("photos", map[string]string{"one": "newer"})
+		a.WantSynced()
+		must(a.T, os.RemoveAll(v.Dir))
+		must(a.T, os.Rename(v.Dir+".old", v.Dir))
+		skipDays(a, 1)
+		a.WantCondition("vault.harmed", true)
+		a.WantShare("photos", "safe", 1)
+		a.Halt()
+		recoverFrom(spare, v)
+		spare.WantFile("photos", "one", "newer")
+	})
+}
+
+func TestVault_VerificationComparesWithTheSource(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		end := a.Verify(control.VerifyReplica{Deep: true, Restored: true})
+		if end.Error != nil || end.Verified.Compared == "" {
+			a.T.Errorf("the verification ends with %+v, want a comparison", end)
+		}
+	})
+}
+
+func TestVault_KeepsWhatIsLeftOfAPinnedSnapshotThatDisappeared(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
+		before := files(v, a.T, "data/*/*")
+		a.Write("photos", map[string]string{"one": randomText(50_000)})
+		a.WantSynced()
+		packs := slices.DeleteFunc(files(v, a.T, "data/*/*"), func(path string) bool { return slices.Contains(before, path) })
+		pinned := forgetLocally(a)
+		dataPack := slices.MaxFunc(packs, func(x, y string) int { return int(sizeOf(a.T, x) - sizeOf(a.T, y)) })
+		for _, path := range append(files(v, a.T, "snapshots/*"), dataPack) {
+			must(a.T, os.Remove(path))
+		}
+		skipDays(a, 1)
+		if got := a.Vault("usb").DamagedSnapshots; got != 1 {
+			a.T.Errorf("the vault has %d damaged snapshots, want the one whose data is gone", got)
+		}
+		if got, err := a.RestoredFile(control.RestoreFile{Path: "photos/dir/deep", At: pinned}); got != "good" {
+			a.T.Errorf("an intact file of the damaged snapshot contains %q, %v", got, err)
+		}
+	})
+}
+
+func TestVault_KeepsItsKeyWhenItsSettingsAreUnreadable(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
+		a.Halt()
+		must(a.T, os.WriteFile(filepath.Join(a.StateDir, "vaults", "usb", "vault.json"), []byte("{"), 0o600))
+		a.Start()
+		a.WantCondition("pool.gone", true)
+		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: filepath.Join(a.T.TempDir(), "typo")})
+		meshtest.WantCode(a.T, err, control.CodeVaultNotFound)
+		_, err = a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: v.Dir})
+		a.Check(err)
+		time.Sleep(time.Minute)
+		a.WantShare("photos", "safe", 1)
+	})
+}
+
+func TestVault_UnpluggedDiskIsNoGapForAPeer(t *testing.T) {
+	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		unplug(b.MustAddVault("usb"), b.T)
+		time.Sleep(time.Minute)
+		plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
+		if err != nil || len(plan.Gaps) > 0 {
+			a.T.Errorf("the plan has the gaps %+v, %v; want none", plan.Gaps, err)
+		}
+	})
+}
+
+func TestVault_UnpluggedDiskIsNamedAsTheCause(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
+		unplug(v, a.T)
+		time.Sleep(time.Minute)
+		_, err := a.Snapshots(a.Ctx(), control.ListSnapshots{Share: "photos@nas-a:vault/usb"})
+		if control.AsError(err).Code != control.CodePoolAbsent {
+			a.T.Errorf("listing the snapshots in the vault: %v; want %s", err, control.CodePoolAbsent)
+		}
+		checks, err := a.Doctor(a.Ctx(), control.DoctorRequest{Only: "vaults"})
+		if err != nil || len(checks) != 1 || checks[0].Result == control.CheckOK {
+			a.T.Errorf("the doctor says %+v, %v; want one warning", checks, err)
+		}
+	})
+}

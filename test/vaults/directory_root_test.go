@@ -1,0 +1,92 @@
+//go:build root
+
+package vaults
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+// keepVaultAt protects the shares of a in a directory of host.
+func keepVaultAt(a *lab.Appliance, host *lab.Appliance, dir string) {
+	a.T.Helper()
+	code := lab.InviteCode.FindString(host.Must("vault", "host", dir, "--quota", "1G"))
+	a.Must("vault", "add", "friend", code, "--at", host.Addr, "--key-file", filepath.Join(a.Dir, "key"))
+	a.Must("protect", "--to", "friend", "--yes")
+}
+
+func TestVault_MemoryIsNoCopy(t *testing.T) {
+	t.Parallel()
+	disk := lab.MountExt4(t, "64M")
+	memory := lab.MountPoint(t, t.TempDir())
+	lab.MustRun(t, "mount", "-t", "tmpfs", "tmpfs", memory)
+	l := lab.New(t, "nas-a", "nas-b")
+	a, host := l.Nodes[0], l.Nodes[1]
+	file := filepath.Join(a.Share("photos"), "file")
+	lab.WriteRandom(t, file, 1<<10)
+	want := lab.ReadText(t, file)
+	a.Start()
+	host.Start()
+	for dir, reason := range map[string]string{memory + "/new": "in memory", a.Pool.Path() + "/.btrmesh": "reserved"} {
+		a.Refuses(control.ExitConflict, reason, "vault", "add", "usb", dir, "--dry-run")
+		a.Refuses(control.ExitConflict, reason, "vault", "host", dir, "--name", "guest", "--quota", "1G", "--dry-run")
+	}
+
+	a.Must("vault", "add", "usb", disk+"/own", "--key-file", filepath.Join(a.Dir, "key"))
+	a.Must("protect", "--to", "usb", "--yes")
+	keepVaultAt(a, host, disk+"/guest")
+	a.Must("sync")
+	lab.WantShares("safe", a)
+	a.Kill(syscall.SIGTERM)
+	host.Kill(syscall.SIGTERM)
+	lab.MustRun(t, "cp", "-a", disk+"/own", disk+"/guest", memory)
+	lab.MustRun(t, "mount", "--bind", memory, disk)
+	host.Start()
+	a.Start()
+	a.Eventually(lab.Patience, "both vaults are reported", func() bool {
+		return strings.Count(a.Must("vault", "list", "--json"), `"in_memory"`) == 2
+	})
+	lab.WantShares("offline", a)
+	t.Log(a.Must("status"))
+	a.Must("restore", "photos@nas-a:vault/usb/file", "--to", file+".restored")
+	if lab.ReadText(t, file+".restored") != want {
+		t.Error("the restored file differs")
+	}
+}
+
+func TestGuest_LeavesTheReserveFree(t *testing.T) {
+	t.Parallel()
+	disk := lab.MountExt4(t, "128M")
+	free := func() (bytes, reserve int64) {
+		var st syscall.Statfs_t
+		if err := syscall.Statfs(disk, &st); err != nil {
+			t.Fatal(err)
+		}
+		return int64(st.Bavail) * st.Bsize, int64(st.Blocks) * st.Bsize / 20
+	}
+	l := lab.New(t, "nas-a", "nas-b")
+	a, host := l.Nodes[0], l.Nodes[1]
+	share := a.Share("photos")
+	a.Start()
+	host.Start()
+	keepVaultAt(a, host, disk+"/guest")
+	a.Must("sync")
+	room, reserve := free()
+	if err := os.WriteFile(disk+"/own", make([]byte, room-reserve-2<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	lab.WriteRandom(t, filepath.Join(share, "video"), 4<<20)
+	out, diag, code := a.Run("sync")
+	if left, _ := free(); left < reserve || code == 0 || !strings.Contains(out+diag, "friend's disk") {
+		t.Errorf("%d of the reserve of %d bytes are free; exit %d: %s%s", left, reserve, code, out, diag)
+	}
+	a.Must("vault", "check", "friend", "--read-data")
+	lab.MustRun(t, "rm", disk+"/own")
+	a.Must("sync")
+}

@@ -1,0 +1,10 @@
+// Package vaults tests vaults in directories, in buckets and at a friend's.
+package vaults
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -1,0 +1,10 @@
+// Package webui tests the web UI's pages and forms without a browser.
+package webui
+
+import (
+	"testing"
+
+	"btrmesh/internal/meshtest"
+)
+
+func TestMain(m *testing.M) { meshtest.Main(m) }

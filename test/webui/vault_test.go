@@ -1,0 +1,191 @@
+package webui
+
+import (
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/mesh/control"
+)
+
+func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
+		a := f.Nodes[0].Browse()
+		a.NewShare("photos", map[string]string{"one": "good"})
+		dir := filepath.Join(a.T.TempDir(), "vault")
+		next := a.Does("/setup", "add-vault", url.Values{"name": {"usb"}, "location": {dir}})
+		sheet := a.Get(next)
+		found := regexp.MustCompile(`id="key">([^<]+)`).FindStringSubmatch(sheet.Body.String())
+		if found == nil || sheet.Header().Get("Cache-Control") != "no-store" {
+			a.T.Fatalf("%s: %v %s", next, sheet.Header(), sheet.Body)
+		}
+		key := found[1]
+		if anonymous := (&meshtest.Browser{Member: a.Member}).Get(next); strings.Contains(anonymous.Body.String(), key) {
+			a.T.Error("the sheet needs no login")
+		}
+		a.WantText("/places", "Key not confirmed")
+		wantRefused(a, "/vaults/usb", url.Values{"do": {"confirm-vault"}, "key": {recoverykey.New().Text()}}, "key")
+
+		next = a.Does("/vaults/usb", "confirm-vault", url.Values{"key": {key}})
+		a.WantText(next, "photos to usb")
+		if back := a.Post(next, url.Values{}).Header().Get("Location"); back != "/setup" {
+			a.T.Errorf("%s leads to %q", next, back)
+		}
+		time.Sleep(time.Minute)
+		a.WantText("/setup", "First copy complete for 1 of 1 share")
+
+		a.WantText(a.Does("/vaults/usb", "check-vault", url.Values{"read-data": {"yes"}}), "Vault usb is intact. Checked all")
+		a.WantText(a.Does("/vaults/usb", "prune-vault", url.Values{"dry-run": {"yes"}}), "Would free")
+		a.WantText(a.Does("/vaults/usb", "prune-vault", url.Values{}), "Freed")
+		wantRefused(a, "/vaults/usb", url.Values{"do": {"change-vault"}, "location": {dir + "2"}}, "no vault at")
+		a.Check(os.Rename(dir, dir+"2"))
+		a.WantText(a.Does("/vaults/usb", "change-vault", url.Values{"location": {dir + "2"}}), "print the recovery sheet again")
+
+		wantRefused(a, "/vaults/usb", url.Values{"do": {"remove-vault"}, "typed": {"usb"}}, "Edit or remove it first")
+		a.Does("/policies/usb", "remove-policy", url.Values{})
+		time.Sleep(time.Minute) // a vault cannot be removed while it is being checked
+		a.Does("/vaults/usb", "remove-vault", url.Values{"typed": {"usb"}})
+		if left, err := a.Vaults(a.Ctx(), control.None{}); err != nil || len(left) > 0 {
+			a.T.Errorf("vaults after the removal: %v, %v", left, err)
+		}
+	})
+}
+
+// TestWeb_VaultIsNoPool crawls the pages of an appliance whose only place is a vault.
+func TestWeb_VaultIsNoPool(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
+		time.Sleep(time.Minute)
+		user := a.Browse()
+		needsBtrfs := regexp.MustCompile(`do=(promote|reverse|handover$|(allow|deny).*vault|failover&from)`)
+		poolName := regexp.MustCompile(`.{0,80}vault/usb.{0,80}`)
+		refusal := regexp.MustCompile(`<p class="problem">.*?</p>`) // the daemon words these for the command line too
+		seen := map[string]bool{"/": true}
+		for todo := []string{"/"}; len(todo) > 0; todo = todo[1:] {
+			path := todo[0]
+			answer := user.Get(path)
+			page := answer.Body.String()
+			if answer.Code != http.StatusOK && (answer.Code != http.StatusConflict || !strings.Contains(path, "do=")) {
+				a.T.Errorf("%s: %d %s", path, answer.Code, meshtest.Text(a.T, page))
+			}
+			if line := poolName.FindString(meshtest.Text(a.T, refusal.ReplaceAllString(page, ""))); line != "" {
+				a.T.Errorf("%s shows the pool name of the vault: %s", path, line)
+			}
+			if strings.Contains(page, v.Key) != (path == "/vaults/usb/sheet") {
+				a.T.Errorf("%s: only the sheet must show the key", path)
+			}
+			for _, link := range walk(user, path, page) {
+				if needsBtrfs.MatchString(link) {
+					a.T.Errorf("%s offers %s", path, link)
+				}
+				if !seen[link] && !strings.HasPrefix(link, "/files") && !strings.HasPrefix(link, "/export") {
+					seen[link] = true
+					todo = append(todo, link)
+				}
+			}
+		}
+		if !seen["/vaults/usb/sheet"] {
+			a.T.Error("no page links to the sheet")
+		}
+		for _, form := range []string{"/tasks/new", "/policies?do=add-policy", "/?do=protect"} {
+			user.WantText(form, "usb (vault)")
+		}
+	})
+}
+
+func TestWeb_RecoverFromVault(t *testing.T) {
+	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+		time.Sleep(time.Minute)
+		user := spare.Browse()
+		user.WantText("/", "Recover from a vault")
+		secrets := url.Values{"key": {recoverykey.New().Text()}, "access-key": {"ACCESS-ID"}, "secret-key": {"SECRET-TEXT"}}
+		form := maps.Clone(secrets)
+		form.Set("location", v.Dir)
+		refused := user.Post("/?do=recover-vault", form)
+		for name, value := range secrets {
+			if refused.Code == http.StatusSeeOther || strings.Contains(refused.Body.String(), value[0]) {
+				a.T.Errorf("status %d, or the form repeats %s", refused.Code, name)
+			}
+		}
+		wantRefused(user, "/?do=recover-vault", url.Values{"location": {v.Dir}, "key": secrets["key"]}, "does not open the vault")
+
+		next := user.Does("/", "recover-vault", url.Values{"location": {v.Dir}, "key": {v.Key}})
+		user.WantText(next, "Took over vault usb from "+a.Name)
+		user.WantText("/vaults/usb", "shares that this appliance does not have")
+		user.WantText(next, "photos/raw")
+		user.Does("/vaults/usb", "recover", url.Values{})
+		time.Sleep(time.Minute)
+		user.WantText("/", "shares are safe")
+	})
+}
+
+func TestWeb_VaultOfAnotherMember(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		meshtest.PairNodes(f.Nodes[0], f.Nodes[1])
+		a := f.Nodes[0].Browse()
+		b := f.Nodes[1].Browse()
+		a.NewShare("photos", map[string]string{"one": "good"})
+		a.Add("photos", b.Member, 300)
+		a.MustAddVault("usb")
+		a.Does("/tasks/new", "add", url.Values{"share": {"tank:photos"}, "to": {a.Name + ":vault/usb"}})
+		time.Sleep(time.Minute)
+		for _, path := range []string{"/", "/places"} {
+			b.WantText(path, "usb of "+a.Name)
+		}
+		if form := b.Get("/tasks/new").Body.String(); strings.Contains(form, "vault/usb") {
+			a.T.Errorf("%s offers the vault of %s: %s", b.Name, a.Name, meshtest.Text(a.T, form))
+		}
+	})
+}
+
+func TestWeb_BucketVault(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{Versioning: true}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+		accessKey := regexp.MustCompile(`AWS_ACCESS_KEY_ID=(\S+)`).FindStringSubmatch(server.Credentials)[1]
+		access := func() url.Values {
+			return url.Values{"location": {add.Location}, "access-key": {accessKey}, "secret-key": {s3test.SecretKey}}
+		}
+		time.Sleep(10 * time.Minute)
+		before := time.Now().UTC().Format(time.RFC3339)
+		owner := a.Browse()
+		owner.WantText("/places", "Encrypted vault in an S3 bucket")
+		server.Inject(s3test.ExpireCredentials())
+		a.Write("photos", map[string]string{"one": "encrypted"})
+		time.Sleep(61 * time.Minute)
+		owner.WantText("/", "/vaults/cloud?do=change-vault")
+		server.Inject(nil)
+		renewal := access()
+		renewal.Set("reads", "all")
+		owner.Does("/vaults/cloud", "change-vault", renewal)
+		a.WantSynced()
+		if v := a.Vault("cloud"); v.State != control.VaultOK || !v.ReadData {
+			a.T.Errorf("after the change, the vault is %+v", v)
+		}
+		a.Halt()
+		server.DeleteAll(a.T)
+		time.Sleep(time.Minute)
+
+		heir := spare.Browse()
+		open := access()
+		open.Set("key", add.Key)
+		wantRefused(heir, "/?do=recover-vault", open, "no vault at")
+		open.Set("as-of", before)
+		heir.Does("/", "recover-vault", open)
+		time.Sleep(time.Minute)
+		heir.Does("/vaults/cloud", "recover", url.Values{})
+		time.Sleep(time.Minute)
+		spare.WantFile("photos", "one", "good")
+		for _, secret := range []string{add.Key, accessKey, s3test.SecretKey} {
+			if strings.Contains(a.Log.String()+spare.Log.String(), secret) {
+				a.T.Errorf("a log contains %s", secret)
+			}
+		}
+	})
+}
