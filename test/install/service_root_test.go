@@ -77,13 +77,10 @@ func TestService_ListensBelowPort1024(t *testing.T) {
 	}
 
 	// A unit from an earlier release lacks the capability.
-	dir := t.TempDir()
-	if err := os.WriteFile(dir+"/config.toml", []byte("name = \"nas-t\"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	out, err := a.Inside("setpriv", "--bounding-set", "-net_bind_service", lab.Program(t), "daemon", "--listen", "127.0.0.1:444",
-		"--state", filepath.Join(dir, "state"), "--socket", filepath.Join(dir, "sock"), "--config", dir+"/config.toml").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "CapabilityBoundingSet=CAP_NET_BIND_SERVICE") {
-		t.Errorf("without the capability, the daemon prints %q, %v", out, err)
+	n := newService(t)
+	n.Listen = "127.0.0.1:444"
+	n.Wrapper = append(a.Daemon().Wrapper, "setpriv", "--bounding-set", "-net_bind_service")
+	if code, out := n.runToEnd(t); code == 0 || !strings.Contains(out, "CapabilityBoundingSet=CAP_NET_BIND_SERVICE") {
+		t.Errorf("without the capability, the daemon prints %q and exits with %d", out, code)
 	}
 }

@@ -39,7 +39,7 @@ func TestProtection_ReplicaDeletedOrModifiedOnDisk(t *testing.T) {
 
 func TestProtection_PreviousReleaseAsPeer(t *testing.T) {
 	t.Parallel()
-	for _, r := range lab.Releases {
+	for _, r := range lab.Releases() {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			l := lab.New(t, "old", "new")

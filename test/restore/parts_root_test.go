@@ -118,7 +118,7 @@ func TestUpgrade_RestoresNamedSnapshotWithSeparatelyCopiedPart(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
-	for _, old := range lab.Releases {
+	for _, old := range lab.Releases() {
 		if old.Commit == "eca60df" {
 			a.StartRelease(old)
 		}

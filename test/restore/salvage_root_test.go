@@ -152,7 +152,7 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 }
 
 func TestRestore_FetchesFromEachRelease(t *testing.T) {
-	for _, old := range lab.Releases {
+	for _, old := range lab.Releases() {
 		t.Run(old.Commit, func(t *testing.T) {
 			t.Parallel()
 			l := lab.New(t, "nas-a", "nas-b")

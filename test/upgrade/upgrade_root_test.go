@@ -11,7 +11,7 @@ import (
 
 func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 	t.Parallel()
-	for _, r := range lab.Releases {
+	for _, r := range lab.Releases() {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			l := lab.New(t, "old", "new")
@@ -37,7 +37,7 @@ func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 
 func TestUpgrade_ResumesInterruptedRun(t *testing.T) {
 	t.Parallel()
-	for _, r := range lab.Releases {
+	for _, r := range lab.Releases() {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			sides := []string{"source", "target"}

@@ -15,6 +15,9 @@ import (
 // ProgramVariable names the environment variable with the path of a program to test instead of the working tree.
 const ProgramVariable = "BTRMESH_TEST_PROGRAM"
 
+// Releases are the earlier versions that replicate with this one, oldest first.
+var Releases = []string{"07e4518", "eca60df", "829dfe29"}
+
 // SourceRoot returns the top directory of the source tree that contains the working directory.
 var SourceRoot = sync.OnceValues(func() (string, error) {
 	dir, err := os.Getwd()

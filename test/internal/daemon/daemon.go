@@ -22,7 +22,7 @@ const startTimeout = 2 * time.Minute
 // Config describes a daemon.
 type Config struct {
 	Program string   // from [Build] or [BuildRelease]
-	Name    string   // of the appliance
+	Name    string   // of the appliance; empty leaves it to the configuration
 	Dir     string   // an existing directory for the state, configuration, socket and log
 	Listen  string   // address and port
 	Pools   []string // NAME=PATH; without any, the daemon discovers its pools
@@ -54,8 +54,9 @@ func (c Config) Log() string {
 
 // Args returns the arguments that make the program run this daemon.
 func (c Config) Args() []string {
-	args := []string{
-		"daemon", "--state", c.StateDir(), "--socket", c.Socket(), "--config", c.ConfigFile(), "--listen", c.Listen, "--name", c.Name,
+	args := []string{"daemon", "--state", c.StateDir(), "--socket", c.Socket(), "--config", c.ConfigFile(), "--listen", c.Listen}
+	if c.Name != "" {
+		args = append(args, "--name", c.Name)
 	}
 	for _, pool := range c.Pools {
 		args = append(args, "--pool", pool)

@@ -1,9 +1,7 @@
 package lab
 
 import (
-	"context"
 	"slices"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -11,30 +9,32 @@ import (
 )
 
 // Release is an earlier version that replicates with this one.
-type Release struct {
-	Commit string
-	build  func() (binary string, err error) // builds it on the first call
-}
+type Release struct{ Commit string }
 
+// The releases, for tests that need a particular one.
 var (
-	Release07e4518  = newRelease("07e4518")
-	ReleaseEca60df  = newRelease("eca60df")
-	Release829dfe29 = newRelease("829dfe29")
-	Releases        = []Release{Release07e4518, ReleaseEca60df, Release829dfe29} // oldest first
+	Release07e4518  = Release{"07e4518"}
+	ReleaseEca60df  = Release{"eca60df"}
+	Release829dfe29 = Release{"829dfe29"}
 )
 
-func newRelease(commit string) Release {
-	return Release{commit, sync.OnceValues(func() (string, error) { return daemon.BuildRelease(context.Background(), commit) })}
+// Releases returns all releases, oldest first.
+func Releases() []Release {
+	var all []Release
+	for _, commit := range daemon.Releases {
+		all = append(all, Release{commit})
+	}
+	return all
 }
 
 // ReleasesSince returns the release with the given commit and all later ones.
 func ReleasesSince(tb testing.TB, commit string) []Release {
 	tb.Helper()
-	i := slices.IndexFunc(Releases, func(r Release) bool { return r.Commit == commit })
+	i := slices.Index(daemon.Releases, commit)
 	if i < 0 {
 		tb.Fatalf("%q is not a release", commit)
 	}
-	return Releases[i:]
+	return Releases()[i:]
 }
 
 // ForReleasesSince runs a parallel subtest for a release and for each later one.
@@ -51,7 +51,7 @@ func ForReleasesSince(t *testing.T, first Release, test func(*testing.T, Release
 // Binary returns the path of the release's program.
 func (r Release) Binary(tb testing.TB) string {
 	tb.Helper()
-	path, err := r.build()
+	path, err := daemon.BuildRelease(tb.Context(), r.Commit)
 	if err != nil {
 		tb.Fatal(err)
 	}
