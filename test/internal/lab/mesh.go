@@ -11,16 +11,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/gossip"
 )
-
-// Lasting returns long under test/run -long, and short otherwise.
-func Lasting(short, long time.Duration) time.Duration {
-	if os.Getenv("BTRMESH_TEST_LONG") != "" {
-		return long
-	}
-	return short
-}
 
 // NewMesh returns a lab of n running appliances. Each one invites the next and may write to its pool.
 func NewMesh(tb testing.TB, n int) *Lab {
@@ -43,7 +34,7 @@ func (l *Lab) WaitUntilOnline() {
 }
 
 // WaitFor polls until problem returns "" and reports how long that took. Its timeout only
-// catches hangs; deadlines are tested in virtual time, in packages mesh and gossip.
+// catches hangs; deadlines are tested in virtual time.
 func (l *Lab) WaitFor(what string, problem func() string) time.Duration {
 	l.T.Helper()
 	const timeout = 4 * Patience
@@ -112,21 +103,12 @@ func (l *Lab) OfflineDuring(is func() bool) (seen []string, slowest time.Duratio
 	return seen, slowest
 }
 
-// WantOnlineFor checks that all appliances stay online for d. It retries if machine load stalled a
-// daemon for longer than the gossip probe timeout.
+// WantOnlineFor checks that all appliances stay online for d.
 func (l *Lab) WantOnlineFor(d time.Duration) {
 	l.T.Helper()
-	const tries = 5
-	for try := range tries {
-		end := time.Now().Add(d)
-		gone, slowest := l.OfflineDuring(func() bool { return time.Now().Before(end) })
-		if len(gone) == 0 {
-			return
-		}
-		if slowest < gossip.ProbeTimeout || try == tries-1 {
-			l.T.Fatalf("offline: %q; the slowest answer took %v", gone, slowest)
-		}
-		l.T.Logf("retrying because a response took %v; offline: %q", slowest, gone)
+	end := time.Now().Add(d)
+	if gone, slowest := l.OfflineDuring(func() bool { return time.Now().Before(end) }); len(gone) > 0 {
+		l.T.Fatalf("offline: %q; the slowest answer took %v", gone, slowest)
 	}
 }
 
