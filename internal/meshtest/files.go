@@ -23,7 +23,7 @@ func (m *Member) EditEachMinute(first, last int) {
 	}
 }
 
-// WantVersions checks the file that editEachMinute wrote in each snapshot of the replica, in commit order.
+// WantVersions checks the file that EditEachMinute wrote in each snapshot of the replica, in commit order.
 func (m *Member) WantVersions(source *Member, want string) {
 	m.T.Helper()
 	var got []string
@@ -66,7 +66,7 @@ func (m *Member) ReplaceDisk() {
 	m.Check(err)
 }
 
-func Small(a *Member) { a.NewShare("photos", map[string]string{"one": "1", "two": "2"}) }
+func SmallShare(a *Member) { a.NewShare("photos", map[string]string{"one": "1", "two": "2"}) }
 
 func (m *Member) Move(from, to string) {
 	m.T.Helper()

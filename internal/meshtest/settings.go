@@ -102,7 +102,7 @@ func (m *Member) WantNoReplica() {
 	}
 }
 
-func Stop(m *Member, task string) {
+func DisableTask(m *Member, task string) {
 	m.T.Helper()
 	if _, err := m.DisableTask(m.Ctx(), control.DisableTask{Task: task}); err != nil {
 		m.T.Fatal(err)

@@ -139,7 +139,7 @@ func (m *Member) WantFailure(task, code, words string) {
 	}
 }
 
-// WantReceived is like wantHistory for a replica.
+// WantReceived is like WantHistory for a replica.
 func (m *Member) WantReceived(replica string, want ...string) {
 	m.T.Helper()
 	if got := m.Received(replica); !slices.Equal(got, want) {

@@ -22,7 +22,7 @@ func withQuietMesh(t *testing.T, every int64, test func(f *meshtest.Cluster, sou
 		holder.Check(err)
 		holder.Restart() // its connections are dialled again, and its scans are out of step with the others'
 		f.WantSeen(meshtest.RecoveryTimeout, control.Online, f.Nodes, f.Nodes)
-		meshtest.Small(source)
+		meshtest.SmallShare(source)
 		source.Add("photos", holder, every)
 		time.Sleep(4 * time.Minute) // a first copy is reported as such for two minutes
 		test(f, source, holder, bystander)

@@ -29,7 +29,7 @@ func TestHandover_IgnoresTaskOfDeletedSubvolume(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		a.NewShare("photos/raw", nil)
 		a.ProtectAll()
 		a.Check(a.Fake.DeleteSubvolume("photos/raw"))

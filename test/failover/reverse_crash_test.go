@@ -15,7 +15,7 @@ import (
 
 const reverseEverySeconds = 120
 
-// reversal is the command "replica promote photos@SOURCE --reverse-every" for the tree of withTree.
+// reversal is the command "replica promote photos@SOURCE --reverse-every" for the tree of WithTree.
 type reversal struct{ source, holder *meshtest.Member }
 
 func (r reversal) replica() string { return "photos@" + r.source.Name }

@@ -66,7 +66,7 @@ func TestDamage_IsNotRelayed(t *testing.T) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
 		meshtest.PairNodes(a, b)
 		meshtest.PairNodes(b, c)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		a.Add("photos", b, 60)
 		time.Sleep(5 * time.Second)
 		b.DamageReplica("one")

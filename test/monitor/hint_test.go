@@ -163,7 +163,7 @@ func TestPromote_KnowsOfACompletedHandover(t *testing.T) {
 func TestDeleteReplica_SeesTheShareOfAnArchivedTask(t *testing.T) {
 	meshtest.WithPair(t, 60, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		time.Sleep(5 * time.Second)
-		meshtest.Stop(a, task)
+		meshtest.DisableTask(a, task)
 		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: task})
 		a.Check(err)
 		isLastCopy := func() bool {

@@ -30,7 +30,7 @@ func TestProtection_DeletedReplicaIsNoticedAndSentAgain(t *testing.T) {
 
 func TestProtection_ReplicaDeletedWhileDisabled(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
-		meshtest.Stop(a, task)
+		meshtest.DisableTask(a, task)
 		_, err := b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos@nas-a"})
 		b.Check(err)
 		if shown := a.Shown(task); shown.Base != "" || shown.LagSeconds != nil {
@@ -74,7 +74,7 @@ func TestProtection_TargetKnowsTheSchedule(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 				if change == "" {
-					meshtest.Stop(a, task)
+					meshtest.DisableTask(a, task)
 				} else {
 					a.Edit(control.EditTask{Task: task, Set: []byte(change)})
 				}
@@ -100,10 +100,10 @@ func TestProtection_LostSourceAndRenamedPromotion(t *testing.T) {
 
 func TestProtection_PromotedOnTwoTargets(t *testing.T) {
 	meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		tasks := a.AddAll("photos", []*meshtest.Member{b, c}, meshtest.Daily)
 		time.Sleep(10 * time.Second)
-		meshtest.Stop(a, tasks[1])
+		meshtest.DisableTask(a, tasks[1])
 		a.MustHandOver(tasks[0])
 		b.Promote("photos@nas-a")
 		meshtest.WantProtection("no_copy", a, b, c)

@@ -231,7 +231,7 @@ func TestStatus_UnpluggedDiskIsOffline(t *testing.T) {
 		a.USB = meshtest.NewVolume(btrfstest.NewFake("usb"))
 		a.AutoPools = true
 		a.Start()
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		name := a.AddWith(control.AddTask{Share: "photos", To: a.Name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 86400}})
 		time.Sleep(time.Minute)
 		meshtest.WantProtection("safe", a)

@@ -50,7 +50,7 @@ func TestDrain_EarlierDrainDoesNotCountAsReplacement(t *testing.T) {
 			meshtest.PairNodes(a, m)
 		}
 		time.Sleep(10 * time.Second)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		name := a.Add("photos", b, 60)
 		drain(a, b, false)
 		a.WantTasks("photos-nas-c")
@@ -66,7 +66,7 @@ func TestDrain_WarnsOfANewTaskToTheAppliance(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		drain(a, b, false)
 		added, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos", To: "nas-b", TaskSettings: control.TaskSettings{EverySeconds: 60}})
 		a.Check(err)

@@ -19,7 +19,7 @@ func TestDeleteReplica_OnlyWhenUnused(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		meshtest.WantCode(t, gone("photos@nas-a"), control.CodeReplicaNeeded)
-		meshtest.Stop(a, task)
+		meshtest.DisableTask(a, task)
 		meshtest.WantCode(t, gone("photos"), control.CodeReplicaNotFound) // the full name is required
 		a.Halt()
 		time.Sleep(time.Minute)
@@ -48,7 +48,7 @@ func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
 		a.NewShare("photos", map[string]string{"one": "1"})
 		task := a.Add("photos", b, 60)
 		time.Sleep(5 * time.Second)
-		meshtest.Stop(a, task)
+		meshtest.DisableTask(a, task)
 		if _, err := a.AllowPool(a.Ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +93,7 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			meshtest.PairWithTask(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
-				meshtest.Stop(a, task)
+				meshtest.DisableTask(a, task)
 				loseReplica(a, b)
 				a.Fake.HideShare("photos")
 				for _, dry := range []bool{true, false} {

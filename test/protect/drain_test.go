@@ -145,7 +145,7 @@ func withOlderCopy(t *testing.T, test func(f *meshtest.Cluster, a *meshtest.Memb
 				c.SetClock(skew)
 				a.Write("photos", map[string]string{"newer": "2"})
 				time.Sleep(2 * time.Minute)
-				meshtest.Stop(a, "photos-nas-c")
+				meshtest.DisableTask(a, "photos-nas-c")
 				a.SetClock(0)
 				c.SetClock(0)
 				test(f, a)

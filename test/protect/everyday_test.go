@@ -22,7 +22,7 @@ func withHolders(t *testing.T, test func(f *meshtest.Cluster, a *meshtest.Member
 			meshtest.PairNodes(a, m)
 		}
 		time.Sleep(10 * time.Second)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		a.NewShare("music", map[string]string{"song": "la"})
 		test(f, a)
 	})
@@ -115,7 +115,7 @@ func TestSync_NamesUnpluggedDiskAndClosedWindow(t *testing.T) {
 		a.USB = meshtest.NewVolume(btrfstest.NewFake("usb"))
 		a.AutoPools = true
 		a.Start()
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		a.MustProtect(control.SetPolicy{To: []string{"nas-a:usb"}})
 		a.WantSynced()
 

@@ -27,8 +27,8 @@ func withOpenPool(t *testing.T, terms control.AllowPool, test func(a, b, c *mesh
 		meshtest.PairNodes(a, c)
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: "nas-c"})
 		time.Sleep(time.Minute)
-		meshtest.Small(a)
-		meshtest.Small(c)
+		meshtest.SmallShare(a)
+		meshtest.SmallShare(c)
 		test(a, b, c)
 	})
 }

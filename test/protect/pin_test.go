@@ -17,7 +17,7 @@ func TestPin_StopsEveryDeletion(t *testing.T) {
 		a.EditEachMinute(1, 3)
 		a.WantKeptBy("photos", "nas-a: last; nas-b: base, last | nas-a: pinned; nas-b: pinned")
 
-		meshtest.Stop(a, task)
+		meshtest.DisableTask(a, task)
 		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Release: true})
 		meshtest.WantCode(f.T, err, control.CodeSnapshotProtected)
 		_, err = b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos@nas-a"})

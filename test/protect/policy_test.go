@@ -141,7 +141,7 @@ func TestPolicy_TargetsStartFromOneSnapshot(t *testing.T) {
 func TestPolicy_UsesApplianceThatHasJustJoined(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		f.Delay.Store(int64(50 * time.Millisecond))
 		meshtest.PairNodes(a, f.Nodes[1])
 		_, err := a.AddPolicy(a.Ctx(), control.SetPolicy{

@@ -19,7 +19,7 @@ func TestHandover_SettingsSurviveBothDirections(t *testing.T) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: b.Name})
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		want := control.TaskSettings{
 			EverySeconds: 300, KeepSource: 7, KeepTarget: "last=500,monthly=24", LimitBytesPerSecond: 5 << 20,
 			Window: "22:00-06:00", OutsideBytesPerSecond: 1 << 20, VerifyEverySeconds: 86400,
@@ -103,7 +103,7 @@ func TestFailback_BeforeSourceNoticesPromotion(t *testing.T) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: b.Name})
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		task := a.Add("photos", b, meshtest.Daily)
 		time.Sleep(time.Second)
 		b.MustHandOver(b.FailOver("photos@nas-a").Name)

@@ -128,7 +128,7 @@ func TestAddTask_DryRunWritesNothing(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		owner := a.Volume.Owner
 		change, err := a.AddTask(a.Ctx(), control.AddTask{
 			Share: "photos", To: "nas-b", TaskSettings: control.TaskSettings{EverySeconds: 60}, Dry: control.Dry{DryRun: true},

@@ -50,7 +50,7 @@ func TestWrongClock_EndsNoProtection(t *testing.T) {
 	}
 }
 
-// hasVersion reports whether a snapshot of the replica has a version of the file that editEachMinute writes.
+// hasVersion reports whether a snapshot of the replica has a version of the file that EditEachMinute writes.
 func hasVersion(m *meshtest.Member, source *meshtest.Member, version string) bool {
 	return slices.ContainsFunc(m.Committed(source, "photos"), func(snap receive.Received) bool {
 		files, err := m.Fake.FilesOf(snap.UUID)
@@ -125,7 +125,7 @@ func TestRetention_CountsDaysInTheZoneOfTheSource(t *testing.T) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		a.Zone.Store(time.FixedZone("PST", -8*3600))
 		meshtest.PairNodes(a, b)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		a.AddWith(control.AddTask{
 			Share: "photos", To: b.Name, TaskSettings: task.Settings{EverySeconds: 60, KeepTarget: "last=1,daily=2"},
 		})

@@ -82,7 +82,7 @@ func TestBacklog_OversizeSnapshotDoesNotBlockTheShare(t *testing.T) {
 func TestLocalOnly_KeepsHistoryButIsNeverSafe(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		task := a.AddWith(control.AddTask{
 			Share: "photos", LocalOnly: true, TaskSettings: control.TaskSettings{EverySeconds: 60, KeepSourcePolicy: "last=2,daily=7"},
 		})

@@ -9,7 +9,7 @@ import (
 	"btrmesh/state"
 )
 
-// halfSentWith is like halfSent but first calls prepare on the target.
+// halfSentWith is like HalfSent but first calls prepare on the target.
 func halfSentWith(t *testing.T, every int64, prepare func(b *meshtest.Member), test func(f *meshtest.Cluster, a, b *meshtest.Member, task string)) {
 	t.Helper()
 	meshtest.WithActiveRun(t, every, state.Sending, func(a, b *meshtest.Member) {

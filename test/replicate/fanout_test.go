@@ -162,7 +162,7 @@ func TestFanout_OfflineTargetCausesNoDelay(t *testing.T) {
 		for _, m := range to {
 			meshtest.PairNodes(a, m)
 		}
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		tasks := a.AddAll("photos", to, 60)
 		time.Sleep(5 * time.Second)
 		to[0].Halt()

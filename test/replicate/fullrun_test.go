@@ -36,7 +36,7 @@ func TestFullRun_PendingRequestCanBeWithdrawn(t *testing.T) {
 			a.Check(err)
 		},
 		"disable": func(a *meshtest.Member, task string) {
-			meshtest.Stop(a, task)
+			meshtest.DisableTask(a, task)
 			_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: task})
 			a.Check(err)
 		},

@@ -112,7 +112,7 @@ func TestRelative_OfAnotherMemberIsRefused(t *testing.T) {
 		meshtest.PairNodes(a, b)
 		meshtest.PairNodes(b, c)
 		meshtest.Allow(t, b, control.AllowPool{Appliance: c.Name})
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		a.Add("photos", b, 3600)
 		time.Sleep(5 * time.Second)
 		replica, _, err := b.Fake.Find(b.Ctx(), a.ID(), "photos")

@@ -92,7 +92,7 @@ func TestRun_FulfilsRequestFromBeforeClockWasSetBack(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		name := a.Add("photos", b, 3600)
 		time.Sleep(10 * time.Second)
 

@@ -14,7 +14,7 @@ import (
 func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 	for name, n := range map[string]int{"two": 2, "three": 3} {
 		t.Run(name, func(t *testing.T) {
-			meshtest.WithFanout(t, n, 60, meshtest.Small, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
+			meshtest.WithFanout(t, n, 60, meshtest.SmallShare, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
 				time.Sleep(5 * time.Second)
 				a.WantHolds(tasks)
 				a.Write("photos", map[string]string{"two": "changed"})
@@ -35,7 +35,7 @@ func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 
 func TestSnapshot_BaseSurvivesPruningByOtherTasks(t *testing.T) {
 	meshtest.SkipIfRace(t)
-	meshtest.WithFanout(t, 2, 60, meshtest.Small, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
+	meshtest.WithFanout(t, 2, 60, meshtest.SmallShare, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
 		t := f.T
 		time.Sleep(5 * time.Second)
 		to[1].Halt()
@@ -93,7 +93,7 @@ func TestSnapshot_CrashNeitherLosesNorLeaks(t *testing.T) {
 
 func TestSnapshot_FailedHoldTakesNewSnapshot(t *testing.T) {
 	meshtest.WithFanout(t, 2, 60, func(a *meshtest.Member) {
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		a.Fake.Inject(meshtest.Fault(btrfstest.OpHoldSnapshot))
 	}, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
 		time.Sleep(5 * time.Second)

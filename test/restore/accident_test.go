@@ -117,7 +117,7 @@ func TestProtection_ResendIsRequestedAgainAfterEnable(t *testing.T) {
 		b.EraseReplicas()
 		a.Fake.Inject(meshtest.Fault(btrfstest.OpSend))
 		meshtest.WantProtection("no_copy", a, a)
-		meshtest.Stop(a, task)
+		meshtest.DisableTask(a, task)
 		_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: task})
 		a.Check(err)
 		time.Sleep(time.Minute)
@@ -206,7 +206,7 @@ func TestHint_DeletedShareNamesWhatRemains(t *testing.T) {
 func TestHint_DamagedReplicaWithoutTask(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		findDamage(b)
-		meshtest.Stop(a, task)
+		meshtest.DisableTask(a, task)
 		b.WantFirstHint("replica snapshots photos@nas-a")
 	})
 }

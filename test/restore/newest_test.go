@@ -49,7 +49,7 @@ func TestRestoreTask_UsesNewestOfAllTargetsWhateverTheClock(t *testing.T) {
 				a.Halt()
 				a.Skew = max(skew, 0)
 				a.Start()
-				meshtest.Small(a)
+				meshtest.SmallShare(a)
 				behind := a.Add("photos", b, meshtest.Daily)
 				ahead := a.Add("photos", c, meshtest.Daily)
 				time.Sleep(10 * time.Second)
@@ -84,11 +84,11 @@ func TestRestoreReplica_NamesNewerCopyElsewhere(t *testing.T) {
 	for name, isRemoved := range map[string]bool{"source offline": false, "source removed": true} {
 		t.Run(name, func(t *testing.T) {
 			meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
-				meshtest.Small(a)
+				meshtest.SmallShare(a)
 				behind := a.Add("photos", b, meshtest.Daily)
 				ahead := a.Add("photos", c, meshtest.Daily)
 				time.Sleep(10 * time.Second)
-				meshtest.Stop(a, behind)
+				meshtest.DisableTask(a, behind)
 				a.SetClock(-meshtest.TenYears)
 				a.Write("photos", map[string]string{"one": "newest"})
 				a.Trigger(ahead, false)

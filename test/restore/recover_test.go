@@ -176,7 +176,7 @@ func TestRecover_JoinsReplicasFromBeforeAndAfterASwap(t *testing.T) {
 				meshtest.PairNodes(a, b)
 				meshtest.PairNodes(a, c)
 				meshtest.PairNodes(b, d)
-				meshtest.Small(a)
+				meshtest.SmallShare(a)
 				task := a.Add("photos", b, meshtest.Daily)
 				time.Sleep(time.Minute)
 				a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "restored"}))

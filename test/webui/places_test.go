@@ -67,7 +67,7 @@ func TestWeb_ReplaceTargetNamesItsLastingEffects(t *testing.T) {
 		meshtest.PairNodes(b, c)
 		time.Sleep(10 * time.Second)
 		c.Grant(a)
-		meshtest.Small(a)
+		meshtest.SmallShare(a)
 		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{To: []string{"nas-b"}}})
 		a.Check(err)
 		time.Sleep(5 * time.Second)

@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -17,7 +16,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -81,7 +79,7 @@ func New(tb testing.TB, names ...string) *Lab {
 	return NewWithPoolSize(tb, PoolSize, names...)
 }
 
-// NewWithPoolSize is like newLab, with pools of size bytes.
+// NewWithPoolSize is like New, with pools of size bytes.
 func NewWithPoolSize(tb testing.TB, size int64, names ...string) *Lab {
 	tb.Helper()
 	l := &Lab{T: tb, tag: nextTag()}
@@ -197,60 +195,6 @@ func (a *Appliance) Kill(sig syscall.Signal) {
 	a.Process = nil
 }
 
-// Run runs a client command and returns its output and exit code.
-func (a *Appliance) Run(args ...string) (stdout, stderr string, code int) {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, a.Binary, append([]string{"--socket", a.Socket()}, args...)...)
-	var out, diag bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &diag
-	err := cmd.Run()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return out.String(), diag.String(), 0
-	case ctx.Err() != nil:
-		err = ctx.Err() // a hung command must not pass for a refusal
-	case errors.As(err, &exit):
-		return out.String(), diag.String(), exit.ExitCode()
-	}
-	a.T.Fatalf("%s: %v", strings.Join(args, " "), err)
-	return "", "", 0
-}
-
-// Must runs a client command and returns its stdout. It stops the test if the command fails.
-func (a *Appliance) Must(args ...string) string {
-	a.T.Helper()
-	out, diag, code := a.Run(args...)
-	if code != 0 {
-		a.T.Fatalf("%s: btrmesh %s: exit %d\n%s%s", a.Name, strings.Join(args, " "), code, out, diag)
-	}
-	return out
-}
-
-// Refuses checks that a client command exits with code, prints text to stderr and leaves stdout empty.
-func (a *Appliance) Refuses(code int, text string, args ...string) {
-	a.T.Helper()
-	out, diag, got := a.Run(args...)
-	if got != code || !strings.Contains(diag, text) {
-		a.T.Errorf("%s: btrmesh %s: exit %d, want %d with %q; got\n%s%s",
-			a.Name, strings.Join(args, " "), got, code, text, out, diag)
-	}
-	if out != "" {
-		a.T.Errorf("%s: btrmesh %s: failed, but wrote to stdout: %s", a.Name, strings.Join(args, " "), out)
-	}
-}
-
-// Items runs a list command with --json and returns the decoded items.
-func Items[T any](a *Appliance, args ...string) []T {
-	a.T.Helper()
-	var answer struct{ Items []T }
-	if err := json.Unmarshal([]byte(a.Must(append(args, "--json")...)), &answer); err != nil {
-		a.T.Fatalf("%s: %v", strings.Join(args, " "), err)
-	}
-	return answer.Items
-}
-
 func (a *Appliance) Eventually(limit time.Duration, what string, is func() bool) {
 	a.T.Helper()
 	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
@@ -327,22 +271,6 @@ func (a *Appliance) WaitForCheckpoint() {
 		found, err := filepath.Glob(filepath.Join(a.Pool.Path(), ".btrmesh/incoming/*/ck-*"))
 		return err == nil && len(found) > 0
 	})
-}
-
-func MustRun(tb testing.TB, name string, args ...string) {
-	tb.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		tb.Errorf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
-}
-
-func JSONOf[T any](tb testing.TB, text string) T {
-	tb.Helper()
-	var answer struct{ Item T }
-	if err := json.Unmarshal([]byte(text), &answer); err != nil {
-		tb.Fatalf("%v in %s", err, text)
-	}
-	return answer.Item
 }
 
 // Within calls open in the appliance's network namespace. The sockets that it opens stay there.
