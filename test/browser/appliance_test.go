@@ -3,7 +3,7 @@
 package browser
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -17,35 +17,21 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"btrmesh/btrfs/image"
+	"btrmesh/test/internal/daemon"
 )
 
 // appliance is a daemon with its own pool on a small btrfs file system.
 type appliance struct {
-	name, address, socket, pool, config string
-	stop                                func() // ends the daemon before the test does
+	daemon.Config
+	pool    string // mount point
+	image   string // the file that holds the pool
+	process *daemon.Process
 }
 
-// program is the path of the btrmesh binary, built once for all tests.
-var program string
-
-func TestMain(m *testing.M) {
-	os.Exit(buildAndRun(m))
-}
-
-func buildAndRun(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "btrmesh-browser-test")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir) //nolint:errcheck // a temporary directory
-	program = filepath.Join(dir, "btrmesh")
-	if out, err := exec.Command("go", "-C", "../..", "build", "-o", program, "./cmd/btrmesh").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build: %v\n%s", err, out)
-		return 1
-	}
-	return m.Run()
-}
+// buildProgram returns the path of the program under test.
+var buildProgram = sync.OnceValues(func() (string, error) { return daemon.Build(context.Background()) })
 
 // check reports an unexpected error and lets the test continue.
 func check(t *testing.T, err error) {
@@ -64,15 +50,8 @@ func command(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-var loopDevices sync.Mutex
-
-// loopCommand runs one command at a time, because mkfs.btrfs fails if any loop device is detached while it runs.
-func loopCommand(t *testing.T, name string, args ...string) {
-	t.Helper()
-	loopDevices.Lock()
-	defer loopDevices.Unlock()
-	command(t, name, args...)
-}
+// usedAddresses holds the results of free, which the test may not have bound yet.
+var usedAddresses sync.Map
 
 // free returns an unused loopback address. Its port is below the kernel's ephemeral range, so it
 // stays free until the appliance starts.
@@ -80,6 +59,9 @@ func free(t *testing.T) string {
 	t.Helper()
 	for range 100 {
 		at := fmt.Sprintf("127.0.0.1:%d", 10_000+rand.IntN(20_000))
+		if _, used := usedAddresses.LoadOrStore(at, true); used {
+			continue
+		}
 		tcp, err := net.Listen("tcp", at)
 		if err != nil {
 			continue
@@ -98,55 +80,69 @@ func free(t *testing.T) string {
 // start runs an appliance until the test ends. settings are the lines of its configuration file.
 func start(t *testing.T, name string, settings ...string) *appliance {
 	t.Helper()
+	program, err := buildProgram()
+	if err != nil {
+		t.Fatal(err)
+	}
 	dir, err := os.MkdirTemp("/var/tmp", "btrmesh-browser-") //nolint:usetesting // a socket path must be short
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
-	a := &appliance{name: name, address: free(t), socket: filepath.Join(dir, "socket"), pool: filepath.Join(dir, "tank")}
-	a.config = filepath.Join(dir, "config.toml")
+	a := &appliance{pool: filepath.Join(dir, "tank"), image: filepath.Join(dir, "image")}
+	a.Config = daemon.Config{
+		Program: program,
+		Name:    name,
+		Dir:     dir,
+		Listen:  free(t),
+		Pools:   []string{"tank=" + a.pool},
+		Flags:   []string{"--discover", "off"},
+	}
 	config := strings.Join(settings, "\n")
-	check(t, os.WriteFile(a.config, []byte(config), 0o600))
-	image := filepath.Join(dir, "image")
-	command(t, "truncate", "-s", "1G", image)
-	loopCommand(t, "mkfs.btrfs", "-q", image)
-	command(t, "mkdir", a.pool)
-	command(t, "mount", "-o", "loop", image, a.pool)
-	t.Cleanup(func() { loopCommand(t, "umount", a.pool) })
+	check(t, os.WriteFile(a.ConfigFile(), []byte(config), 0o600))
+	a.createPool(t)
 	a.launch(t)
+	t.Cleanup(func() {
+		a.stop(t)
+		if t.Failed() {
+			t.Logf("log of %s:\n%s", name, a.Log())
+		}
+	})
 	if !strings.Contains(config, "web.listen") {
 		a.run(t, "web", "listen", free(t))
 	}
 	return a
 }
 
-// launch starts the daemon, also after stop.
-func (a *appliance) launch(t *testing.T) {
+// createPool creates the appliance's image and mounts it until the test ends.
+func (a *appliance) createPool(t *testing.T) {
 	t.Helper()
-	dir := filepath.Dir(a.pool)
-	daemon := exec.Command("../as-service", program, "daemon", "--config", a.config,
-		"--state", filepath.Join(dir, "state"), "--socket", a.socket, "--listen", a.address,
-		"--discover", "off", "--name", a.name, "--pool", "tank="+a.pool)
-	log, err := os.CreateTemp(dir, "log")
+	if err := image.Create(a.image, 1<<30, "tank"); err != nil {
+		t.Fatal(err)
+	}
+	check(t, os.Mkdir(a.pool, 0o755))
+	mounted, err := image.Mount(a.image, a.pool, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	daemon.Stderr = log
-	if err := daemon.Start(); err != nil {
+	t.Cleanup(func() { check(t, mounted.Close()) })
+}
+
+// launch starts the daemon, also after stop.
+func (a *appliance) launch(t *testing.T) {
+	t.Helper()
+	process, err := daemon.Start(t.Context(), a.Config)
+	if err != nil {
 		t.Fatal(err)
 	}
-	a.stop = sync.OnceFunc(func() { check(t, errors.Join(daemon.Process.Signal(syscall.SIGTERM), daemon.Wait())) })
-	t.Cleanup(func() {
-		a.stop()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("log of %s:\n%s", a.name, text)
-		}
-	})
-	for end := time.Now().Add(stepTimeout); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if c, err := net.Dial("unix", a.socket); err == nil {
-			check(t, c.Close())
-			break
-		}
+	a.process = process
+}
+
+// stop ends the daemon and checks its exit status. It may be called again.
+func (a *appliance) stop(t *testing.T) {
+	t.Helper()
+	if state := a.process.Stop(syscall.SIGTERM); !state.Success() {
+		t.Errorf("the daemon of %s ended with %s", a.Name, state)
 	}
 }
 
@@ -163,20 +159,20 @@ func paired(t *testing.T) (a, b *appliance) {
 func (a *appliance) invite(t *testing.T, other *appliance) {
 	t.Helper()
 	code := regexp.MustCompile(`bm1-[A-Za-z0-9-]+`).FindString(a.run(t, "pair", "invite", "--no-wait", "--receive-into", "tank"))
-	other.run(t, "pair", "join", code, "--at", a.address, "--receive-into", "tank")
-	a.wantStored(t, "pool list", `"appliance":"`+other.name+`"`)
+	other.run(t, "pair", "join", code, "--at", a.Listen, "--receive-into", "tank")
+	a.wantStored(t, "pool list", `"appliance":"`+other.Name+`"`)
 }
 
 // run executes a btrmesh command against the appliance and returns its output.
 func (a *appliance) run(t *testing.T, args ...string) string {
 	t.Helper()
-	return strings.TrimSpace(command(t, program, append(args, "--socket", a.socket)...))
+	return strings.TrimSpace(command(t, a.Program, append(args, "--socket", a.Socket())...))
 }
 
 // wantRefusal checks that a command fails with a message that contains want.
 func (a *appliance) wantRefusal(t *testing.T, want string, args ...string) {
 	t.Helper()
-	output, err := exec.Command(program, append(args, "--socket", a.socket)...).CombinedOutput()
+	output, err := exec.Command(a.Program, append(args, "--socket", a.Socket())...).CombinedOutput()
 	if err == nil || !strings.Contains(string(output), want) {
 		t.Errorf("%q: %v, %s; want an error with %q", args, err, output, want)
 	}
@@ -191,7 +187,7 @@ func (a *appliance) link(t *testing.T) string {
 // setPassword sets the web UI password to "correct horse".
 func (a *appliance) setPassword(t *testing.T) {
 	t.Helper()
-	set := exec.Command(program, "web", "password", "--socket", a.socket)
+	set := exec.Command(a.Program, "web", "password", "--socket", a.Socket())
 	set.Stdin = strings.NewReader("correct horse\n")
 	if output, err := set.CombinedOutput(); err != nil {
 		t.Fatalf("%v %s", err, output)
@@ -237,6 +233,6 @@ func (a *appliance) write(t *testing.T, name, content string) {
 func (a *appliance) wantFile(t *testing.T, name, want string) {
 	t.Helper()
 	if got, err := os.ReadFile(filepath.Join(a.pool, name)); err != nil || string(got) != want {
-		t.Fatalf("%s on %s = %.40q, %v; want %.40q", name, a.name, got, err, want)
+		t.Fatalf("%s on %s = %.40q, %v; want %.40q", name, a.Name, got, err, want)
 	}
 }

@@ -55,7 +55,7 @@ func newTab(t *testing.T, browser context.Context, of *appliance, expected ...st
 				return
 			}
 			if !slices.ContainsFunc(expected, func(text string) bool { return strings.Contains(fmt.Sprint(m), text) }) {
-				t.Errorf("%s: the console says %v", of.name, m)
+				t.Errorf("%s: the console says %v", of.Name, m)
 			}
 		}
 	}()

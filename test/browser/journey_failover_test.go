@@ -17,7 +17,7 @@ func TestJourney_FailOverAndBack(t *testing.T) {
 	page := newTab(t, newBrowser(t), a)
 	source := page.at
 	page.logIn(b)
-	a.stop()
+	a.stop(t)
 
 	page.click("Fail over…") // appears once nas-a counts as offline
 	page.waitForText("nas-a cannot be reached")

@@ -13,10 +13,10 @@ func (a *appliance) wantCopy(t *testing.T, share, name, want string) {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(a.pool, ".btrmesh/replicas/*", share, "latest", name))
 	if err != nil || len(found) != 1 {
-		t.Fatalf("%s holds %q of %s/%s, %v; want one copy", a.name, found, share, name, err)
+		t.Fatalf("%s holds %q of %s/%s, %v; want one copy", a.Name, found, share, name, err)
 	}
 	if got, err := os.ReadFile(found[0]); err != nil || string(got) != want {
-		t.Fatalf("the copy of %s/%s on %s has %d other bytes, %v", share, name, a.name, len(got), err)
+		t.Fatalf("the copy of %s/%s on %s has %d other bytes, %v", share, name, a.Name, len(got), err)
 	}
 }
 

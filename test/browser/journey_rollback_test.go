@@ -31,7 +31,7 @@ func eachDocument(shares []string, do func(name string)) {
 func (a *appliance) wantNoFile(t *testing.T, name string) {
 	t.Helper()
 	if _, err := os.Lstat(filepath.Join(a.pool, name)); !os.IsNotExist(err) {
-		t.Fatalf("%s on %s: %v; want no such file", name, a.name, err)
+		t.Fatalf("%s on %s: %v; want no such file", name, a.Name, err)
 	}
 }
 

@@ -14,7 +14,7 @@ func TestJourney_VaultAndRecovery(t *testing.T) {
 	const letter = "Dear Ada, the roof is fixed.\n"
 	a.share(t, "documents")
 	a.write(t, "documents/letter.txt", letter)
-	location := filepath.Join(filepath.Dir(a.pool), "usb")
+	location := filepath.Join(a.Dir, "usb")
 	owner := newTab(t, newBrowser(t), a)
 
 	owner.click("Set up btrmesh", "Add a vault…")
@@ -40,7 +40,7 @@ func TestJourney_VaultAndRecovery(t *testing.T) {
 	owner.checkLayout("vault")
 
 	owner.logIn(spare)
-	a.stop()
+	a.stop(t)
 	owner.click("Recover from a vault…")
 	owner.checkLayout("vault-recover")
 	owner.set("Location", location)

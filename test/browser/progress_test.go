@@ -21,7 +21,7 @@ func TestOverview_ProgressSurvivesReloadAndRestart(t *testing.T) {
 	page.checkLayout("overview-first-copy")
 
 	evaluate[bool](page, "window.isSamePage = true")
-	a.stop()
+	a.stop(t)
 	page.waitForText("Disconnected since")
 	a.launch(t)
 	page.waitForText("This page is live")

@@ -154,6 +154,6 @@ func TestSettings_AddressAndCertificate(t *testing.T) {
 	wantCertificate("at the start", first)
 	check(t, os.Truncate(file, 0))
 	wantCertificate("during a renewal", first)
-	a.wantRefusal(t, "web.certificate", "daemon", "--check", "--config", a.config, "--state", filepath.Join(t.TempDir(), "state"))
+	a.wantRefusal(t, "web.certificate", "daemon", "--check", "--config", a.ConfigFile(), "--state", filepath.Join(t.TempDir(), "state"))
 	wantCertificate("after a renewal", writeCertificate(t, file))
 }

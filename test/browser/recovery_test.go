@@ -78,7 +78,7 @@ func (l lab) replaceAndRecover() {
 	l.a.write(l.t, "home/inner/letter", photo)
 	l.a.run(l.t, "task", "run", "home-inner-nas-b", "--wait")
 	l.left.do(chromedp.Navigate("about:blank"))
-	l.a.stop()
+	l.a.stop(l.t)
 	holder := l.right
 	holder.click("Receive", "home-inner-nas-b", "Browse files")
 	if got := holder.download("main", "Download letter", "letter"); string(got) != photo {
@@ -98,7 +98,7 @@ func (l lab) replaceAndRecover() {
 	replace("Not paired")
 	successor := start(l.t, "nas-a")
 	code := regexp.MustCompile(`bm1-[A-Za-z0-9-]+`).FindString(l.b.run(l.t, "pair", "invite", "--no-wait"))
-	successor.run(l.t, "pair", "join", code, "--at", l.b.address)
+	successor.run(l.t, "pair", "join", code, "--at", l.b.Listen)
 	replace("nas-a")
 
 	successor.wantStored(l.t, "recover --dry-run", "home/inner")
@@ -121,7 +121,7 @@ func (l lab) replaceAndRecover() {
 // corrupt damages the block of the appliance's disk image that starts with prefix.
 func (a *appliance) corrupt(t *testing.T, prefix string) {
 	t.Helper()
-	disk, err := os.OpenFile(filepath.Join(filepath.Dir(a.pool), "image"), os.O_RDWR, 0)
+	disk, err := os.OpenFile(a.image, os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

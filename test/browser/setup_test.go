@@ -94,7 +94,7 @@ func (a *appliance) copyOf(t *testing.T, share string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(a.pool, ".btrmesh/replicas/*", share, "latest"))
 	if err != nil || len(found) != 1 {
-		t.Fatalf("copies of %s on %s: %q, %v", share, a.name, found, err)
+		t.Fatalf("copies of %s on %s: %q, %v", share, a.Name, found, err)
 	}
 	return strings.TrimPrefix(found[0], a.pool)
 }

@@ -67,7 +67,7 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	page.waitForText("To undo this")
 	a.wantFile(t, "documents/letter.txt", "first draft")
 
-	a.stop()
+	a.stop(t)
 	holder.click("Shares", "documents from nas-a")
 	holder.fill("Find a file at any time", "passport")
 	holder.enter()
