@@ -88,7 +88,7 @@ var layers = map[string][]string{
 	"btrfs/image":      {"internal/mkfs"},
 	"btrfs/receive":    {"btrfs", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
 	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
-	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
+	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper"},
 	"test/journal":     {},
 	"test/shaper":      {},
 	"test":             {},

@@ -14,32 +14,23 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/test/internal/daemon"
 )
 
 // poolName is the name of every appliance's pool.
 const poolName = "tank"
 
-// buildProgram builds btrmesh into dir.
-func buildProgram(ctx context.Context, dir string) (string, error) {
-	program := filepath.Join(dir, "btrmesh")
-	return program, runTool(ctx, "go", "build", "-o", program, "btrmesh/cmd/btrmesh")
-}
-
 // appliance is a real daemon that runs in a network namespace and uses a volume as its pool.
 type appliance struct {
 	name string
 	endpoint
-	dir     string // holds the state, configuration, socket and log
-	program string
 	pool    string // mount point
+	config  daemon.Config
+	process *daemon.Process
 	client  *control.Client
-
-	cmd *exec.Cmd
-	log *os.File
 }
 
-// startAppliance creates an appliance and starts its daemon. The caller must stop a non-nil
-// appliance even if there is an error.
+// startAppliance creates an appliance and starts its daemon. The caller must stop it.
 func (g *workspace) startAppliance(
 	ctx context.Context, name, program string, at endpoint, pool *volume,
 ) (*appliance, error) {
@@ -47,58 +38,40 @@ func (g *workspace) startAppliance(
 	if err != nil {
 		return nil, err
 	}
-	a := &appliance{name: name, endpoint: at, dir: dir, program: program, pool: pool.pool.Path()}
-	a.client = control.NewClient(a.socket(), time.Minute)
-	if err := os.WriteFile(filepath.Join(dir, "config.toml"), nil, 0o600); err != nil {
-		return a, err
+	config := daemon.Config{
+		Program: program,
+		Name:    name,
+		Dir:     dir,
+		Listen:  at.address + ":7945",
+		Pools:   []string{poolName + "=" + pool.pool.Path()},
+		Flags:   []string{"--discover", "off"},
+		Wrapper: at.netns.wrapper(),
 	}
-	if a.log, err = os.Create(filepath.Join(dir, "log")); err != nil {
-		return a, err
+	process, err := daemon.Start(ctx, config)
+	if err != nil {
+		return nil, err
 	}
-	return a, a.start(ctx)
+	client := control.NewClient(config.Socket(), time.Minute)
+	return &appliance{name: name, endpoint: at, pool: pool.pool.Path(), config: config, process: process, client: client}, nil
 }
 
-func (a *appliance) socket() string { return filepath.Join(a.dir, "sock") }
+func (a *appliance) pid() int { return a.process.PID() }
 
-func (a *appliance) pid() int { return a.cmd.Process.Pid }
-
-// start starts the daemon and waits until it responds.
-func (a *appliance) start(ctx context.Context) error {
-	cmd := a.netns.command(ctx, a.program, "daemon", "--state", filepath.Join(a.dir, "state"), "--socket", a.socket(),
-		"--listen", a.address+":7945", "--name", a.name, "--pool", poolName+"="+a.pool,
-		"--config", filepath.Join(a.dir, "config.toml"), "--discover", "off")
-	cmd.Stdout, cmd.Stderr = a.log, a.log
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	a.cmd = cmd
-	err := waitFor(ctx, 30*time.Second, a.name+" answers", func() (bool, error) {
-		_, err := control.Call(ctx, a.client, control.RouteStatus, control.StatusRequest{})
-		return err == nil, nil
-	})
-	if err != nil {
-		logged, _ := os.ReadFile(a.log.Name()) // best effort
-		return fmt.Errorf("%w; daemon log: %s", err, logged)
-	}
-	return nil
+// kill ends the daemon without a shutdown.
+func (a *appliance) kill() {
+	_ = a.process.Signal(syscall.SIGKILL) // it may have exited already
 }
 
 // stop ends the daemon and removes its files.
 func (a *appliance) stop() error {
-	if a.cmd != nil {
-		_ = a.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
-		_ = a.cmd.Wait()                          // the exit status is irrelevant
-	}
-	if a.log != nil {
-		_ = a.log.Close() // only the daemon wrote to it
-	}
-	return os.RemoveAll(a.dir)
+	a.process.Stop(syscall.SIGTERM)
+	return os.RemoveAll(a.config.Dir)
 }
 
 // run runs a btrmesh CLI command against the daemon.
 func (a *appliance) run(ctx context.Context, args ...string) error {
 	var messages bytes.Buffer
-	cmd := exec.CommandContext(ctx, a.program, append([]string{"--socket", a.socket()}, args...)...)
+	cmd := exec.CommandContext(ctx, a.config.Program, append([]string{"--socket", a.config.Socket()}, args...)...)
 	cmd.Stderr = &messages
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: btrmesh %s: %w: %s", a.name, strings.Join(args, " "), err, messages.String())

@@ -35,12 +35,10 @@ func (g *workspace) newCluster(
 	}
 	for i, target := range targets {
 		a, err := g.startAppliance(ctx, fmt.Sprintf("to%d", i+1), program, endpoints[i+1], target)
-		if a != nil {
-			f.to = append(f.to, a)
-		}
 		if err != nil {
 			return f, err
 		}
+		f.to = append(f.to, a)
 		if err := a.join(ctx, f.from); err != nil {
 			return f, err
 		}

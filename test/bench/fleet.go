@@ -60,12 +60,10 @@ func (f *fleet) add(ctx context.Context, site *workspace, program, name string, 
 	}
 	f.volumes = append(f.volumes, pool)
 	a, err := site.startAppliance(ctx, name, program, at, pool)
-	if a != nil {
-		f.members = append(f.members, a)
-	}
 	if err != nil {
 		return err
 	}
+	f.members = append(f.members, a)
 	return a.run(ctx, "pool", "allow", poolName, "--all-members")
 }
 
@@ -113,12 +111,6 @@ func (f *fleet) close(ctx context.Context) (err error) {
 	return err
 }
 
-func (a *appliance) kill() {
-	if a.cmd != nil {
-		_ = a.cmd.Process.Kill() // it may have exited already
-	}
-}
-
 // addShares creates shares with one file of the given size each on a member.
 func (f *fleet) addShares(member, count, fileBytes int) error {
 	content := make([]byte, fileBytes)
@@ -142,7 +134,7 @@ func (f *fleet) trustAll(ctx context.Context, a *appliance) error {
 			manifest = fmt.Appendf(manifest, "[[appliance]]\nname = %q\ntrusted = true\n", other.name)
 		}
 	}
-	path := filepath.Join(a.dir, "trust.toml")
+	path := filepath.Join(a.config.Dir, "trust.toml")
 	if err := os.WriteFile(path, manifest, 0o600); err != nil {
 		return err
 	}

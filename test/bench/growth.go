@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"btrmesh/test/internal/daemon"
 )
 
 // growthFactor is the size of the large case relative to the small one.
@@ -44,7 +46,7 @@ func benchGrowth(ctx context.Context, o options, stdout, _ io.Writer) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, site.close()) }()
-	program, err := buildProgram(ctx, site.dir)
+	program, err := daemon.Build(ctx)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/test/internal/daemon"
 )
 
 // The work of each member, which is the same at every size of the mesh.
@@ -74,7 +75,7 @@ func benchIdle(ctx context.Context, o options, stdout, stderr io.Writer) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, site.close()) }()
-	program, err := buildProgram(ctx, site.dir)
+	program, err := daemon.Build(ctx)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -30,10 +31,14 @@ func (s *netns) close(ctx context.Context) error {
 	return runTool(context.WithoutCancel(ctx), "ip", "netns", "del", s.name)
 }
 
-// command returns a command that runs in the namespace. nsenter execs the program, so the command's
-// process ID is the program's.
+// wrapper returns the prefix that runs a command in the namespace. nsenter execs the program, so the
+// command's process ID is the program's.
+func (s *netns) wrapper() []string { return []string{"nsenter", "--net=/run/netns/" + s.name} }
+
+// command returns a command that runs in the namespace.
 func (s *netns) command(ctx context.Context, name string, args ...string) *exec.Cmd {
-	return exec.CommandContext(ctx, "nsenter", append([]string{"--net=/run/netns/" + s.name, name}, args...)...)
+	line := slices.Concat(s.wrapper(), []string{name}, args)
+	return exec.CommandContext(ctx, line[0], line[1:]...)
 }
 
 // sent returns the number of bytes that a device has sent. For loopback, this covers both

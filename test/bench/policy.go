@@ -7,6 +7,8 @@ import (
 	"io"
 	"strconv"
 	"time"
+
+	"btrmesh/test/internal/daemon"
 )
 
 // policyCost is the CPU time of a source and its two targets.
@@ -19,7 +21,7 @@ func benchPolicy(ctx context.Context, o options, stdout, _ io.Writer) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, site.close()) }()
-	program, err := buildProgram(ctx, site.dir)
+	program, err := daemon.Build(ctx)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/internal/daemon"
 )
 
 // loopbacks returns n endpoints with distinct loopback addresses.
@@ -63,11 +64,11 @@ func (w *transfer) open(ctx context.Context, o options) (err error) {
 	if err := findTools(o.ssh); err != nil {
 		return err
 	}
-	if w.program, err = buildProgram(ctx, w.workspace.dir); err != nil {
+	if w.program, err = daemon.Build(ctx); err != nil {
 		return err
 	}
 	if o.release != "" {
-		if w.release, err = buildRelease(ctx, w.workspace.dir, o.release); err != nil {
+		if w.release, err = daemon.BuildRelease(ctx, o.release); err != nil {
 			return err
 		}
 	}

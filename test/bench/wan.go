@@ -14,6 +14,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/internal/daemon"
 	"btrmesh/test/shaper"
 )
 
@@ -94,7 +95,7 @@ func (w *wan) openLine(ctx context.Context, ssh bool) (err error) {
 	if err := findTools(ssh); err != nil {
 		return err
 	}
-	if w.program, err = buildProgram(ctx, w.workspace.dir); err != nil {
+	if w.program, err = daemon.Build(ctx); err != nil {
 		return err
 	}
 	if w.netns, err = newNetns(ctx, "a"); err != nil {
