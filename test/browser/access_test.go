@@ -48,6 +48,7 @@ const (
 	inside    = `aria-label="Main"`
 )
 
+//test:full
 func TestLogin_LinkAndPassword(t *testing.T) {
 	a := start(t, "nas-a")
 	link := a.link(t)
@@ -98,6 +99,8 @@ func TestLogin_LinkAndPassword(t *testing.T) {
 }
 
 // TestLiveUpdates_ReachHundredTabs checks that one change reaches 100 open event streams.
+//
+//test:full
 func TestLiveUpdates_ReachHundredTabs(t *testing.T) {
 	a := start(t, "nas-a")
 	owner := visitor(t)

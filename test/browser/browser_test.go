@@ -7,12 +7,15 @@ package browser
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/css"
+	"github.com/chromedp/cdproto/dom"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -23,33 +26,44 @@ const stepTimeout = 2 * time.Minute // steps take seconds, but the machine may b
 // tab is a browser tab that shows one appliance's web UI.
 type tab struct {
 	*testing.T
-	ctx context.Context //nolint:containedctx // chromedp identifies a tab by its context
-	at  string          // base URL
+	ctx   context.Context //nolint:containedctx // chromedp identifies a tab by its context
+	at    string          // base URL
+	close context.CancelFunc
 }
 
-// newBrowser returns a context for Chromium, which exits when the test ends.
-func newBrowser(t *testing.T) context.Context {
+// openBrowser starts Chromium until the test ends, and logs in. A console message fails the test unless
+// it contains an expected text. The back/forward cache is off, because it makes each navigation expensive.
+func openBrowser(t *testing.T, of *appliance, expected ...string) *tab {
 	t.Helper()
-	options := []chromedp.ExecAllocatorOption{
-		chromedp.WindowSize(1280, 900), chromedp.IgnoreCertErrors, chromedp.Flag("no-proxy-server", true),
-		chromedp.Flag("host-resolver-rules", "MAP "+proxyName+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
-	}
-	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
-	browser, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
-	t.Cleanup(cancel)
-	return browser
+	return openBrowserWith(t, chromiumOptions("BackForwardCache"), of, expected...)
 }
 
-// newTab opens a tab and logs in. A console message fails the test unless it contains an expected text.
-func newTab(t *testing.T, browser context.Context, of *appliance, expected ...string) *tab {
+// openBrowserWith is like openBrowser with other options for Chromium.
+func openBrowserWith(t *testing.T, options []chromedp.ExecAllocatorOption, of *appliance, expected ...string) *tab {
 	t.Helper()
-	ctx, cancel := chromedp.NewContext(browser)
-	t.Cleanup(cancel)
+	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
+	b := &tab{T: t, ctx: ctx, close: cancel}
+	b.setUp(of, expected)
+	return b
+}
+
+// newTab is like openBrowser, but opens another tab in the same Chromium.
+func (b *tab) newTab(of *appliance, expected ...string) *tab {
+	b.Helper()
+	ctx, cancel := chromedp.NewContext(b.ctx)
+	other := &tab{T: b.T, ctx: ctx, close: cancel}
+	other.setUp(of, expected)
+	return other
+}
+
+// setUp prepares a new tab and logs in. It closes the tab when the test ends.
+func (b *tab) setUp(of *appliance, expected []string) {
+	b.Helper()
+	t := b.T                                                        // a subtest may replace b.T
 	expected = append(expected, "Autofocus processing was blocked") // a test may move the focus first
-	messages := chromedp.Console(ctx)
-	go func() {
+	messages := chromedp.Console(b.ctx)
+	var console sync.WaitGroup
+	console.Go(func() {
 		for m, err := range messages {
 			if err != nil {
 				return
@@ -58,15 +72,25 @@ func newTab(t *testing.T, browser context.Context, of *appliance, expected ...st
 				t.Errorf("%s: the console says %v", of.Name, m)
 			}
 		}
-	}()
+	})
+	t.Cleanup(func() {
+		b.close()
+		console.Wait()
+	})
 	// Tests alternate between two tabs, so both must behave as if focused.
-	focus := emulation.SetFocusEmulationEnabledParams{Enabled: true}
-	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, focus); err != nil {
-		t.Fatal(err)
-	}
-	b := &tab{T: t, ctx: ctx}
+	call(b, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
+	// The tests inspect pages with scripts, so the driver need not mirror each document and style sheet.
+	call(b, css.Disable, cdp.Empty{})
+	call(b, dom.Disable, cdp.Empty{})
 	b.logIn(of)
-	return b
+}
+
+// call sends a command of the DevTools protocol.
+func call[P, R any](b *tab, command cdp.Command[P, R], params P) {
+	b.Helper()
+	if _, err := chromedp.Call(b.ctx, command, params); err != nil {
+		b.Fatalf("%s: %v", command.Method, err)
+	}
 }
 
 // logIn opens the web UI of an appliance. The tab's other logins stay valid.
@@ -87,11 +111,12 @@ func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
+// evaluate formats and runs a script. If its result is a promise, evaluate waits for the value.
 func evaluate[T any](b *tab, script string, args ...any) T {
 	b.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
-	answer, err := chromedp.Run(ctx, chromedp.Evaluate[T](fmt.Sprintf(script, args...)))
+	answer, err := chromedp.Run(ctx, chromedp.Evaluate[T](fmt.Sprintf(script, args...), chromedp.EvalAwaitPromise))
 	if err != nil {
 		b.Fatalf("%s: %v", script, err)
 	}
@@ -112,9 +137,11 @@ func (b *tab) waitForText(text string) {
 // waitFor waits until a JavaScript expression is true.
 func (b *tab) waitFor(condition string) {
 	b.Helper()
-	for end := time.Now().Add(stepTimeout); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		// Evaluation fails while the browser navigates.
-		if met, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](condition)); err == nil && met {
+		if met, err := chromedp.Run(ctx, chromedp.Evaluate[bool](condition)); err == nil && met {
 			return
 		}
 	}
@@ -155,74 +182,8 @@ func (b *tab) fill(field, text string) {
 	b.do(chromedp.KeyEvent(text))
 }
 
-func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
-	a, b := start(t, "nas-a"), start(t, "nas-b")
-	a.share(t, "photos")
-	browser := newBrowser(t)
-	left, right := newTab(t, browser, a, "status of 400"), newTab(t, browser, b, "status of 40")
-	left.waitForText("Your data is on this appliance only")
-	left.checkLayout("overview-new")
-	left.press("Appliances")
-	left.press("Invite…")
-	left.press("Create invitation")
-	left.waitForText("Waiting for the other appliance")
-	line := evaluate[string](left, "document.getElementById('line').innerText")
-	right.open("/appliances")
-	right.press("Join…")
-	right.fill("Invitation", line)
-	right.fill("Accept copies into pool", "tank")
-	right.press("Join")
-	right.waitForText("nas-a")
-	left.waitForText("used by nas-b") // arrives as a live update
-
-	left.open("/tasks/new")
-	left.waitForText("tank,")
-	left.fill("Interval", "30")
-	left.press("Add replication task")
-	left.wantError("Interval", "minimum")
-	left.fill("Interval", "60")
-	left.press("Add replication task")
-	left.waitForText("photos@nas-a on nas-b")
-	left.waitForText("Next copy in") // the run has finished
-
-	right.open("/pools")
-	right.press("Deny nas-a")
-	right.press("Deny access")
-	right.waitForText("No other appliance has access to this pool")
-	left.press("Run now")
-	left.waitForText("Refused")
-	right.press("Allow access…")
-	right.press("Save")
-	right.waitForText("all shares")
-	left.press("Run now")
-	left.waitForText("Next copy in")
-
-	const switchedOff = `!!document.querySelector("button.switch[value=enable]")`
-	left.open("/send")
-	left.press("photos-nas-b on")
-	left.waitFor(switchedOff)
-	left.press("photos-nas-b off")
-	left.waitForText("Next copy in")
-
-	a.share(t, "music")
-	left.withoutScripts(true)
-	left.open("/send")
-	left.press("photos-nas-b on")
-	left.waitFor(switchedOff)
-	left.open("/tasks/new")
-	left.press("Add replication task")
-	left.waitForText("music@nas-a on nas-b")
-
-	right.open("/tasks/unknown")
-	right.checkLayout("error")
-	right.press("Log out")
-	right.checkLayout("login")
-}
-
 // withoutScripts disables JavaScript if off is true, and enables it otherwise.
 func (b *tab) withoutScripts(off bool) {
 	b.Helper()
-	if _, err := chromedp.Call(b.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: off}); err != nil {
-		b.Fatal(err)
-	}
+	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: off})
 }

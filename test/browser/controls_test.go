@@ -108,9 +108,7 @@ func (b *tab) download(within, link, name string) []byte {
 	b.Helper()
 	dir := b.TempDir()
 	params := browser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: dir}
-	if _, err := chromedp.Call(b.ctx, browser.SetDownloadBehavior, params); err != nil {
-		b.Fatal(err)
-	}
+	call(b, browser.SetDownloadBehavior, params)
 	b.focus(within, link)
 	b.do(chromedp.KeyEvent(kb.Enter))
 	var content []byte

@@ -20,6 +20,8 @@ type lab struct {
 }
 
 // TestForms submits every form and checks the stored result. Each step builds on those before it.
+//
+//test:full
 func TestForms(t *testing.T) {
 	l := lab{alerts: make(chan string, 100)}
 	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -31,9 +33,9 @@ func TestForms(t *testing.T) {
 	l.a = start(t, "nas-a", `web.base_path = "/backup"`, fmt.Sprintf("alerts.webhook = %q", webhook.URL))
 	l.b = start(t, "nas-b", `web.base_path = "/apps/btrmesh"`)
 	l.a.write(t, "plain-folder/file", "causes a notice")
-	chromium := newBrowser(t)
 	const rejectedForm = "status of 4"
-	l.left, l.right = newTab(t, chromium, l.a, rejectedForm), newTab(t, chromium, l.b, rejectedForm)
+	l.left = openBrowser(t, l.a, rejectedForm)
+	l.right = l.left.newTab(l.b, rejectedForm)
 	for _, step := range []struct {
 		name string
 		run  func(lab)

@@ -3,15 +3,14 @@ module btrmesh/test/browser
 go 1.26.0
 
 require (
+	btrmesh v0.0.0
 	github.com/chromedp/cdproto v0.161.6
 	github.com/chromedp/chromedp v0.24.8
 )
 
-require golang.org/x/sys v0.49.0 // indirect
-
 require (
-	btrmesh v0.0.0
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
+	golang.org/x/sys v0.49.0 // indirect
 )
 
 replace btrmesh => ../..

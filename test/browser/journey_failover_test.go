@@ -8,13 +8,14 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+//test:full
 func TestJourney_FailOverAndBack(t *testing.T) {
 	a, b := paired(t)
 	a.share(t, "home")
 	a.share(t, "home/kids")
 	a.write(t, "home/kids/essay", "first draft")
 	a.protectAll(t)
-	page := newTab(t, newBrowser(t), a)
+	page := openBrowser(t, a)
 	source := page.at
 	page.logIn(b)
 	a.stop(t)

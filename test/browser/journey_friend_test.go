@@ -4,10 +4,11 @@ package browser
 
 import "testing"
 
+//test:full
 func TestJourney_VaultAtAFriendsBehindAGateway(t *testing.T) {
 	a, friend, server := start(t, "nas-a"), start(t, "nas-b"), start(t, "server")
 	a.share(t, "documents")
-	owner := newTab(t, newBrowser(t), server)
+	owner := openBrowser(t, server)
 
 	owner.click("Places", "Gateways", "Turn on…")
 	owner.submit("Save")

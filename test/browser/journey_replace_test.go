@@ -21,6 +21,8 @@ func (a *appliance) wantCopy(t *testing.T, share, name, want string) {
 }
 
 // TestJourney_ReplaceTarget pairs a new appliance, moves the copies to it, and removes the old one.
+//
+//test:full
 func TestJourney_ReplaceTarget(t *testing.T) {
 	source, old := paired(t)
 	successor := start(t, "nas-c", `web.base_path = "/backup"`)
@@ -33,8 +35,8 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	successor.run(t, "appliance", "site", "Office")
 	source.run(t, "protect", "--to", "nas-b", "--every", "1h")
 	source.run(t, "sync")
-	browser := newBrowser(t)
-	page, other := newTab(t, browser, source), newTab(t, browser, successor)
+	page := openBrowser(t, source)
+	other := page.newTab(successor)
 
 	page.click("Places", "Replace nas-b")
 	page.waitForText("No other appliance can take the copies")
@@ -77,14 +79,16 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 }
 
 // TestLayout_ActivityAndPools checks the pages below Activity and Places that no other test checks.
+//
+//test:full
 func TestLayout_ActivityAndPools(t *testing.T) {
 	a, b := paired(t)
 	a.share(t, "photos")
 	a.run(t, "protect", "--to", "nas-b", "--every", "1h")
 	a.run(t, "sync")
 	a.write(t, "photos/unsent", "new")
-	browser := newBrowser(t)
-	source, holder := newTab(t, browser, a), newTab(t, browser, b)
+	source := openBrowser(t, a)
+	holder := source.newTab(b)
 	for _, view := range []struct {
 		page             *tab
 		name, path, text string

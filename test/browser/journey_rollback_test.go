@@ -35,6 +35,7 @@ func (a *appliance) wantNoFile(t *testing.T, name string) {
 	}
 }
 
+//test:full
 func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	a, b := paired(t)
 	attacked := []string{"documents", "home", "home/kids", "photos"}
@@ -43,7 +44,7 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	}
 	eachDocument(attacked, func(name string) { a.write(t, name, "Dear "+name) })
 	a.protectAll(t)
-	page := newTab(t, newBrowser(t), b)
+	page := openBrowser(t, b)
 	page.logIn(a)
 	page.waitForText("All 5 replicated shares are safe")
 	page.checkLayout("overview")

@@ -9,20 +9,30 @@ import (
 )
 
 func TestJourney_VaultAndRecovery(t *testing.T) {
+	playVaultAndRecovery(t, (*tab).checkLinksAndWidths)
+}
+
+//test:full
+func TestAccessibility_VaultAndRecovery(t *testing.T) {
+	playVaultAndRecovery(t, (*tab).checkLayout)
+}
+
+//nolint:thelper // a failure must name the line of its step
+func playVaultAndRecovery(t *testing.T, checkPage pageCheck) {
 	a := start(t, "nas-a")
 	spare := start(t, "nas-b")
 	const letter = "Dear Ada, the roof is fixed.\n"
 	a.share(t, "documents")
 	a.write(t, "documents/letter.txt", letter)
 	location := filepath.Join(a.Dir, "usb")
-	owner := newTab(t, newBrowser(t), a)
+	owner := openBrowser(t, a)
 
 	owner.click("Set up btrmesh", "Add a vault…")
 	owner.set("Name", "usb")
 	owner.set("Location", location)
 	owner.submit("Add vault")
 	key := owner.text("#key")
-	owner.checkLayout("vault-sheet")
+	checkPage(owner, "vault-sheet")
 	owner.click("Next: confirm the key")
 	if strings.Contains(evaluate[string](owner, "document.documentElement.outerHTML"), key) {
 		t.Error("the page that asks for the key shows it")
@@ -37,12 +47,12 @@ func TestJourney_VaultAndRecovery(t *testing.T) {
 	owner.submit("Restore and compare")
 	owner.waitForText("nas-a is set up")
 	owner.click("Places", "Manage usb")
-	owner.checkLayout("vault")
+	checkPage(owner, "vault")
 
 	owner.logIn(spare)
 	a.stop(t)
 	owner.click("Recover from a vault…")
-	owner.checkLayout("vault-recover")
+	checkPage(owner, "vault-recover")
 	owner.set("Location", location)
 	owner.set("Recovery key", key)
 	owner.submit("Take over the vault")

@@ -14,10 +14,9 @@ import (
 // axePath is where test/setup installs axe-core.
 const axePath = "/var/cache/btrmesh-test/axe-core/package/axe.min.js"
 
-// startAxe runs the rules that its argument selects and stores a description of the violations.
-const startAxe = `window.violations = undefined, axe.run({...%s, resultTypes: ["violations"], preload: false}).then(
-	result => window.violations = result.violations.map(v => v.id + ": " + v.nodes.map(n => n.html + " " + n.failureSummary).join("; ")).join("\n"),
-	error => window.violations = String(error)), true`
+// runAxe runs the rules that its argument selects and returns a description of the violations.
+const runAxe = `axe.run({...%s, resultTypes: ["violations"], preload: false}).then(
+	result => result.violations.map(v => v.id + ": " + v.nodes.map(n => n.html + " " + n.failureSummary).join("; ")).join("\n"))`
 
 // Options of axe-core. Only the contrast depends on the colour scheme.
 const (
@@ -25,9 +24,41 @@ const (
 	contrastRule = `{runOnly: ["color-contrast", "link-in-text-block"]}`
 )
 
-// checkLayout checks links, accessibility and horizontal overflow at desktop and phone widths, in light
-// and dark mode. It takes a screenshot of each combination.
+// widths are those of a phone and a desktop, in pixels. A tab keeps the last one.
+var widths = []int64{390, 1280}
+
+// pageCheck is checkLayout or checkLinksAndWidths. Only the full run has axe-core, so a journey of the default
+// run has a second test that uses checkLayout.
+type pageCheck func(b *tab, name string)
+
+// checkLayout checks links, accessibility and horizontal overflow at each width, in light and dark mode.
+// It takes a screenshot of each combination, and fails without axe-core.
 func (b *tab) checkLayout(name string) {
+	b.Helper()
+	b.checkLinks(name)
+	axe, err := os.ReadFile(axePath)
+	if err != nil {
+		b.Fatalf("%v; test/run -full installs axe-core", err)
+	}
+	evaluate[bool](b, "%s; true", axe)
+	for _, width := range widths {
+		b.checkWidth(name, width)
+		b.checkScheme(fmt.Sprintf("%s-dark-%d", name, width), "dark", contrastRule)
+		b.checkScheme(fmt.Sprintf("%s-light-%d", name, width), "light", allRules)
+	}
+}
+
+// checkLinksAndWidths is the part of checkLayout that does not need axe-core.
+func (b *tab) checkLinksAndWidths(name string) {
+	b.Helper()
+	b.checkLinks(name)
+	for _, width := range widths {
+		b.checkWidth(name, width)
+	}
+}
+
+// checkLinks checks that all links to the appliance have its base path.
+func (b *tab) checkLinks(name string) {
 	b.Helper()
 	const outside = `[...document.querySelectorAll("a[href], link, [src], [action]")].map(e => e.href || e.src || e.action)
 		.map(url => url.baseVal ? new URL(url.baseVal, location).href : url) // a link in an SVG
@@ -35,31 +66,23 @@ func (b *tab) checkLayout(name string) {
 	if links := evaluate[string](b, outside, b.at+"/"); links != "" {
 		b.Errorf("%s: links without the base path: %s", name, links)
 	}
-	axe, err := os.ReadFile(axePath)
-	if err != nil {
-		b.Fatalf("%v; run test/setup tests", err)
-	}
-	evaluate[bool](b, "%s; true", axe)
-	for _, width := range []int64{390, 1280} {
-		b.do(chromedp.EmulateViewport(width, 900))
-		if over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
-			b.Errorf("%s is %d pixels wider than %d", name, over, width)
-		}
-		b.checkScheme(fmt.Sprintf("%s-dark-%d", name, width), "dark", contrastRule)
-		b.checkScheme(fmt.Sprintf("%s-light-%d", name, width), "light", allRules)
+}
+
+// checkWidth resizes the tab and checks that the page fits.
+func (b *tab) checkWidth(name string, width int64) {
+	b.Helper()
+	b.do(chromedp.EmulateViewport(width, 900))
+	if over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
+		b.Errorf("%s is %d pixels wider than %d", name, over, width)
 	}
 }
 
 func (b *tab) checkScheme(name, scheme, rules string) {
 	b.Helper()
-	if _, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+	call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
-	}); err != nil {
-		b.Fatal(err)
-	}
-	evaluate[bool](b, startAxe, rules)
-	b.waitFor("window.violations !== undefined")
-	if found := evaluate[string](b, "window.violations"); found != "" {
+	})
+	if found := evaluate[string](b, runAxe, rules); found != "" {
 		b.Errorf("%s: axe-core found %s", name, found)
 	}
 	b.screenshot(name)

@@ -4,6 +4,7 @@ package browser
 
 import "testing"
 
+//test:full
 func TestOverview_ProgressSurvivesReloadAndRestart(t *testing.T) {
 	a, b := paired(t)
 	movie := noise(16 << 20)
@@ -11,7 +12,7 @@ func TestOverview_ProgressSurvivesReloadAndRestart(t *testing.T) {
 		a.share(t, share)
 		a.write(t, share+"/movie", movie)
 	}
-	page := newTab(t, newBrowser(t), a, "net::ERR_") // while the daemon restarts
+	page := openBrowser(t, a, "net::ERR_") // while the daemon restarts
 	a.run(t, "policy", "add", "everything", "--all", "--copies", "1", "--every", "5m", "--bwlimit", "32K")
 	const hasProgress = `document.querySelector("#overall progress[value]") !== null`
 	page.waitFor(hasProgress)

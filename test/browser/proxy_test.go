@@ -68,6 +68,7 @@ func startNginx(t *testing.T, address, servers string) {
 	})
 }
 
+//test:full
 func TestNginx_LoginAndLiveUpdates(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/web-ui.md")
 	check(t, err)
@@ -94,7 +95,7 @@ func TestNginx_LoginAndLiveUpdates(t *testing.T) {
 	}
 	startNginx(t, proxies[len(proxies)-1].address, servers.String())
 
-	page := newTab(t, newBrowser(t), a, "status of 401") // an event stream may outlive its session
+	page := openBrowser(t, a, "status of 401") // an event stream may outlive its session
 	for _, p := range proxies {
 		page.at = p.scheme + "://" + named(p.address) + "/btrmesh"
 		page.open("/")
@@ -130,6 +131,7 @@ func TestNginx_LoginAndLiveUpdates(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSettings_AddressAndCertificate(t *testing.T) {
 	file, address := filepath.Join(t.TempDir(), "web.pem"), free(t)
 	first := writeCertificate(t, file)

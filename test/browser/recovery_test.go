@@ -102,7 +102,7 @@ func (l lab) replaceAndRecover() {
 	replace("nas-a")
 
 	successor.wantStored(l.t, "recover --dry-run", "home/inner")
-	page := newTab(l.t, holder.ctx, successor)
+	page := holder.newTab(successor)
 	page.click("Appliances", "Recover…")
 	page.waitForText("home/inner: restore into tank")
 	page.checkLayout("recover")

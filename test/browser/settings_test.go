@@ -8,12 +8,13 @@ import (
 	"testing"
 )
 
+//test:full
 func TestJourney_Settings(t *testing.T) {
 	a, _ := paired(t)
 	a.share(t, "photos")
 	a.share(t, "music")
 	a.run(t, "policy", "add", "family", "--share", "photos", "--share", "home/*", "--copies", "2", "--every", "1h")
-	page := newTab(t, newBrowser(t), a, "status of 40", "net::ERR_") // the old address closes at the end
+	page := openBrowser(t, a, "status of 40", "net::ERR_") // the old address closes at the end
 
 	page.click("Settings")
 	page.checkLayout("settings")

@@ -18,6 +18,16 @@ func (b *tab) wantStep(step, state string) {
 }
 
 func TestJourney_FirstSetUp(t *testing.T) {
+	playFirstSetUp(t, (*tab).checkLinksAndWidths)
+}
+
+//test:full
+func TestAccessibility_FirstSetUp(t *testing.T) {
+	playFirstSetUp(t, (*tab).checkLayout)
+}
+
+//nolint:thelper // a failure must name the line of its step
+func playFirstSetUp(t *testing.T, checkPage pageCheck) {
 	alerts := make(chan string, 100)
 	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
@@ -32,14 +42,13 @@ func TestJourney_FirstSetUp(t *testing.T) {
 	a.write(t, "documents/letter.txt", letter)
 	command(t, "btrfs", "subvolume", "create", filepath.Join(a.pool, "documents/2026"))
 	a.write(t, "documents/2026/letter.txt", letter)
-	browser := newBrowser(t)
-	source := newTab(t, browser, a)
-	holder := newTab(t, browser, b)
+	source := openBrowser(t, a)
+	holder := source.newTab(b)
 
 	source.click("Set up btrmesh", "Create an invitation…")
 	source.wantValue("Accept copies into pool", "tank")
 	source.submit("Create invitation")
-	source.checkLayout("setup-invitation")
+	checkPage(source, "setup-invitation")
 	holder.click("Set up btrmesh", "Paste an invitation…")
 	holder.set("Invitation", source.text("#line"))
 	holder.set("Accept copies into pool", "")
@@ -59,7 +68,7 @@ func TestJourney_FirstSetUp(t *testing.T) {
 	source.set("Weekly: Restore points in each copy", "0")
 	source.set("Daily: Restore points in each copy", "30")
 	source.waitFor(`/going back 2\d days/.test(document.getElementById("preview").innerText)`) // it depends on the hour
-	source.checkLayout("setup-protect")
+	checkPage(source, "setup-protect")
 	source.submit("Protect shares")
 	source.wantStep("protect", "Done")
 	a.wantStored(t, "policy show everything", `"keep_target":"last=24,hourly=24,daily=30"`)
@@ -86,7 +95,7 @@ func TestJourney_FirstSetUp(t *testing.T) {
 	source.waitForText("It matches the original")
 	a.wantFile(t, "documents/2026/letter.restore-test-2.txt", letter)
 	a.wantFile(t, "documents/2026/letter.txt", "edited since")
-	source.checkLayout("setup-done")
+	checkPage(source, "setup-done")
 }
 
 // copyOf returns the path in the pool of the newest copy of a share.

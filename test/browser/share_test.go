@@ -10,6 +10,16 @@ import (
 )
 
 func TestJourney_RestoreDeletedFile(t *testing.T) {
+	playRestoreDeletedFile(t, (*tab).checkLinksAndWidths)
+}
+
+//test:full
+func TestAccessibility_RestoreDeletedFile(t *testing.T) {
+	playRestoreDeletedFile(t, (*tab).checkLayout)
+}
+
+//nolint:thelper // a failure must name the line of its step
+func playRestoreDeletedFile(t *testing.T, checkPage pageCheck) {
 	a, b := paired(t)
 	for _, share := range []string{"documents", "documents/scans"} {
 		a.share(t, share)
@@ -20,11 +30,10 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	a.write(t, "documents/scans/2026/visa.pdf", "stamped")
 	a.run(t, "policy", "add", "everything", "--all", "--copies", "1", "--every", "5m")
 	a.run(t, "sync")
-	chromium := newBrowser(t)
-	page := newTab(t, chromium, a, "net::ERR_") // it stays open while its daemon stops
+	page := openBrowser(t, a, "net::ERR_") // it stays open while its daemon stops
 
 	page.click("Shares")
-	page.checkLayout("shares")
+	checkPage(page, "shares")
 	page.click("documents")
 	for _, name := range []string{"Household/" + oddName, "scans/2026/passport.pdf", "scans/2026/visa.pdf"} {
 		check(t, os.Remove(filepath.Join(a.pool, "documents", name)))
@@ -32,7 +41,7 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	a.write(t, "documents/letter.txt", "second draft, which is worse")
 
 	// The page of the copy has no reason to reload, so it shows the new restore point through a live update.
-	holder := newTab(t, chromium, b)
+	holder := page.newTab(b)
 	holder.click("Shares", "documents from nas-a")
 	page.submit("Sync now")
 	const synced = "1 file changed, 1 deleted"
@@ -60,7 +69,7 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	if row := page.text("#files tbody"); !strings.Contains(row, "Changed") {
 		t.Errorf("the edited letter is not marked: %s", row)
 	}
-	page.checkLayout("share")
+	checkPage(page, "share")
 	page.click("Restore letter.txt")
 	a.wantFile(t, "documents/letter.txt", "second draft, which is worse")
 	page.submit("Restore")
@@ -78,5 +87,5 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	holder.submit("Restore")
 	holder.waitForText("Restored " + b.pool)
 	b.wantFile(t, "restored-passport.pdf", "scanned")
-	holder.checkLayout("share-copy")
+	checkPage(holder, "share-copy")
 }
