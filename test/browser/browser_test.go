@@ -106,9 +106,19 @@ func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
-		text, _ := chromedp.Run(b.ctx, chromedp.Evaluate[string]("location.href + document.body?.innerText"))
-		b.Fatalf("%v; the page is %s", err, text)
+		b.Fatalf("%v; the page is %s", err, b.describePage())
 	}
+}
+
+// describePage returns the address and text of the page, for a failure message.
+func (b *tab) describePage() string {
+	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
+	defer cancel()
+	text, err := chromedp.Run(ctx, chromedp.Evaluate[string](`location.href + "\n" + document.body?.innerText`))
+	if err != nil {
+		return "unreadable: " + err.Error()
+	}
+	return text
 }
 
 // evaluate formats and runs a script. If its result is a promise, evaluate waits for the value.
@@ -118,7 +128,7 @@ func evaluate[T any](b *tab, script string, args ...any) T {
 	defer cancel()
 	answer, err := chromedp.Run(ctx, chromedp.Evaluate[T](fmt.Sprintf(script, args...), chromedp.EvalAwaitPromise))
 	if err != nil {
-		b.Fatalf("%s: %v", script, err)
+		b.Fatalf("%s: %v; the page is %s", script, err, b.describePage())
 	}
 	return answer
 }
@@ -145,7 +155,7 @@ func (b *tab) waitFor(condition string) {
 			return
 		}
 	}
-	b.Fatalf("%s is still false on %s", condition, evaluate[string](b, "location.href + document.body?.innerText"))
+	b.Fatalf("%s is still false on %s", condition, b.describePage())
 }
 
 // label is a script that returns the accessible name of the focused element.

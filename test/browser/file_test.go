@@ -44,7 +44,7 @@ func (l lab) download() {
 		l.t.Errorf("downloaded %q, want the newest version", got)
 	}
 	page.click("Show as a list")
-	page.clickIn(oldestSnapshot, page.text(oldestSnapshot+" a.Name"))
+	page.clickIn(oldestSnapshot, page.text(oldestSnapshot+" a.name"))
 	if got := page.download("main", "Download note", "note"); string(got) != "oldest" {
 		l.t.Errorf("downloaded %q, want the oldest version", got)
 	}
