@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -172,4 +173,21 @@ func TestRestorePoints_ListsRange(t *testing.T) {
 	if len(list.Rows) != 2 || strings.Contains(got, "Delete…") {
 		t.Errorf("%d rows, or the page offers to delete a pinned or remote restore point", len(list.Rows))
 	}
+}
+
+// The guard counts a snapshot's changes after its commit, and the revision stays the same.
+func TestOpenShares_ShowsLateFactsWithoutANewRevision(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		update := httptest.NewRequestWithContext(context.WithValue(t.Context(), liveUpdateKey{}, true), http.MethodGet, "/shares/photos", nil)
+		var open openShares
+		shown := open.content(update, "1", func() shareContent { return shareContent{history: []control.Snapshot{{}}} })
+		counted := shareContent{history: []control.Snapshot{{Changes: &control.Changes{Deleted: 1}}}}
+		for range 3 {
+			time.Sleep(idleRefresh)
+			shown = open.content(update, "1", func() shareContent { return counted })
+		}
+		if shown.history[0].Changes == nil {
+			t.Error("the open page still lacks the counts")
+		}
+	})
 }
