@@ -56,10 +56,8 @@ func TestDelta_CleansUp(t *testing.T) {
 	wantRows(t, "delta -runs 1 -scale 0.01 -only insertions", " rsync -z ", " btrmesh --delta auto ")
 }
 
+//test:long
 func TestWANFanoutAndRound_CleanUp(t *testing.T) {
-	if os.Getenv("BTRMESH_TEST_LONG") == "" {
-		t.Skip("set BTRMESH_TEST_LONG to run; other tests cover the measured behavior")
-	}
 	wantRows(t, "wan -ssh=false -runs 1 -scale 0.01", "\n0.0 % ", "\n0.1 % ", "\n1.0 % ")
 	wantRows(t, "fanout -runs 1 -scale 0.001 -only small", "\n1 ", "\n2 ", "\n3 ")
 	wantRows(t, "round -runs 1 -scale 0.04", "\nbtrbk ", "\nbtrmesh sync ")

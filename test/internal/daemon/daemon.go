@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -80,9 +81,12 @@ func (c Config) Command(ctx context.Context) (*exec.Cmd, error) {
 	}
 	line := slices.Concat(c.Wrapper, []string{filepath.Join(root, "test/as-service"), c.Program}, c.Args())
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Env = append(os.Environ(), c.Env...)
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), isTestVariable), c.Env...)
 	return cmd, nil
 }
+
+// isTestVariable reports whether an entry of the environment is meant for the tests. A daemon would warn about it.
+func isTestVariable(entry string) bool { return strings.HasPrefix(entry, "BTRMESH_TEST_") }
 
 // Process is a daemon that was started. It is safe for concurrent use.
 type Process struct {
