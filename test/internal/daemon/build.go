@@ -62,7 +62,7 @@ func Build(ctx context.Context) (string, error) {
 	return build(ctx, root, dir)
 }
 
-// BuildRelease builds a commit from git history and returns the path of the program.
+// BuildRelease builds a commit from git history, once per machine, and returns the path of the program.
 func BuildRelease(ctx context.Context, commit string) (string, error) {
 	root, err := SourceRoot()
 	if err != nil {
@@ -73,10 +73,19 @@ func BuildRelease(ctx context.Context, commit string) (string, error) {
 		return "", err
 	}
 	releases := filepath.Join(cache, "btrmesh-releases") // shared with .ci/apidiff
+	dir := filepath.Join(releases, "bin", commit)
+	complete := filepath.Join(dir, "complete")
+	if _, err := os.Stat(complete); err == nil {
+		return filepath.Join(dir, "btrmesh"), nil
+	}
 	if err := run(ctx, filepath.Join(root, "test/unpack-release"), releases, commit); err != nil {
 		return "", err
 	}
-	return build(ctx, filepath.Join(releases, commit), filepath.Join(releases, "bin", commit))
+	program, err := build(ctx, filepath.Join(releases, commit), dir)
+	if err != nil {
+		return "", err
+	}
+	return program, os.WriteFile(complete, nil, 0o644)
 }
 
 // build builds the source tree into dir. Concurrent processes take turns, so that only the first one compiles.

@@ -195,14 +195,19 @@ func (a *Appliance) Kill(sig syscall.Signal) {
 	a.Process = nil
 }
 
+// Eventually polls until is returns true. It slows down, because most polls start a process.
 func (a *Appliance) Eventually(limit time.Duration, what string, is func() bool) {
 	a.T.Helper()
-	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for start := time.Now(); time.Since(start) < limit; time.Sleep(pollInterval(start)) {
 		if is() {
 			return
 		}
 	}
 	a.T.Fatalf("%s: timed out after %v waiting for: %s", a.Name, limit, what)
+}
+
+func pollInterval(start time.Time) time.Duration {
+	return min(50*time.Millisecond+time.Since(start)/10, 300*time.Millisecond)
 }
 
 // Pair pairs b with a, and lets a write into b's pool.

@@ -38,7 +38,7 @@ func (l *Lab) WaitUntilOnline() {
 func (l *Lab) WaitFor(what string, problem func() string) time.Duration {
 	l.T.Helper()
 	const timeout = 4 * Patience
-	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+	for start := time.Now(); ; time.Sleep(pollInterval(start)) {
 		last := problem()
 		if last == "" {
 			return time.Since(start)
