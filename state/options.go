@@ -16,6 +16,7 @@ import (
 func smallOptions(dir string) badger.Options {
 	return badger.DefaultOptions(dir).
 		WithSyncWrites(true).
+		WithDetectConflicts(false). // Store.Update admits one writer at a time
 		WithMemTableSize(8 << 20).
 		WithNumMemtables(2).
 		WithBlockCacheSize(0).

@@ -14,10 +14,6 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// maxAttempts stops an update that causes its own conflicts. Badger is not fair, so a sound update can
-// lose to every commit of a burst. The limit is therefore well above the number of tasks on an appliance.
-const maxAttempts = 10_000
-
 // Store is an open store. It is safe for concurrent use; the zero Store is not
 // valid.
 type Store struct {
@@ -28,6 +24,10 @@ type Store struct {
 	mirror  mirror
 	updates atomic.Uint64
 	changes *taskChanges
+
+	// writer is full during a write transaction. Unlike a mutex, a channel admits its waiters in
+	// arrival order, and lets the time of a testing/synctest bubble pass while they wait.
+	writer chan struct{}
 }
 
 // Mended describes the damage that Open found and repaired. It is zero for an intact store.
@@ -87,7 +87,7 @@ func open(o badger.Options, log *slog.Logger) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{log: log, codec: c, changes: &taskChanges{byName: map[string]uint64{}}}
+	s := &Store{log: log, codec: c, changes: &taskChanges{byName: map[string]uint64{}}, writer: make(chan struct{}, 1)}
 	if !o.InMemory {
 		s.spaceGuard = &spaceGuard{dir: o.Dir, log: log}
 	}
@@ -142,22 +142,31 @@ func (s *Store) View(fn func(*Tx) error) error {
 // Update calls fn in a transaction and commits it. If Update returns nil, the changes are on stable
 // storage, and changed settings are in the mirror too. If fn fails, Update discards the changes and returns its error.
 //
-// After a conflict with another update, fn runs again in a new transaction, up to 10,000 times in all,
-// so it must have no side effects. On a full disk Update returns a *FullError without calling fn.
+// Updates run one at a time, in arrival order, and do not block readers. fn must therefore be quick.
+// It must not call Update, or wait for a lock that another goroutine holds while calling Update.
+// On a full disk Update returns a *FullError without calling fn.
 func (s *Store) Update(fn func(*Tx) error) error {
-	if err := s.spaceGuard.check(); err != nil {
-		return fmt.Errorf("update state: %w", err)
+	tx, err := s.commit(fn)
+	if err != nil {
+		return err
 	}
-	var err error
-	for range maxAttempts {
-		if err = s.attempt(fn); !errors.Is(err, badger.ErrConflict) {
-			return err
-		}
+	// The next writer is already running, so one write of the mirror can cover several commits.
+	switch {
+	case tx.settingsChanged && !tx.mirrorDeferred:
+		s.writeMirror()
+	case tx.settingsChanged || tx.findingsChanged:
+		s.writeMirrorLater()
 	}
-	return fmt.Errorf("update state: %w", err)
+	return nil
 }
 
-func (s *Store) attempt(fn func(*Tx) error) error {
+// commit waits for earlier writers, calls fn and returns the committed transaction.
+func (s *Store) commit(fn func(*Tx) error) (*Tx, error) {
+	s.writer <- struct{}{}
+	defer func() { <-s.writer }()
+	if err := s.spaceGuard.check(); err != nil {
+		return nil, fmt.Errorf("update state: %w", err)
+	}
 	tx := &Tx{codec: s.codec, tasks: new([]string)}
 	err := s.db.Update(func(txn *badger.Txn) error {
 		tx.txn = txn
@@ -166,18 +175,14 @@ func (s *Store) attempt(fn func(*Tx) error) error {
 		}
 		return tx.countChange()
 	})
-	if err != nil || !tx.writes {
-		return err
+	if err != nil {
+		return nil, err
 	}
-	s.updates.Add(1)
-	s.changes.note(*tx.tasks)
-	switch {
-	case tx.settingsChanged && !tx.mirrorDeferred:
-		s.writeMirror()
-	case tx.settingsChanged || tx.findingsChanged:
-		s.writeMirrorLater()
+	if tx.writes {
+		s.updates.Add(1)
+		s.changes.note(*tx.tasks)
 	}
-	return nil
+	return tx, nil
 }
 
 // Checked counts the data that Check read.

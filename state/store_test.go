@@ -136,14 +136,16 @@ func TestView_RejectsWrites(t *testing.T) {
 	}
 }
 
-// count increments a task's NextRun and calls between after reading and before writing it.
-func count(tx *Tx, between func()) error {
-	task, _, err := tx.Task("a")
+// count increments the number that nextRun returns.
+func count(tx *Tx) error { return countRun(tx, "a") }
+
+func countRun(tx *Tx, name string) error {
+	task, _, err := tx.Task(name)
 	if err != nil {
 		return err
 	}
-	between()
-	task.Name, task.NextRun = "a", task.NextRun+1
+	task.Name = name
+	task.NextRun++
 	return tx.PutTask(task)
 }
 
@@ -161,60 +163,13 @@ func nextRun(t *testing.T, s *Store) uint64 {
 	return n
 }
 
-func TestUpdate_RetriesConflict(t *testing.T) {
-	s := memory(t)
-	calls := 0
-	update(t, s, func(tx *Tx) error {
-		calls++
-		return count(tx, func() {
-			if calls == 1 {
-				update(t, s, func(tx *Tx) error { return count(tx, func() {}) })
-			}
-		})
-	})
-	if n := nextRun(t, s); calls != 2 || n != 2 {
-		t.Errorf("%d calls, count %d; want 2 and 2", calls, n)
-	}
-}
-
-func TestUpdate_OutlastsBurstOfCommits(t *testing.T) {
-	const burst = 1000
-	s := memory(t)
-	commits := 0
-	update(t, s, func(tx *Tx) error {
-		return count(tx, func() {
-			if commits < burst {
-				commits++
-				update(t, s, func(tx *Tx) error { return count(tx, func() {}) })
-			}
-		})
-	})
-	if n := nextRun(t, s); n != burst+1 {
-		t.Errorf("counted %d of %d", n, burst+1)
-	}
-}
-
-func TestUpdate_LimitsRetries(t *testing.T) {
-	s := memory(t)
-	calls := 0
-	err := s.Update(func(tx *Tx) error {
-		calls++
-		return count(tx, func() {
-			update(t, s, func(tx *Tx) error { return count(tx, func() {}) })
-		})
-	})
-	if !errors.Is(err, badger.ErrConflict) || calls != maxAttempts {
-		t.Errorf("%d calls, %v", calls, err)
-	}
-}
-
 func TestUpdate_Concurrent(t *testing.T) {
 	s := memory(t)
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {
 			for range 50 {
-				if err := s.Update(func(tx *Tx) error { return count(tx, func() {}) }); err != nil {
+				if err := s.Update(count); err != nil {
 					t.Error(err)
 				}
 			}
@@ -231,7 +186,7 @@ func TestOpenMemory_Synctest(t *testing.T) {
 		s := memory(t)
 		for range 24 {
 			time.Sleep(time.Hour)
-			update(t, s, func(tx *Tx) error { return count(tx, func() {}) })
+			update(t, s, count)
 		}
 		if n := nextRun(t, s); n != 24 {
 			t.Errorf("counted %d of 24", n)

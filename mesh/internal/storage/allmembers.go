@@ -68,7 +68,6 @@ func (svc *Service) DenyAll(ctx context.Context, pool pools.View, dry bool) (Den
 	inPool := seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.Pool.UUID == pool.UUID })
 	var result Denied
 	err = svc.Store.Change(dry, func(tx *state.Tx) error {
-		result = Denied{}
 		g, existed, err := tx.Grant(state.AllMembers(), pool.UUID)
 		if err != nil || !existed {
 			return err

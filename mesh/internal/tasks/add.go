@@ -133,11 +133,9 @@ func (svc *Service) addPrepared(ctx context.Context, nt newTask, of Ends, added 
 }
 
 // storeTask names and stores a new task.
-func (svc *Service) storeTask(asked newTask, of Ends, dry bool) (newTask, error) {
-	var nt newTask
+func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
-		nt = asked // the transaction may be retried
-		all, err := svc.tasksIn(tx, of.Batch, dry)
+		all, err := svc.tasksIn(tx, of.Batch)
 		if err != nil {
 			return err
 		}

@@ -91,9 +91,9 @@ func (svc *Service) storedTasks(b *Batch) ([]state.Task, error) {
 	return b.tasks, nil
 }
 
-// tasksIn returns all tasks. A transaction that is to be committed reads them itself, so that it notices a conflict.
-func (svc *Service) tasksIn(tx *state.Tx, b *Batch, dry bool) ([]state.Task, error) {
-	if b != nil && dry {
+// tasksIn returns all tasks. tx must be a write transaction that has not changed any task yet.
+func (svc *Service) tasksIn(tx *state.Tx, b *Batch) ([]state.Task, error) {
+	if b != nil {
 		return svc.storedTasks(b)
 	}
 	return tx.Tasks()

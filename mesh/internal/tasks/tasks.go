@@ -76,7 +76,7 @@ type Change struct {
 	Cancelled bool   // Run was told to stop
 }
 
-// modify changes one task in a transaction, which may be retried.
+// modify changes one task in a transaction.
 func (svc *Service) modify(name string, dry bool, change func(*state.Tx, *state.Task) (unchanged bool, err error)) (Change, error) {
 	var done Change
 	err := svc.Store.Change(dry, func(tx *state.Tx) (err error) {
