@@ -94,6 +94,7 @@ type Node struct {
 
 func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	events := api.NewEvents()
+	events.Now = p.Clock
 	cfg.Log = events.Listen(cfg.Log)
 	p.Pools.Log = cfg.Log
 	n := &Node{
@@ -101,6 +102,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log},
 		wake: make(chan struct{}, 1),
 	}
+	n.fresh.Now = n.now
 	rand.Read(n.instance[:])
 	at, err := netip.ParseAddrPort(p.Conn.LocalAddr().String())
 	if err != nil {
@@ -108,7 +110,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.Interfaces, Came: n.wakeUp,
+		Interfaces: p.Interfaces, Came: n.wakeUp, Now: n.now,
 		Heard: func(peer certs.ID, pools []wire.PoolInfo) {
 			n.services.Source.NoticeDisks(peer, pools)
 			n.services.Source.NoticeGrants(peer, pools)
@@ -160,10 +162,10 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}
 	n.pools.Meant = n.referencedPools
 	n.pools.Moved = n.wakeUp
-	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
+	n.control = control.NewServer(control.Options{Appliance: n.name, Now: n.now, Log: cfg.Log})
 	n.alerts = &alert.Teller{
 		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Causes: n.services.Monitor.Problems,
-		Stale: n.services.Monitor.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log,
+		Stale: n.services.Monitor.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log, Now: n.now,
 	}
 	n.api = api.Over(api.Engine{
 		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: n.setName,
@@ -176,6 +178,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	control.Handle(n.control, control.RouteAlertTest, n.testAlerts)
 	n.metrics = metrics.New(n.api.Status)
 	n.metrics.Active = n.activeRuns
+	n.metrics.Now = n.now
 	control.Handle(n.control, control.RouteMetrics, func(ctx context.Context, _ control.None) (string, error) {
 		return n.metrics.Text(ctx)
 	})
@@ -333,7 +336,7 @@ func every(ctx context.Context, interval time.Duration, do func()) error {
 	}
 }
 
-// now returns the wall-clock time in UTC, for display and for invite expiry.
+// now returns the wall-clock time in UTC. Every time that a service stores, sends or shows comes from it.
 func (n *Node) now() time.Time { return n.host.Clock().UTC() }
 
 // wakeUp asks the scheduler to re-evaluate its tasks. It never blocks.

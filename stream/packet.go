@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
+	"btrmesh/internal/jitter"
 	"btrmesh/stream/wire"
 )
 
@@ -71,6 +71,7 @@ func (e *Endpoint) SendPacket(to certs.ID, b []byte) {
 // backs off after a failed dial to keep probing a dead peer cheap.
 func (e *Endpoint) sendPackets(ctx context.Context, to certs.ID, queue <-chan []byte) {
 	var nextDial time.Time
+	spread := jitter.New(e.c.Identity.ID(), to)
 	for {
 		select {
 		case b := <-queue:
@@ -79,7 +80,7 @@ func (e *Endpoint) sendPackets(ctx context.Context, to certs.ID, queue <-chan []
 			}
 			l, _, err := e.link(ctx, to)
 			if err != nil {
-				nextDial = time.Now().Add(redialAfter/2 + rand.N(redialAfter))
+				nextDial = time.Now().Add(redialAfter/2 + spread.UpTo(redialAfter))
 				continue
 			}
 			_ = l.sendPacket(b) // delivery is best effort

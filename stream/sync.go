@@ -3,13 +3,13 @@ package stream
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
+	"btrmesh/internal/jitter"
 	"btrmesh/stream/wire"
 )
 
@@ -55,6 +55,7 @@ func (e *Endpoint) settle(ctx context.Context, l *link) {
 			return
 		}
 	}
+	spread := jitter.New(e.c.Identity.ID(), l.peer)
 	for pause := minSyncBackoff; !l.settled.isOpen(); pause = min(2*pause, maxSyncBackoff) {
 		err := e.syncRecords(ctx, l)
 		if err == nil || !l.live() {
@@ -62,7 +63,7 @@ func (e *Endpoint) settle(ctx context.Context, l *link) {
 		}
 		e.c.Log.Info("failed to exchange membership records", "peer", l.peer, "err", err)
 		select {
-		case <-time.After(pause/2 + rand.N(pause)):
+		case <-time.After(pause/2 + spread.UpTo(pause)):
 		case <-l.settled.opened:
 		case <-ctx.Done():
 			return

@@ -3,11 +3,11 @@ package stream
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"net/netip"
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/jitter"
 	"btrmesh/stream/wire"
 )
 
@@ -109,9 +109,10 @@ func (e *Endpoint) serveInTunnel(ctx context.Context, c *tcpConn, policy certs.P
 // returns once l is superseded or closed. Active runs finish on their original connection; see
 // drain.
 func (e *Endpoint) leaveTunnel(ctx context.Context, l *link) {
+	spread := jitter.New(e.c.Identity.ID(), l.peer)
 	for e.conns.best(l.peer) == l {
 		select {
-		case <-time.After(udpRetryInterval*3/4 + rand.N(udpRetryInterval/2)):
+		case <-time.After(udpRetryInterval*3/4 + spread.UpTo(udpRetryInterval/2)):
 		case <-ctx.Done():
 			return
 		}

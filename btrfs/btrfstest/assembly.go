@@ -10,10 +10,10 @@ import (
 	"path"
 	"slices"
 	"syscall"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/wallclock"
 )
 
 // assembly implements [receive.Assembly]. Add and Publish each count as one OpRestore.
@@ -152,7 +152,7 @@ func (f *Fake) MarkPromoted(
 			return *now.Promoted, receive.ErrPromoted
 		}
 		newest := r.snapshots[len(r.snapshots)-1]
-		r.promoted = &receive.Promotion{Share: name, UUID: share, Snapshot: snap.Snapshot, Of: newest.ShareUUID, At: time.Now().UTC()}
+		r.promoted = &receive.Promotion{Share: name, UUID: share, Snapshot: snap.Snapshot, Of: newest.ShareUUID, At: wallclock.Read(f.clock)}
 		return *r.promoted, nil
 	})
 }

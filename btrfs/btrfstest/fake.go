@@ -2,10 +2,11 @@ package btrfstest
 
 import (
 	"context"
-	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"maps"
+	"math/rand/v2"
 	"path"
 	"slices"
 	"strings"
@@ -30,8 +31,10 @@ type Fake struct {
 	faults faults
 
 	mu          sync.Mutex
-	total       uint64 // bytes; see Resize
-	transaction uint64 // latest transaction ID
+	uuids       *rand.ChaCha8
+	clock       func() time.Time // see SetClock
+	total       uint64           // bytes; see Resize
+	transaction uint64           // latest transaction ID
 	lastID      uint64
 	crashes     int // number of calls to Crash
 	shares      map[string]*volume
@@ -63,18 +66,32 @@ type volume struct {
 // fakeSize is the size of a new Fake in bytes.
 const fakeSize = 1 << 40
 
-// NewFake returns an empty pool of 1 TiB.
-func NewFake(label string) *Fake {
-	return &Fake{
-		label: label, uuid: newUUID(), total: fakeSize, transaction: 10, lastID: 256,
+// NewFake returns an empty pool of 1 TiB with random UUIDs.
+func NewFake(label string) *Fake { return NewSeededFake(label, fmt.Sprint(rand.Uint64())) }
+
+// NewSeededFake is like [NewFake], but derives all UUIDs from seed. The pools of one test need different seeds.
+func NewSeededFake(label, seed string) *Fake {
+	f := &Fake{
+		label: label, uuids: rand.NewChaCha8(sha256.Sum256([]byte(seed))), total: fakeSize, transaction: 10, lastID: 256,
 		shares: map[string]*volume{}, incoming: map[string]*staging{}, volumes: map[btrfs.UUID]*volume{},
 	}
+	f.uuid = f.newUUID()
+	return f
 }
 
-func newUUID() btrfs.UUID {
+// newUUID returns the next UUID. The caller holds mu.
+func (f *Fake) newUUID() btrfs.UUID {
 	var u btrfs.UUID
-	_, _ = rand.Read(u[:]) // never fails
+	_, _ = f.uuids.Read(u[:]) // never fails
 	return u
+}
+
+// SetClock sets the wall clock of the machine that has the pool. It dates commits and promotions.
+// The default is the clock of the system.
+func (f *Fake) SetClock(now func() time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.clock = now
 }
 
 // Inject schedules a fault. If several faults match a call, the first one injected applies.
@@ -173,7 +190,7 @@ func (f *Fake) free() uint64 {
 func (f *Fake) add(v *volume) *volume {
 	f.transaction++
 	f.lastID++
-	v.id, v.uuid, v.generation = f.lastID, newUUID(), f.transaction
+	v.id, v.uuid, v.generation = f.lastID, f.newUUID(), f.transaction
 	v.created = v.generation
 	f.volumes[v.uuid] = v
 	return v

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/wallclock"
 )
 
 // Restore creates a share from a committed snapshot, like [receive.Target.Restore].
@@ -55,7 +55,7 @@ func (f *Fake) Promote(
 		}
 		r.promoted = &receive.Promotion{
 			Share: name, UUID: made.uuid, Snapshot: snap.Snapshot, Of: r.snapshots[len(r.snapshots)-1].ShareUUID,
-			At: time.Now().UTC(),
+			At: wallclock.Read(f.clock),
 		}
 		return *r.promoted, nil
 	})

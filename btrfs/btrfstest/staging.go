@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/wallclock"
 )
 
 // staging is a receive that is in progress or was interrupted by a crash.
@@ -195,7 +195,7 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 	about.Taken = about.Taken.UTC()
 	got := receive.Received{
 		Sidecar: receive.Sidecar{
-			Schema: 1, Subject: about, Received: r.after(time.Now().UTC().Round(0)),
+			Schema: 1, Subject: about, Received: r.after(wallclock.Read(f.clock)),
 			StreamBytes: bytes,
 		},
 		Dir: r.dirName(s.Taken.UTC()), ID: v.id, UUID: v.uuid, ReadOnly: true,

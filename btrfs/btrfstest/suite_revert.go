@@ -97,7 +97,7 @@ func revertErrors(b *fixture) {
 	r, _ := b.changedShare()
 	_, err := b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: b.share("other").UUID})
 	b.wantError("revert to a writable subvolume", err, btrfs.ErrNotReadOnly)
-	_, err = b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: newUUID()})
+	_, err = b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: btrfs.UUID{1}})
 	b.wantError("revert to a missing subvolume", err, btrfs.ErrNotSubvolume)
 	_, err = b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: r.To, Keep: []string{"../x"}})
 	b.wantError("keep a path outside the share", err, fs.ErrInvalid)

@@ -22,7 +22,7 @@ type archive struct {
 }
 
 // openArchive loads the ledger. With an error, the archive is usable but lacks the unreadable entries.
-func openArchive(store *state.Store, channels []string) (*archive, error) {
+func openArchive(store *state.Store, channels []string, now time.Time) (*archive, error) {
 	stored, err := state.Read(store, (*state.Tx).AlertDeliveries)
 	a := &archive{store: store, ledger: newLedger(stored), needsCleanup: err != nil}
 	if err != nil {
@@ -32,7 +32,7 @@ func openArchive(store *state.Store, channels []string) (*archive, error) {
 	if err != nil {
 		return a, fmt.Errorf("read appliance: %w", err)
 	}
-	a.ledger.adopt(me.Alerts, channels, time.Now().UTC())
+	a.ledger.adopt(me.Alerts, channels, now)
 	a.needsCleanup = len(me.Alerts) > 0
 	return a, nil
 }

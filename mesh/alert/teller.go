@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -29,6 +30,9 @@ type Teller struct {
 	// Stale, if not nil, reports whether Conditions may lack current problems. While it does, there is no
 	// heartbeat and no alert is resolved.
 	Stale func() bool
+
+	// Now is the wall clock. If it is nil, the clock of the system applies.
+	Now func() time.Time
 
 	status status
 
@@ -78,14 +82,14 @@ func (t *Teller) sendHeartbeat(ctx context.Context, c settings) {
 func (t *Teller) sendAlerts(ctx context.Context, c settings, causes []control.Cause, stale, allSnoozed bool) error {
 	var loadErr error
 	if t.archive == nil {
-		t.archive, loadErr = openArchive(t.Store, c.channelNames())
+		t.archive, loadErr = openArchive(t.Store, c.channelNames(), wallclock.Read(t.Now))
 	}
 	quiet := false
 	if !c.file.Quiet.Always() {
-		quiet, _ = c.file.Quiet.At(time.Now(), t.Zone())
+		quiet, _ = c.file.Quiet.At(wallclock.Read(t.Now), t.Zone())
 	}
 	ledger := t.archive.ledger
-	changes := decide(ledger.open(), causes, moment{at: time.Now().UTC(), quiet: quiet, holdEnds: stale || allSnoozed})
+	changes := decide(ledger.open(), causes, moment{at: wallclock.Read(t.Now), quiet: quiet, holdEnds: stale || allSnoozed})
 	ledger.record(changes, c.channelNames())
 	snoozed := map[control.CauseID]bool{}
 	for _, cause := range causes {
@@ -151,7 +155,7 @@ func (t *Teller) couriersFor(c settings) map[string]*courier {
 // channels that succeeded, and an error that names all others.
 func (t *Teller) Test(ctx context.Context) (channels []string, err error) {
 	c := t.settings()
-	m := Message{Appliance: t.Appliance(), Code: "alert.test", Text: "this is a test.", Time: time.Now().UTC()}
+	m := Message{Appliance: t.Appliance(), Code: "alert.test", Text: "this is a test.", Time: wallclock.Read(t.Now)}
 	all := append(c.channels(), c.heartbeats()...)
 	result := broadcast(ctx, all, m)
 	t.status.record(c, result)

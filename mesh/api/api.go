@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/services"
@@ -44,7 +45,7 @@ type Engine struct {
 	Log           *slog.Logger
 	WakeUp        func()                                  // wakes the scheduler
 	MayTakeBack   func(context.Context, state.Task) error // asks the target whether a handover can be undone
-	Now           func() time.Time                        // wall clock
+	Now           func() time.Time                        // wall clock; nil means that of the system
 	Zone          func() *time.Location                   // current time zone for task windows
 	Noted         func() []control.Condition              // configuration warnings
 	Limitations   []control.Condition                     // features that this machine lacks
@@ -66,7 +67,10 @@ type API struct {
 }
 
 // Over returns the API of an appliance whose services are already built.
-func Over(e Engine, svc *services.Set) *API { return &API{Engine: e, svc: svc} }
+func Over(e Engine, svc *services.Set) *API {
+	e.Now = wallclock.InUTC(e.Now)
+	return &API{Engine: e, svc: svc}
+}
 
 // Routes registers the whole API in one table.
 func (a *API) Routes(s *control.Server) {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/holder"
@@ -153,7 +154,7 @@ func New(e Engine) *API {
 		Me: e.Me, Name: e.Name, SetName: e.Rename, Build: e.Build, Started: e.Started, StreamVersion: e.StreamVersion,
 		Machine: monitor.Config{StateDir: e.StateDir, Wanted: e.Wanted, Limitations: e.Limitations, Noted: e.Noted},
 		Store:   e.Store, Pools: e.Pools, Runs: e.Runs, Steps: e.Steps, Fresh: e.Fresh, Limits: e.Limits,
-		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: e.Now, Zone: e.Zone,
+		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: wallclock.InUTC(e.Now), Zone: e.Zone,
 	})
 	svc.Tasks.Preview = e.Preview
 	svc.Tasks.MayTakeBack = e.MayTakeBack

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 )
@@ -17,6 +18,9 @@ const MostEvents = 1000
 
 // Events buffers recent events and notifies followers of new ones. It is safe for concurrent use.
 type Events struct {
+	// Now is the wall clock. If it is nil, the clock of the system applies.
+	Now func() time.Time
+
 	mu   sync.Mutex
 	kept []control.Event // oldest first
 	last uint64
@@ -62,7 +66,7 @@ func (e *Events) Listen(log *slog.Logger) *slog.Logger {
 
 // Collect implements event.Sink.
 func (l eventLog) Collect(e event.Event) slog.Handler {
-	one := control.Event{Type: e.Type, Time: time.Now().UTC(), Fields: map[string]string{}}
+	one := control.Event{Type: e.Type, Time: wallclock.Read(l.events.Now), Fields: map[string]string{}}
 	text := []string{e.Message}
 	for _, field := range slices.Concat(l.attrs, e.Fields) {
 		if value := field.Value.String(); value != "" {
@@ -97,7 +101,7 @@ func (a *API) TellEvents(ctx context.Context, req control.EventsRequest, send fu
 		list, news := a.Events.After(req.After)
 		for _, one := range list {
 			req.After, one.Appliance = one.ID, a.Name()
-			if !wantsEvent(req, one) {
+			if !a.wantsEvent(req, one) {
 				continue
 			}
 			if err := send(one); err != nil {
@@ -118,8 +122,8 @@ func (a *API) TellEvents(ctx context.Context, req control.EventsRequest, send fu
 	}
 }
 
-func wantsEvent(req control.EventsRequest, one control.Event) bool {
+func (a *API) wantsEvent(req control.EventsRequest, one control.Event) bool {
 	isOne := func(kind string) bool { return one.Type == kind || strings.HasPrefix(one.Type, kind+".") }
-	return !one.Time.Before(sinceOf(req.SinceSeconds)) &&
+	return !one.Time.Before(a.sinceOf(req.SinceSeconds)) &&
 		(req.Types == "" || slices.ContainsFunc(strings.Split(req.Types, ","), isOne))
 }

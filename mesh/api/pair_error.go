@@ -55,7 +55,7 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 func (a *API) explainRefusedJoin(refusal *wire.Refusal, host string) *control.Error {
 	args := []any{"from", host, "why", refusal.Text, "address", host, "inviter", host, "joiner", a.Name(), "name", a.Name()}
 	if ended, err := time.Parse(time.RFC3339, refusal.Args["ended"]); err == nil {
-		args = append(args, "ago", control.InWords(time.Since(ended)))
+		args = append(args, "ago", control.InWords(a.Now().Sub(ended)))
 	}
 	for _, arg := range []string{"by", "at", "place", "inviter", "members"} {
 		args = append(args, arg, refusal.Args[arg])

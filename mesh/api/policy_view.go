@@ -65,7 +65,7 @@ func (a *API) showPolicyChange(c policy.Change, dryRun *control.Plan) control.Po
 // showGoals renders shares, those with the fewest copies first.
 func (a *API) showGoals(goals []placement.Goal) []control.PolicyShare {
 	current := map[btrfs.UUID]int{}
-	for _, p := range health.Assess(a.svc.Inventory.Current(), time.Now()) {
+	for _, p := range health.Assess(a.svc.Inventory.Current(), a.Now()) {
 		current[p.Share.Subvolume] = p.CurrentCopies()
 	}
 	shares := []control.PolicyShare{}

@@ -140,17 +140,17 @@ func limitOf(n int64) int {
 	return int(min(n, maxHistoryLimit))
 }
 
-func sinceOf(s int64) time.Time {
+func (a *API) sinceOf(s int64) time.Time {
 	if s <= 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(-control.Seconds(float64(s)))
+	return a.Now().Add(-control.Seconds(float64(s)))
 }
 
 // recorded lists stored runs, newest first. With req.Failed it still reads all runs, to find the
 // successful run that followed each failure.
 func (a *API) recorded(req control.HistoryRequest, of state.RunFilter) ([]control.Run, error) {
-	of.Since = sinceOf(req.SinceSeconds)
+	of.Since = a.sinceOf(req.SinceSeconds)
 	if !req.Failed {
 		of.Limit = limitOf(req.Limit)
 	}

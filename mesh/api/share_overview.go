@@ -7,7 +7,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -56,7 +55,7 @@ func (a *API) ShareOverviews(ctx context.Context, _ control.None) ([]control.Sha
 	for _, gap := range a.Engine.Pools.Each(ctx, func(p *pools.Pool) error { return a.addPoolOverviews(ctx, all, p) }) {
 		control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
 	}
-	a.addProtections(all, health.Assess(inv, time.Now()))
+	a.addProtections(all, health.Assess(inv, a.Now()))
 	return all.nested(), nil
 }
 

@@ -99,7 +99,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 		}
 		return concerns(c.Subject, c.Level) || slices.ContainsFunc(st.Protection, isAffected) || slices.ContainsFunc(st.Send, hasMoved)
 	})
-	st.Verdict = view.Verdict(seq.Filter(health.Assess(a.svc.Inventory.Current(), time.Now()), func(p health.Protection) bool {
+	st.Verdict = view.Verdict(seq.Filter(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
 		return has(a.Peers.NameOf(p.Share.Appliance), p.PoolName, p.Name)
 	}))
 	switch {

@@ -76,7 +76,7 @@ func overMesh[T any](
 	if !a.Peers.Get(p.ID).Online { // the view may be stale, so try the peer anyway
 		_, err := a.svc.Contact.InfoOf(ctx, p)
 		if err == nil {
-			a.Peers.Change(p.ID, func(v *peers.View) { v.Online, v.Seen = true, time.Now() })
+			a.Peers.MarkOnline(p.ID)
 		} else if a.Memory.get(memoryKey{p.ID, s}).at.IsZero() {
 			return nil, err // no cached response to fall back on
 		}
@@ -151,12 +151,12 @@ func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req holder.R
 		return nil, context.Cause(ctx)
 	}
 	last := a.Memory.get(key)
-	if time.Since(last.at) >= cacheTTL {
+	if a.Now().Sub(last.at).Abs() >= cacheTTL {
 		listing, err := holder.Read[T](ctx, a.svc.Contact, peer, req)
 		if err != nil {
 			return nil, err
 		}
-		last = cached{items: listing.Items, gaps: listing.Gaps, at: time.Now().UTC()}
+		last = cached{items: listing.Items, gaps: listing.Gaps, at: a.Now()}
 		a.Memory.cached.Store(key, last)
 	}
 	items, _ := last.items.([]T)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
@@ -87,7 +86,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 
 // awaitsRecovery reports whether this appliance has inherited shares that it has not restored.
 func (a *API) awaitsRecovery() bool {
-	return slices.ContainsFunc(health.Assess(a.svc.Inventory.Current(), time.Now()), func(p health.Protection) bool {
+	return slices.ContainsFunc(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
 		isHeldHere := slices.ContainsFunc(p.Copies, func(c health.Copy) bool { return c.ID.Holder == a.Me })
 		return p.Status == health.Orphaned && (p.Share.Appliance == a.Me || (isHeldHere && a.svc.View.AwaitsRecovery(p)))
 	})
@@ -199,7 +198,7 @@ func (a *API) omittedParts(ctx context.Context, scope syncScope) ([]control.Sync
 		return nil, err
 	}
 	var copies []control.SyncCopy
-	for _, p := range health.Assess(inv, time.Now()) {
+	for _, p := range health.Assess(inv, a.Now()) {
 		if p.Share.Appliance != a.Me || !scope.has(p.PoolName, p.Name) {
 			continue
 		}

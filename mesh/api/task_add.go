@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -108,7 +107,7 @@ func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
 		TaskSettings: t.Settings, FirstKind: "full", Starts: "at once", Base: foreignBase(added),
 		EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
 	}
-	if hours := plan.HoursOf(t.Settings).At(time.Now(), a.Zone()); !hours.Run {
+	if hours := plan.HoursOf(t.Settings).At(a.Now(), a.Zone()); !hours.Run {
 		preview.Starts = "at " + hours.Until.In(a.Zone()).Format("15:04")
 	}
 	if ends.Share.Referenced >= 0 {

@@ -10,7 +10,7 @@ import (
 
 // Totals sums up the local runs by hour, day or month, in the time zone of the appliance.
 func (a *API) Totals(_ context.Context, req control.TotalsRequest) ([]control.Total, error) {
-	now := time.Now().In(a.Zone())
+	now := a.Now().In(a.Zone())
 	var bounds []time.Time
 	switch req.Range {
 	case control.RangeDay, "":

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -79,7 +79,7 @@ func (r *Registry) enter(answer wire.JoinAnswer, addr string, grant state.Grant)
 		if answer.Via.IsZero() {
 			inviter.LastAddress = addr
 		}
-		if err := remember(tx, inviter, grant); err != nil {
+		if err := r.remember(tx, inviter, grant); err != nil {
 			return err
 		}
 		if err := next.replace(r.me, append(answer.Records, record.Bytes()), rulings); err != nil {
@@ -128,12 +128,12 @@ func (s *Snapshot) replace(me certs.ID, raw [][]byte, rulings certs.Rulings) err
 
 // remember trusts a paired appliance and stores its address and grant. Pairing again
 // keeps the settings and limits that the pairing does not name.
-func remember(tx *state.Tx, peer state.Peer, grant state.Grant) error {
+func (r *Registry) remember(tx *state.Tx, peer state.Peer, grant state.Grant) error {
 	known, _, err := tx.Peer(peer.ID)
 	if err != nil {
 		return err
 	}
-	now := time.Now().UTC()
+	now := wallclock.Read(r.cfg.Now)
 	peer.Paired, peer.LastSeen = now, now
 	peer.Trust = state.TrustGiven
 	peer.Lanes = known.Lanes

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
@@ -99,7 +100,7 @@ func (r *Registry) HearDuplicates(from certs.ID, list []wire.Machine) {
 			continue
 		}
 		r.cfg.Log.Error("another machine uses this appliance's key", "address", m.Address, "seen_by", from.Short())
-		if err := r.setDuplicate(state.Duplicate{Instance: m.Instance, Address: m.Address, Heard: time.Now().UTC()}); err != nil {
+		if err := r.setDuplicate(state.Duplicate{Instance: m.Instance, Address: m.Address, Heard: wallclock.Read(r.cfg.Now)}); err != nil {
 			r.cfg.Log.Error("cannot record duplicate key", "err", err)
 		}
 	}

@@ -64,7 +64,7 @@ func (r *Registry) redeem(
 		if !q.OverTCP {
 			joiner.LastAddress = q.Remote.String()
 		}
-		if err := errors.Join(tx.PutInvite(inv), remember(tx, joiner, inv.Grant)); err != nil {
+		if err := errors.Join(tx.PutInvite(inv), r.remember(tx, joiner, inv.Grant)); err != nil {
 			return none, nil, err
 		}
 	}

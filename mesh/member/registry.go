@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/state"
 )
 
@@ -124,7 +125,7 @@ func (r *Registry) change(from certs.ID, edit func(*state.Tx, *Snapshot) error) 
 			return err
 		}
 		fresh = after.records.Without(before.records.Hashes())
-		return store(tx, before, after, fresh)
+		return store(tx, before, after, fresh, wallclock.Read(r.cfg.Now))
 	})
 	if err != nil || len(fresh) == 0 && maps.Equal(before.rulings, after.rulings) {
 		return err
@@ -143,7 +144,7 @@ func (r *Registry) change(from certs.ID, edit func(*state.Tx, *Snapshot) error) 
 }
 
 // store writes the difference between before and after to tx.
-func store(tx *state.Tx, before, after *Snapshot, fresh []certs.Record) error {
+func store(tx *state.Tx, before, after *Snapshot, fresh []certs.Record, now time.Time) error {
 	var errs []error
 	for _, r := range fresh {
 		errs = append(errs, tx.PutRecord(state.Record{Hash: r.Hash(), Raw: r.Bytes()}))
@@ -153,7 +154,7 @@ func store(tx *state.Tx, before, after *Snapshot, fresh []certs.Record) error {
 	}
 	for about, ruling := range after.rulings {
 		if before.rulings[about] != ruling {
-			errs = append(errs, tx.PutRuling(state.Ruling{About: about, Ruling: ruling, At: time.Now().UTC()}))
+			errs = append(errs, tx.PutRuling(state.Ruling{About: about, Ruling: ruling, At: now}))
 		}
 	}
 	for about := range before.rulings {

@@ -25,6 +25,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/view"
@@ -43,6 +44,8 @@ type Metrics struct {
 	// Active lists the runs in progress, so that byte counters rise during a run. It must stop listing a
 	// run before Ended is called for it. It may be nil; set it before first use.
 	Active func() []ActiveRun
+	// Now is the wall clock. If it is nil, the clock of the system applies.
+	Now func() time.Time
 
 	status  func(context.Context, control.StatusRequest) (control.Status, error)
 	counted *prometheus.Registry
@@ -183,7 +186,7 @@ func (m *Metrics) gather(ctx context.Context) (prometheus.Gatherers, error) {
 	if m.Active != nil {
 		m.traffic.update(m.Active)
 	}
-	return prometheus.Gatherers{m.counted, gauges(st, time.Now())}, nil
+	return prometheus.Gatherers{m.counted, gauges(st, wallclock.Read(m.Now))}, nil
 }
 
 // gauges converts a status into a registry of gauges.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -15,6 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
+	"btrmesh/internal/jitter"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/gossip"
 	"btrmesh/mesh/internal/event"
@@ -43,7 +44,7 @@ const (
 )
 
 // View is the last known status of a peer. It is advisory and never decides whether to delete,
-// refuse or trust anything.
+// refuse or trust anything. Seen and Back are wall-clock times; the other times are monotonic readings.
 type View struct {
 	Online      bool     // this appliance can exchange data with it
 	Unreachable bool     // it answers other members, but this appliance cannot connect to it
@@ -68,6 +69,18 @@ type View struct {
 	webURL   string    // as announced; see Set.WebURL
 
 	answering time.Time // since when it has answered gossip; zero if it does not
+	seenAt    time.Time // the monotonic reading of Seen
+	backAt    time.Time // the monotonic reading of Back
+}
+
+// Absence returns the time that has elapsed since Seen, whatever the wall clock has done meanwhile.
+func (v View) Absence() time.Duration { return time.Since(v.seenAt) }
+
+// markOnline records a sign of life at the present wall-clock time.
+func (v *View) markOnline(wall time.Time) {
+	v.Online = true
+	v.Seen = wall
+	v.seenAt = time.Now()
 }
 
 // IsAlive reports whether the peer's daemon is known to be running.
@@ -85,6 +98,7 @@ type Config struct {
 	Came       func()                          // called when a peer comes online
 	Heard      func(certs.ID, []wire.PoolInfo) // called with the pools that a peer reports
 	Looked     func()                          // called after each poll, every few seconds
+	Now        func() time.Time                // the wall clock; nil means that of the system
 }
 
 // Set tracks the reachability, addresses and status of peers. It is safe for concurrent use.
@@ -124,6 +138,11 @@ func (s *Set) Change(id certs.ID, fn func(*View)) (before, after View) {
 	fn(&after)
 	s.views[id] = after
 	return before, after
+}
+
+// MarkOnline records that a peer has just answered.
+func (s *Set) MarkOnline(id certs.ID) {
+	s.Change(id, func(v *View) { v.markOnline(wallclock.Read(s.Now)) })
 }
 
 // Forget discards the view of a peer.
@@ -168,7 +187,7 @@ func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) {
 			unanswered = s.Net.UnansweredAt(m.ID)
 		}
 		before, view := s.Change(m.ID, func(v *View) {
-			v.poll(l, linked, answering[m.ID], unanswered, now)
+			v.poll(l, linked, answering[m.ID], unanswered, now, wallclock.Read(s.Now))
 		})
 		s.reportPeer(m, before, view)
 		silence := now.Sub(view.Heard)
@@ -203,7 +222,7 @@ func (s *Set) needsInfo(id certs.ID, v View, peers int, now time.Time) bool {
 	if age < infoInterval {
 		return false
 	}
-	isNew := v.Info.Time.IsZero() || v.asked.Before(v.Back)
+	isNew := v.Info.Time.IsZero() || v.asked.Before(v.backAt)
 	return isNew || age >= infoAfter(peers) || s.isTarget(id)
 }
 
@@ -220,8 +239,8 @@ func (s *Set) pingQuiet(ctx context.Context, m certs.Member) {
 }
 
 // poll updates a peer's liveness from the traffic on its connection and from whether it answers gossip.
-// unanswered is the start of the latest dial, if that got no answer.
-func (v *View) poll(l stream.Link, linked, answers bool, unanswered, now time.Time) {
+// unanswered is the start of the latest dial, if that got no answer. wall is now on the wall clock.
+func (v *View) poll(l stream.Link, linked, answers bool, unanswered, now, wall time.Time) {
 	if !answers {
 		v.answering = time.Time{}
 	} else if v.answering.IsZero() {
@@ -244,9 +263,10 @@ func (v *View) poll(l stream.Link, linked, answers bool, unanswered, now time.Ti
 		v.Back = time.Time{}
 		return
 	}
-	v.Seen = now
+	v.markOnline(wall)
 	if v.Back.IsZero() {
-		v.Back = now
+		v.Back = wall
+		v.backAt = now
 	}
 }
 
@@ -323,9 +343,9 @@ func (s *Set) NameOf(id certs.ID) string {
 // ByOurClock converts a peer's timestamp to the local clock, capped at the present. Use it before
 // computing an age, because the peer's clock may be wrong.
 func (s *Set) ByOurClock(peer certs.ID, peerTime time.Time) time.Time {
-	now, here := time.Now(), peerTime.Add(-s.Get(peer).Offset)
+	now, here := wallclock.Read(s.Now), peerTime.Add(-s.Get(peer).Offset)
 	if here.After(now) {
-		return now.UTC()
+		return now
 	}
 	return here.UTC()
 }
@@ -353,7 +373,7 @@ func (s *Set) Connect(net *stream.Endpoint) {
 		Self: s.Me, Mesh: func() certs.MeshID { return s.Members.Snapshot().Mesh }, Members: s.Others,
 		IsMember: s.Members.Has,
 		Network:  net, Records: s.Members, Changed: func(certs.ID, bool) { notify(s.poll) }, Log: s.Log,
-		Random: rand.Float64,
+		Random: jitter.New(s.Me).Fraction,
 	})
 }
 

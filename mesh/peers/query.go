@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/stream/wire"
 )
 
@@ -55,10 +56,12 @@ func (s *Set) refreshInfo(ctx context.Context, m certs.Member) {
 
 // answered updates v with a peer's response to a query sent at the given time.
 func (s *Set) answered(v *View, info wire.Info, id certs.ID, sent time.Time) {
-	now := time.Now()
-	v.Online, v.Info, v.Seen, v.RTT = true, info, now, now.Sub(sent)
+	now := wallclock.Read(s.Now)
+	v.markOnline(now)
+	v.Info = info
+	v.RTT = time.Since(sent)
 	v.Unreachable = false
-	v.Offset = info.Time.Sub(sent.Add(v.RTT / 2))
+	v.Offset = info.Time.Sub(now.Add(-v.RTT / 2))
 	for _, l := range s.Net.Links() {
 		if l.Peer == id {
 			v.linked(l)

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
 )
@@ -15,7 +16,12 @@ import (
 // replica on the target. To let disks sleep, the times are stored only periodically and at
 // shutdown, so after a crash lag is overstated until the next check. It is safe for concurrent use.
 // The zero value is empty.
-type Fresh struct{ at sync.Map } // time.Time by FreshKey
+type Fresh struct {
+	// Now is the wall clock. If it is nil, the clock of the system applies.
+	Now func() time.Time
+
+	at sync.Map // time.Time by FreshKey
+}
 
 // FreshKey identifies a local task or a local replica.
 type FreshKey struct {
@@ -33,7 +39,7 @@ func (f *Fresh) Note(of FreshKey, at time.Time) { f.at.Store(of, at.UTC()) }
 func (f *Fresh) Latest(of FreshKey, stored time.Time) time.Time {
 	known, _ := f.at.Load(of)
 	at, _ := known.(time.Time)
-	if at.After(stored) || (!at.IsZero() && stored.After(time.Now())) {
+	if at.After(stored) || (!at.IsZero() && stored.After(wallclock.Read(f.Now))) {
 		return at
 	}
 	return stored

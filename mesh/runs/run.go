@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -24,6 +25,7 @@ import (
 type Run struct {
 	store  *state.Store
 	log    *slog.Logger
+	now    func() time.Time // the wall clock; nil means that of the system
 	Cancel context.CancelCauseFunc
 	ended  chan struct{} // closed when the run is no longer live
 
@@ -43,6 +45,12 @@ type Run struct {
 // New returns a run with the initial record rec. It does not write to the store.
 func New(store *state.Store, log *slog.Logger, rec state.Run, cancel context.CancelCauseFunc) *Run {
 	return &Run{store: store, log: log, Cancel: cancel, ended: make(chan struct{}), rec: rec}
+}
+
+// WithClock makes a new run take the time of its end from the wall clock now. It returns r.
+func (r *Run) WithClock(now func() time.Time) *Run {
+	r.now = now
+	return r
 }
 
 // Record returns the run's record, including live progress.
@@ -98,7 +106,7 @@ func (r *Run) Become(next state.RunState, change func(tx *state.Tx, rec *state.R
 	}
 	rec.State = next
 	if next.Final() {
-		rec.Ended = time.Now().UTC()
+		rec.Ended = wallclock.Read(r.now)
 	}
 	err := r.store.Update(func(tx *state.Tx) error {
 		if err := change(tx, &rec); err != nil {

@@ -23,7 +23,7 @@ type locale struct {
 func (s *Server) style() say.Style { return say.Style{Zone: s.Zone(), Units: control.SI} }
 
 func (s *Server) locale() locale {
-	return locale{Style: s.style(), Now: time.Now(), Self: s.API.Name()}
+	return locale{Style: s.style(), Now: s.API.Now(), Self: s.API.Name()}
 }
 
 // Amount formats a size, such as "840 kB", "1.5 TB" or "22 GB".

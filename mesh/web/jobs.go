@@ -75,6 +75,7 @@ func (j *job) follow(o control.Operation) error {
 
 // jobs holds the jobs of all sessions. It is safe for concurrent use.
 type jobs struct {
+	now     func() time.Time // the wall clock
 	store   *state.Store
 	log     *slog.Logger
 	running sync.WaitGroup
@@ -109,7 +110,7 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error
 	if !j.Resumes {
 		j.Form = from.form
 	}
-	j.Started = time.Now()
+	j.Started = js.now()
 	j.cancel = cancel
 	js.close(from.continues)
 	ended := make(chan error, 1)

@@ -36,7 +36,7 @@ func newJobs(t *testing.T, store *state.Store) *jobs {
 	if err != nil {
 		t.Fatal(err)
 	}
-	js := &jobs{store: store, log: slog.New(slog.DiscardHandler)}
+	js := &jobs{now: time.Now, store: store, log: slog.New(slog.DiscardHandler)}
 	js.load(stored.Jobs)
 	return js
 }

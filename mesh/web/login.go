@@ -45,7 +45,7 @@ func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
 	defer s.sessions.mu.Unlock()
 	s.sessions.link, s.sessions.until = rand.Text(), time.Now().Add(linkLifetime)
 	return control.WebLink{
-		URL: at.URL + "login?link=" + s.sessions.link, ExpiresAt: s.sessions.until.UTC().Truncate(time.Second),
+		URL: at.URL + "login?link=" + s.sessions.link, ExpiresAt: s.API.Now().Add(linkLifetime).Truncate(time.Second),
 		Fingerprint: at.Fingerprint,
 	}, nil
 }

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"path"
 	"slices"
-	"time"
 
 	"btrmesh/internal/input"
 	"btrmesh/internal/model"
@@ -98,7 +97,7 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 	would, err := s.API.PromoteReplica(r.Context(), control.PromoteReplica{Replica: replica.Address, Dry: dryRun})
 	switch {
 	case err == nil:
-		f.Intro = s.style().Promotion(would, time.Now())
+		f.Intro = s.style().Promotion(would, s.API.Now())
 	case control.AsError(err).Code == control.CodeShareExists:
 		f.Intro = []string{"Later changes on " + replica.Source + " will not be in it, and its runs will be refused."}
 		name.Help = "The original name is taken. Choose another, or rename the existing share first."

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -40,6 +41,7 @@ func hashCookie(secret string) cookieHash { return sha256.Sum256([]byte(secret))
 // sessions holds the login state. The open sessions are also stored, so that a page stays open while
 // the daemon restarts.
 type sessions struct {
+	now   func() time.Time // the wall clock, for stored times; those in memory are monotonic
 	store *state.Store
 
 	mu    sync.Mutex
@@ -54,8 +56,9 @@ type sessions struct {
 func (s *sessions) load(stored []state.WebSession) {
 	s.open = map[cookieHash]*session{}
 	for _, one := range stored {
-		if time.Until(one.Used) < sessionRenewal { // a time from a wrong clock would never expire
-			s.open[one.Hash] = &session{name: one.Name, used: one.Used, saved: one.Used}
+		if one.Used.Sub(s.now()) < sessionRenewal { // a time from a wrong clock would never expire
+			used := wallclock.ToMonotonic(one.Used, s.now())
+			s.open[one.Hash] = &session{name: one.Name, used: used, saved: used}
 		}
 	}
 }
@@ -74,7 +77,7 @@ func (s *sessions) records() (list []state.WebSession) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for hash, one := range s.open {
-		list = append(list, state.WebSession{Hash: hash, Name: one.name, Used: one.used.UTC()})
+		list = append(list, state.WebSession{Hash: hash, Name: one.name, Used: wallclock.FromMonotonic(one.used, s.now())})
 	}
 	return list
 }

@@ -79,7 +79,7 @@ type Server struct {
 // New returns a Server. Call Run to start listening.
 func New(c Config) *Server {
 	s := &Server{
-		Config: c, sessions: sessions{store: c.API.Store}, jobs: jobs{store: c.API.Store, log: c.Log},
+		Config: c, sessions: sessions{now: c.API.Now, store: c.API.Store}, jobs: jobs{now: c.API.Now, store: c.API.Store, log: c.Log},
 		moves: make(chan chan error), started: make(chan struct{}),
 	}
 	s.templates = sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath, s.webRoot) })

@@ -2,8 +2,9 @@ package backend
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
+
+	"btrmesh/internal/jitter"
 )
 
 const (
@@ -29,7 +30,7 @@ func (b *Backoff) Wait(ctx context.Context) bool {
 	if left <= 0 {
 		return false
 	}
-	jittered := b.pause/2 + rand.N(b.pause/2)
+	jittered := b.pause/2 + jitter.New(b.deadline, left).UpTo(b.pause/2)
 	b.pause = min(2*b.pause, longestPause)
 	return Sleep(ctx, min(jittered, left)) == nil
 }

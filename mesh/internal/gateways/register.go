@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
 	"btrmesh/certs"
 	"btrmesh/internal/gateway"
+	"btrmesh/internal/jitter"
 )
 
 const (
@@ -27,6 +27,16 @@ type Used struct {
 	IsRegistered bool
 	Problem      error     // why it is not registered; nil during the first attempt
 	Since        time.Time // of IsRegistered
+
+	changedAt time.Time // the monotonic reading of Since
+}
+
+// Elapsed returns for how long IsRegistered has had its value.
+func (u *Used) Elapsed() time.Duration { return time.Since(u.changedAt) }
+
+func (u *Used) markChange(now time.Time) {
+	u.Since = now
+	u.changedAt = time.Now()
 }
 
 // registration keeps this appliance registered at one gateway.
@@ -126,7 +136,7 @@ func (svc *Service) listCallers() []certs.ID {
 
 func (svc *Service) start(ctx context.Context, used Used, running *sync.WaitGroup) *registration {
 	ctx, stop := context.WithCancel(ctx)
-	used.Since = time.Now()
+	used.markChange(svc.Now())
 	r := &registration{state: used, changed: make(chan struct{}, 1), stop: stop}
 	running.Go(func() { svc.stayRegistered(ctx, r, used) })
 	return r
@@ -135,6 +145,7 @@ func (svc *Service) start(ctx context.Context, used Used, running *sync.WaitGrou
 // stayRegistered registers again after every failure, until ctx is done.
 func (svc *Service) stayRegistered(ctx context.Context, r *registration, at Used) {
 	pause := firstRetry
+	spread := jitter.New(svc.Me, at.ID)
 	callee := gateway.Callee{
 		Callers: svc.currentCallers, Changed: r.changed,
 		Registered: func() {
@@ -149,7 +160,7 @@ func (svc *Service) stayRegistered(ctx context.Context, r *registration, at Used
 		}
 		svc.note(r, err)
 		select {
-		case <-time.After(pause/2 + rand.N(pause/2)):
+		case <-time.After(pause/2 + spread.UpTo(pause/2)):
 		case <-ctx.Done():
 			return
 		}
@@ -176,7 +187,7 @@ func (svc *Service) note(r *registration, problem error) {
 	svc.mu.Lock()
 	hasChanged := r.state.IsRegistered != isRegistered
 	if hasChanged {
-		r.state.Since = time.Now()
+		r.state.markChange(svc.Now())
 	}
 	r.state.IsRegistered = isRegistered
 	r.state.Problem = problem
@@ -191,7 +202,7 @@ func (svc *Service) note(r *registration, problem error) {
 // Used returns the gateways at which this appliance registers, those outside the mesh first.
 func (svc *Service) Used() (list []Used) {
 	for id, used := range svc.wanted() {
-		used.Since = time.Now()
+		used.markChange(svc.Now())
 		svc.mu.Lock()
 		if r := svc.registrations[id]; r != nil && r.state.Address == used.Address {
 			used = r.state

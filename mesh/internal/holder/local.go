@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -196,7 +195,7 @@ func namesOf(r inventory.Replica) []SnapshotName {
 func (svc *Service) Describe(r inventory.Replica) Replica {
 	newest := r.Newest()
 	described := Replica{
-		Copy: svc.Inventory.Describe(r, time.Now()), Lineage: cmp.Or(newest.Lineage, newest.ShareUUID), Set: newest.Set,
+		Copy: svc.Inventory.Describe(r, svc.Now()), Lineage: cmp.Or(newest.Lineage, newest.ShareUUID), Set: newest.Set,
 		Bytes: cmp.Or(newest.SizeBytes, r.Usage()), Guessed: true, Sender: senderOf(r), Origin: svc.OriginOf(r), Owner: svc.ownerOf(r),
 		Task: inventory.Task{
 			Name: newest.Task, Kind: lifecycle.Replicate, Phase: task.Active, Settings: r.Settings(),

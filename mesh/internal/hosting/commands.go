@@ -81,7 +81,7 @@ func (svc *Service) Invite(ctx context.Context, req Invitation) (Guest, string, 
 	if record.Ticket, err = state.NewTicket(invite.Key(), svc.Now().Add(req.Life)); err != nil || req.DryRun {
 		return Guest{Guest: record}, "", err
 	}
-	if err := prepare(record.Directory); err != nil {
+	if err := svc.prepare(record.Directory); err != nil {
 		return Guest{}, "", control.Errorf(control.CodeBadDestination, "cannot prepare %s: %v.", record.Directory, err)
 	}
 	if err := svc.store(record, "invited"); err != nil {
@@ -91,11 +91,11 @@ func (svc *Service) Invite(ctx context.Context, req Invitation) (Guest, string, 
 	return invited, invite.CodeFor(certs.ForVault), err
 }
 
-func prepare(dir string) error {
+func (svc *Service) prepare(dir string) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
 	}
-	return host.NewStore(dir, time.Now).Prepare()
+	return host.NewStore(dir, svc.Now).Prepare()
 }
 
 // newGuest validates an invitation.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/klauspost/compress/s2"
 
@@ -128,7 +127,7 @@ func (svc *Service) reportFor(ctx context.Context, peer certs.ID, token uint64) 
 
 // fetch asks a member for its report.
 func (svc *Service) fetch(ctx context.Context, peer certs.ID) (Report, error) {
-	asked := time.Now().UTC()
+	asked := svc.Now()
 	report, err := readPages(func(q wire.Query) (wire.Answer, error) { return svc.Net.Query(ctx, peer, q) })
 	if runs.Refused(err, wire.UnknownQuery) {
 		report, err = svc.fetchLegacy(ctx, peer)

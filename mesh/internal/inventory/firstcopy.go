@@ -62,6 +62,7 @@ type newTask struct {
 type taskState struct {
 	Task
 	created time.Time
+	lag     time.Duration // since AsOf
 	step    plan.Step
 }
 
@@ -113,7 +114,7 @@ func (h newTask) after(t taskState, isNew bool, now time.Time) newTask {
 	}
 	h.committedAt = t.CommittedAt
 	every := time.Duration(t.Settings.EverySeconds) * time.Second
-	if isNew || plan.Late(now.Sub(t.AsOf), every) {
+	if isNew || plan.Late(t.lag, every) {
 		h.behindAt = now
 	}
 	return h
@@ -176,7 +177,7 @@ func (f *firstCopies) isAdvancing(t taskState, now time.Time) bool {
 func (svc *Service) markFirstCopies(entries []Task, tasks []state.Task) {
 	states := make([]taskState, len(tasks))
 	for i, t := range tasks {
-		states[i] = taskState{Task: entries[i], created: t.Created, step: svc.Steps.Get(t.Name)}
+		states[i] = taskState{Task: entries[i], created: t.Created, lag: svc.Now().Sub(entries[i].AsOf), step: svc.Steps.Get(t.Name)}
 	}
 	var active []state.Run
 	for _, run := range svc.Runs.All() {

@@ -39,6 +39,9 @@ func TestFirstCopies_FollowsProgress(t *testing.T) {
 		for range minutes {
 			now = now.Add(time.Minute)
 			run.DataBytes += bytesPerMinute
+			for i := range tasks {
+				tasks[i].lag = now.Sub(tasks[i].AsOf)
+			}
 			got = f.observe(tasks, []state.Run{run}, now)
 		}
 		if !maps.Equal(got, want) {

@@ -204,7 +204,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		}
 	}
 	if r.Record.Snapshot == newest.Origin {
-		if confirmed := svc.Fresh.Replica(r.Record); time.Until(confirmed) <= maxAhead {
+		if confirmed := svc.Fresh.Replica(r.Record); confirmed.Sub(svc.Now()) <= maxAhead {
 			c.AsOf = confirmed
 		}
 	}

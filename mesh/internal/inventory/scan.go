@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -20,7 +19,7 @@ import (
 
 // scan makes the report of this appliance.
 func (svc *Service) scan(ctx context.Context) (Report, error) {
-	report := Report{At: time.Now().UTC()}
+	report := Report{At: svc.Now()}
 	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return Report{}, err
@@ -77,7 +76,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		}
 	}
 	slices.SortFunc(report.Paused, func(a, b btrfs.UUID) int { return bytes.Compare(a[:], b[:]) })
-	report.forgetFuture(time.Now())
+	report.forgetFuture(svc.Now())
 	return report, context.Cause(ctx)
 }
 

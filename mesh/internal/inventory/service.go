@@ -143,7 +143,7 @@ func (svc *Service) CopyAt(r Route) (Copy, bool) {
 func (svc *Service) Expire() {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.expired = time.Now()
+	svc.expired = svc.Now()
 }
 
 // Refresh reads the local pools and asks the online members for their reports.
@@ -184,7 +184,7 @@ func (svc *Service) askMembers(ctx context.Context, timeout time.Duration, membe
 	g.SetLimit(peers.SurveyWidth)
 	for _, m := range members {
 		at := svc.ReportOf(m.ID).At
-		recent := at.After(expired) && time.Since(at).Abs() < reuseFor
+		recent := at.After(expired) && svc.Now().Sub(at).Abs() < reuseFor
 		reachable := svc.Peers.Get(m.ID).Online || svc.Peers.Connected(m.ID)
 		if recent || !reachable {
 			continue
@@ -215,7 +215,7 @@ func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err er
 	svc.mu.Lock()
 	previous := svc.reports[id]
 	report.carryOver(previous, func(r Route) bool { return svc.reports[r.Source].writes(r) })
-	overtaken := previous.At.After(report.At) && !previous.At.After(time.Now())
+	overtaken := previous.At.After(report.At) && !previous.At.After(svc.Now())
 	if !overtaken {
 		svc.reports[id] = report
 	}

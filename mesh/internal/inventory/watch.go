@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/stream/wire"
 )
 
@@ -16,6 +17,7 @@ const maxWatch = time.Hour
 type watch struct {
 	version uint64
 	started time.Time // with a monotonic reading
+	date    time.Time // started on the wall clock
 	cancel  context.CancelFunc
 }
 
@@ -44,7 +46,7 @@ func (svc *Service) Watch(ctx context.Context) error {
 				continue
 			}
 			watching, cancel := context.WithTimeout(ctx, maxWatch)
-			w := &watch{version: svc.ReportOf(id).Version, started: time.Now(), cancel: cancel}
+			w := &watch{version: svc.ReportOf(id).Version, started: time.Now(), date: svc.Now(), cancel: cancel}
 			if w.version == 0 {
 				cancel()
 				continue
@@ -78,8 +80,8 @@ func (svc *Service) await(ctx context.Context, id certs.ID, w *watch) {
 		return
 	}
 	delete(svc.watches, id)
-	if report := svc.reports[id]; w.confirms(report, seen.Linked) {
-		svc.reports[id] = report.confirmed(seen.Heard, time.Now())
+	if report := svc.reports[id]; w.confirms(report, seen.Linked, svc.Now()) {
+		svc.reports[id] = svc.confirm(report, seen.Heard)
 	}
 	if result.Changed {
 		notify(svc.changed)
@@ -100,9 +102,8 @@ func (svc *Service) askWatch(ctx context.Context, id certs.ID, version uint64) (
 
 // confirms reports whether the silence of w says anything about r. linked is when the present connection to
 // the member began: an answer could be lost with an earlier one. A jump of the clock spoils the times of r.
-func (w *watch) confirms(r Report, linked time.Time) bool {
-	now := time.Now()
-	jump := now.Round(0).Sub(w.started.Round(0)) - now.Sub(w.started)
+func (w *watch) confirms(r Report, linked, now time.Time) bool {
+	jump := now.Sub(w.date) - time.Since(w.started)
 	return w.version == r.Version && !linked.After(w.started) && jump.Abs() < maxAhead
 }
 
@@ -111,7 +112,7 @@ func (svc *Service) watchedReport(id certs.ID) (r Report, isWatched bool) {
 	svc.mu.Lock()
 	r, w := svc.reports[id], svc.watches[id]
 	svc.mu.Unlock()
-	return r, w != nil && w.confirms(r, svc.Peers.Get(id).Linked)
+	return r, w != nil && w.confirms(r, svc.Peers.Get(id).Linked, svc.Now())
 }
 
 // latest is like ReportOf, with the times up to which a watch confirms the report.
@@ -120,7 +121,13 @@ func (svc *Service) latest(id certs.ID) Report {
 	if !isWatched {
 		return report
 	}
-	return report.confirmed(svc.Peers.Get(id).Heard, time.Now())
+	return svc.confirm(report, svc.Peers.Get(id).Heard)
+}
+
+// confirm advances the times of a watched report. heard is the monotonic time of the member's last traffic.
+func (svc *Service) confirm(r Report, heard time.Time) Report {
+	now := svc.Now()
+	return r.confirmed(wallclock.FromMonotonic(heard, now), now)
 }
 
 // notify signals c without blocking. c must have a buffer of one.

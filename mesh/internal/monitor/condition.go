@@ -45,7 +45,7 @@ func (svc *Service) conditions(ctx context.Context, appliances []control.Applian
 		list = append(list, h.Condition())
 	}
 	for _, p := range appliances {
-		list = append(list, applianceConditions(p, svc.Zone())...)
+		list = append(list, applianceConditions(p, svc.Now(), svc.Zone())...)
 	}
 	list = append(list, svc.Noted()...)
 	return list, errors.Join(err, more)
@@ -157,7 +157,7 @@ const maxClockOffset = time.Minute
 
 // applianceConditions reports that an appliance is removed, incompatible or offline, or that
 // its clock differs.
-func applianceConditions(p control.Appliance, zone *time.Location) (list []control.Condition) {
+func applianceConditions(p control.Appliance, now time.Time, zone *time.Location) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
 		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical,
 			[]string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
@@ -172,7 +172,7 @@ func applianceConditions(p control.Appliance, zone *time.Location) (list []contr
 		away := view.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)},
 			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
-			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(time.Since(p.LastSeenAt).Round(time.Second)))
+			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
 		}
 		list = append(list, away)
 	}

@@ -103,7 +103,7 @@ type Result struct {
 
 // Poll is the background check. It asks only the members whose reports may have changed.
 func (svc *Service) Poll(ctx context.Context) error {
-	svc.polls.begin(time.Now())
+	svc.polls.begin(time.Now(), svc.Now())
 	err := svc.View.Inventory.Announce(ctx)
 	if err == nil {
 		_, err = svc.judge(ctx, svc.View.Inventory.Update(ctx, backgroundTimeout))
@@ -145,7 +145,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 
 // judge updates the conditions. It requests a run of each task whose replica needs one.
 func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Result, err error) {
-	r := Result{Shares: health.Assess(inv, time.Now()), Disks: health.Disks(inv, time.Now())}
+	r := Result{Shares: health.Assess(inv, svc.Now()), Disks: health.Disks(inv, svc.Now())}
 	if r.Appliances, err = svc.View.Appliances(); err != nil {
 		return r, err
 	}
@@ -165,7 +165,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
-	list = slices.Concat(list, svc.overdueDisks(r.Disks, time.Now()), svc.allDisksAway(inv, r.Shares))
+	list = slices.Concat(list, svc.overdueDisks(r.Disks, svc.Now()), svc.allDisksAway(inv, r.Shares))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())
@@ -205,7 +205,7 @@ func (svc *Service) requestRun(t inventory.Task) {
 	err := svc.Store.Update(func(tx *state.Tx) error {
 		return tx.ChangeTask(t.Name, func(stored *state.Task) {
 			if stored.Base == t.Base { // no run has ended since the report
-				stored.RunRequested = time.Now().UTC()
+				stored.RunRequested = svc.Now()
 			}
 		})
 	})

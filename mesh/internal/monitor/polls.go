@@ -22,14 +22,16 @@ type polls struct {
 	mu           sync.Mutex
 	hasSucceeded bool
 	tryingSince  time.Time // start of the first check after the last success; zero if there is none
+	tryingDate   time.Time // tryingSince on the wall clock
 	err          error     // of the last check that returned
 }
 
-func (p *polls) begin(now time.Time) {
+func (p *polls) begin(now, wall time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.tryingSince.IsZero() {
 		p.tryingSince = now
+		p.tryingDate = wall
 	}
 }
 
@@ -67,7 +69,7 @@ func (p *polls) withFailure(list []control.Condition, now time.Time) []control.C
 	}
 	duration := control.Duration(now.Sub(p.tryingSince).Round(time.Minute))
 	failure := control.Condition{
-		Code: codeMonitorFailed, Level: control.Critical, Since: p.tryingSince.UTC(),
+		Code: codeMonitorFailed, Level: control.Critical, Since: p.tryingDate,
 		Text:  fmt.Sprintf("the shares have not been checked for %s, so new problems go unnoticed: %s.", duration, reason),
 		Hints: []string{"sudo journalctl -u btrmesh -n 50", "sudo btrmesh state check", "sudo systemctl restart btrmesh"},
 	}

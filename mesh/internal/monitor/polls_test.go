@@ -14,7 +14,7 @@ func TestPolls_OnlyLastingFailureIsCritical(t *testing.T) {
 	now := time.Now()
 	poll := func(err error) []control.Condition {
 		now = now.Add(Interval)
-		p.begin(now)
+		p.begin(now, now.UTC())
 		p.end(err)
 		return p.withFailure(nil, now)
 	}

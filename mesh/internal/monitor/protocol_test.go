@@ -20,7 +20,7 @@ func TestApplianceConditions_Protocol(t *testing.T) {
 		{control.Offline, 3, "is offline"},
 	} {
 		peer := control.Appliance{Name: "nas-b", Version: "0.1.0-dev", State: tt.state, Protocol: tt.protocol}
-		got := applianceConditions(peer, time.UTC)
+		got := applianceConditions(peer, time.Now(), time.UTC)
 		if len(got) == 0 || !strings.Contains(got[0].Text, tt.want) {
 			t.Errorf("%s with protocol %d: %+v, want %q", tt.state, tt.protocol, got, tt.want)
 		}

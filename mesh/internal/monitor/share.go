@@ -22,7 +22,7 @@ func (svc *Service) unreachable() (list []control.Condition) {
 		}
 	}
 	for _, used := range svc.Gateways.Used() {
-		if used.Problem != nil && time.Since(used.Since) > gatewayGrace {
+		if used.Problem != nil && used.Elapsed() > gatewayGrace {
 			list = append(list, svc.View.GatewayLost(used))
 		}
 	}

@@ -2,7 +2,6 @@ package offsite
 
 import (
 	"context"
-	"time"
 
 	"btrmesh/internal/shell"
 	"btrmesh/internal/vault/repo"
@@ -50,7 +49,7 @@ func (svc *Service) retryAfterPrune(v *vaults.Vault) error {
 			if t.Failures == 0 {
 				continue
 			}
-			if err := tx.ChangeTask(t.Name, func(t *state.Task) { t.NextTry = time.Now().UTC() }); err != nil {
+			if err := tx.ChangeTask(t.Name, func(t *state.Task) { t.NextTry = svc.Now() }); err != nil {
 				return err
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
@@ -68,7 +69,7 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 
 // observeMembers returns an observation without shares and tasks.
 func (svc *Service) observeMembers(r records) *observation {
-	o := &observation{World: placement.World{Now: time.Now(), Source: svc.Me}, shares: map[btrfs.UUID]localShare{}}
+	o := &observation{World: placement.World{Now: svc.Now(), Source: svc.Me}, shares: map[btrfs.UUID]localShare{}}
 	o.Holders = []placement.Holder{{ID: svc.Me, Online: true, Trust: state.TrustGiven}}
 	trust := svc.trust(r)
 	others := svc.Peers.Others()
@@ -79,7 +80,10 @@ func (svc *Service) observeMembers(r records) *observation {
 		h := placement.Holder{
 			ID: m.ID, Online: seen.Online || svc.Peers.Connected(m.ID), Draining: stored.Draining, Trust: trust[m.ID],
 			NamedByRecovery: stored.NamedByRecovery, Successor: stored.Successor,
-			LastSeen: cmp.Or(seen.Seen, stored.LastSeen, svc.Started),
+			LastSeen: cmp.Or(stored.LastSeen, wallclock.FromMonotonic(svc.Started, o.Now)),
+		}
+		if !seen.Seen.IsZero() {
+			h.LastSeen = o.Now.Add(-seen.Absence()) // a jump of the clock must not replace a holder
 		}
 		if h.Online {
 			online++
@@ -88,7 +92,7 @@ func (svc *Service) observeMembers(r records) *observation {
 		}
 		o.Holders = append(o.Holders, h)
 	}
-	o.ConnectedFor = svc.noteConnection(2*online >= len(others), o.Now)
+	o.ConnectedFor = svc.noteConnection(2*online >= len(others), time.Now())
 	return o
 }
 
@@ -106,11 +110,11 @@ func (svc *Service) noteConnection(connected bool, now time.Time) time.Duration 
 
 func (svc *Service) observeTask(t state.Task, inv *inventory.Inventory) placement.Task {
 	held, _ := inv.Copy(svc.Inventory.Task(t).Route())
-	current := health.Lateness(time.Since(inv.AsOf(held)), t.Settings) == health.OK
+	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
 	observed := placement.Task{
 		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,
 		Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "",
-		Confirmed: held.State == inventory.Intact && current && time.Since(held.ObservedAt) <= health.MaxReportAge,
+		Confirmed: held.State == inventory.Intact && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
 	}
 	if t.Failures > 0 && svc.isRefusedByTarget(t) {
 		observed.RefusedSince = t.FailingSince

@@ -20,7 +20,7 @@ import (
 // Delete deletes a replica that no task needs. It reports whether it is the
 // last copy of a share. btrfs frees the space within about a minute.
 func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (isLastCopy bool, err error) {
-	asked := time.Now()
+	asked := svc.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -279,7 +278,7 @@ func (svc *Service) defects(r inventory.Replica, s model.Snapshot, part string) 
 // newerElsewhere names the places that have a newer snapshot of the share than r has.
 func (svc *Service) newerElsewhere(r inventory.Replica) []Notice {
 	inv := svc.Inventory.Current()
-	own := svc.Inventory.Describe(r, time.Now())
+	own := svc.Inventory.Describe(r, svc.Now())
 	var notices []Notice
 	for _, c := range inv.CopiesOf(own.Share) {
 		isHere := slices.ContainsFunc(r.Snapshots, func(s receive.Received) bool { return s.Snapshot == c.Snapshot })

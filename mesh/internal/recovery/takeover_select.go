@@ -56,7 +56,7 @@ func (t *takingOver) senders() []inventory.Task {
 func (t *takingOver) awaitSource(ctx context.Context) (unsent []Change, err error) {
 	source := t.req.Source
 	t.progress.step("asking %s", source.Name)
-	asked := time.Now()
+	asked := t.Now()
 	t.Inventory.Expire()
 	if _, err := t.Inventory.Refresh(ctx, peers.AskTimeout); err != nil {
 		return nil, err

@@ -56,9 +56,9 @@ type Appliance struct {
 	Me            certs.ID
 	Name          func() string
 	SetName       func(string)
-	Build         string // version of the program
-	Started       time.Time
-	StreamVersion uint32 // newest send stream of this kernel
+	Build         string    // version of the program
+	Started       time.Time // a monotonic reading
+	StreamVersion uint32    // newest send stream of this kernel
 	Machine       monitor.Config
 
 	Store    *state.Store
@@ -76,7 +76,7 @@ type Appliance struct {
 
 	DialBucket s3.Dialer // nil outside simulations
 
-	Now  func() time.Time      // the wall clock
+	Now  func() time.Time      // the wall clock, in UTC and without a monotonic reading
 	Zone func() *time.Location // the time zone of schedules and retention
 
 	// See source.Deps.
@@ -175,7 +175,7 @@ func New(a Appliance) *Set {
 	})
 	s.View = view.New(view.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
-		Limits: a.Limits, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Zone: a.Zone, Inventory: s.Inventory,
+		Limits: a.Limits, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
 	})
 	s.Snapshots = snapshots.New(snapshots.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,
@@ -215,7 +215,7 @@ func New(a Appliance) *Set {
 		Vaults: s.Vaults, Source: s.Source,
 	})
 	s.Storage = storage.New(storage.Deps{
-		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
+		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
 	})
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,

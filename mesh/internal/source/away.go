@@ -24,7 +24,7 @@ func (svc *Service) requestCatchUps(tasks []plan.Task) {
 			continue
 		}
 		err := svc.Store.Update(func(tx *state.Tx) error {
-			return tx.ChangeTask(t.Name, func(t *state.Task) { t.RunRequested = time.Now().UTC() })
+			return tx.ChangeTask(t.Name, func(t *state.Task) { t.RunRequested = svc.Now() })
 		})
 		if err != nil {
 			svc.Log.Warn("run not requested", "task", t.Name, "err", err)
@@ -70,7 +70,7 @@ func (svc *Service) copiedElsewhereUntil(t state.Task) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, fmt.Errorf("read tasks: %w", err)
 	}
-	return newestElsewhere(t, tasks, time.Now()), nil
+	return newestElsewhere(t, tasks, svc.Now()), nil
 }
 
 // newestElsewhere returns the time of the newest copy that another task has made. The members of a set get

@@ -137,7 +137,7 @@ func (svc *Service) Send(ctx context.Context, pool *pools.Pool, snap btrfs.Snaps
 		}
 		err := svc.Store.Update(func(tx *state.Tx) error {
 			return tx.ChangeTask(t.Name, func(t *state.Task) {
-				t.RunRequested = time.Now().UTC()
+				t.RunRequested = svc.Now()
 				if t.Busy != "" { // it may be waiting for the restore that led to this snapshot
 					t.NextTry = t.RunRequested
 				}
@@ -210,7 +210,7 @@ func (s *sending) followUp() time.Time {
 	if isInPolicySet(s.task) { // the members of a busy set would keep starting each other
 		return time.Time{}
 	}
-	return time.Now().UTC()
+	return s.svc.Now()
 }
 
 // continueBacklog requests another run if a snapshot still waits behind base, which the target now has. A run
@@ -257,8 +257,8 @@ func (s *sending) failBacklog(t *state.Task, skip bool) {
 	t.SkipBacklog = skip && s.sendsBacklog() && !s.sendsCurrentBacklog() && !t.SkipBacklog
 	switch {
 	case t.SkipBacklog:
-		t.RunRequested = time.Now().UTC()
-	case s.sendsBacklog() && !isRequestedSince(*t, s.run.Stored().Started):
+		t.RunRequested = s.svc.Now()
+	case s.sendsBacklog() && !s.svc.isRequestedSince(*t, s.run.Stored().Started):
 		t.RunRequested = time.Time{} // an unfulfilled request would bypass the backoff
 	}
 }

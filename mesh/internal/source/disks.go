@@ -27,7 +27,7 @@ func (svc *Service) NoticeDisks(peer certs.ID, pools []wire.PoolInfo) {
 		err = errors.Join(err, svc.Store.Update(func(tx *state.Tx) error {
 			return tx.ChangeTask(t.Name, func(t *state.Task) {
 				if !t.TargetDisk.IsZero() {
-					t.FreshAt, t.RunRequested = time.Time{}, time.Now().UTC()
+					t.FreshAt, t.RunRequested = time.Time{}, svc.Now()
 				}
 				t.TargetDisk = pools[i].UUID
 			})

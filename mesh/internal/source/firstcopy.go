@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/lifecycle"
@@ -75,7 +74,7 @@ func (svc *Service) endFirstCopy(name string) {
 		err := svc.Store.Update(func(tx *state.Tx) error {
 			return tx.ChangeTask(waiting, func(t *state.Task) {
 				if t.Busy != "" {
-					t.NextTry = time.Now().UTC()
+					t.NextTry = svc.Now()
 				}
 			})
 		})

@@ -3,7 +3,6 @@ package source
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
@@ -14,14 +13,14 @@ import (
 
 // NoticeGrants ends the backoff of the tasks that a target refused for lack of a grant that it has now given.
 func (svc *Service) NoticeGrants(peer certs.ID, pools []wire.PoolInfo) {
-	granted, err := state.Read(svc.Store, func(tx *state.Tx) ([]string, error) { return newlyGranted(tx, peer, pools) })
+	granted, err := state.Read(svc.Store, func(tx *state.Tx) ([]string, error) { return svc.newlyGranted(tx, peer, pools) })
 	if err != nil {
 		svc.Log.Error("grants of a target not compared", "peer", peer.Short(), "err", err)
 		return
 	}
 	for _, name := range granted {
 		err := svc.Store.Update(func(tx *state.Tx) error {
-			return tx.ChangeTask(name, func(t *state.Task) { t.NextTry = time.Now().UTC() })
+			return tx.ChangeTask(name, func(t *state.Task) { t.NextTry = svc.Now() })
 		})
 		if err != nil {
 			svc.Log.Warn("retry not scheduled", "task", name, "err", err)
@@ -31,14 +30,14 @@ func (svc *Service) NoticeGrants(peer certs.ID, pools []wire.PoolInfo) {
 }
 
 // newlyGranted returns the names of the tasks that wait to retry a run which their grant now allows.
-func newlyGranted(tx *state.Tx, peer certs.ID, pools []wire.PoolInfo) ([]string, error) {
+func (svc *Service) newlyGranted(tx *state.Tx, peer certs.ID, pools []wire.PoolInfo) ([]string, error) {
 	tasks, err := tx.Tasks()
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
 	var names []string
 	for _, t := range tasks {
-		isWaiting := t.Target == peer && t.Enabled && t.Failures > 0 && t.NextTry.After(time.Now())
+		isWaiting := t.Target == peer && t.Enabled && t.Failures > 0 && t.NextTry.After(svc.Now())
 		allows := func(p wire.PoolInfo) bool {
 			return p.Name == t.TargetPool && p.Grant.Granted && protocol.AllowedShares(p.Grant).Allows(t.Replica())
 		}

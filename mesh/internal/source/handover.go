@@ -2,7 +2,6 @@ package source
 
 import (
 	"context"
-	"time"
 
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/runs"
@@ -24,7 +23,7 @@ func (s *sending) freeze(ctx context.Context) error {
 // handOver completes a handover if the target has all of the frozen share. Otherwise
 // it requests another run, as after a resumed run or one that began before the handover.
 func (s *sending) handOver(t *state.Task, all bool) {
-	switch now := time.Now().UTC(); {
+	switch now := s.svc.Now(); {
 	case lifecycle.PhaseOf(*t) != task.HandingOver:
 	case s.frozen && all:
 		lifecycle.Record(t, lifecycle.CommittedFinal, now)

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"math"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -66,7 +65,7 @@ func (svc *Service) bind(t state.Task, found binding.Result) (state.Task, error)
 	err := svc.Store.Update(func(tx *state.Tx) error {
 		return tx.ChangeTask(t.Name, func(stored *state.Task) {
 			if stored.ShareUUID != found.Share.UUID && stored.Failures > 0 { // the share may have been missing
-				stored.NextTry = time.Now().UTC()
+				stored.NextTry = svc.Now()
 			}
 			found.Apply(stored)
 			t = *stored

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -35,7 +34,7 @@ func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
 		if err := s.survey(ctx); err != nil {
 			return plan.Decision{}, err
 		}
-		s.asOf = time.Now().UTC()
+		s.asOf = s.svc.Now()
 		d, err := s.decide(ctx)
 		if err == nil && d.Action == plan.Refuse && !searched {
 			candidates, searched = s.findBases(ctx), true

@@ -39,7 +39,7 @@ func (svc *Service) Schedule(ctx context.Context) error {
 		if err != nil {
 			svc.Log.Error("schedule not planned", "err", err)
 		}
-		now := time.Now().UTC()
+		now := svc.Now()
 		steps := plan.Plan(view, now)
 		svc.Steps.Set(steps)
 		for _, step := range steps {
@@ -62,7 +62,7 @@ func (svc *Service) Schedule(ctx context.Context) error {
 			g.Go(func() { svc.maintainBacklogs(ctx, ofShare) })
 		}
 		svc.Planned()
-		svc.sleep(ctx, min(untilNext(steps, time.Now()), until(nextSnapshot, time.Now())))
+		svc.sleep(ctx, min(untilNext(steps, svc.Now()), until(nextSnapshot, svc.Now())))
 	}
 	return nil
 }

@@ -61,8 +61,8 @@ type sending struct {
 // ends the context that it will be executed in.
 func (svc *Service) newSending(name string, g *group, cancel context.CancelCauseFunc) (*sending, error) {
 	s := &sending{svc: svc, group: g}
-	rec := state.Run{Record: task.Record{Task: name, Started: time.Now().UTC()}, Side: state.Send, State: state.Planned}
-	s.run = runs.New(svc.Store, svc.Log, rec, cancel)
+	rec := state.Run{Record: task.Record{Task: name, Started: svc.Now()}, Side: state.Send, State: state.Planned}
+	s.run = runs.New(svc.Store, svc.Log, rec, cancel).WithClock(svc.Now)
 	if !svc.Runs.Add(s.run) {
 		return nil, nil
 	}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/jitter"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
@@ -50,15 +50,15 @@ func (s *sending) fulfil(t *state.Task, rec *state.Run) {
 	if t.FullRequested && !s.task.FullRequested {
 		return // asked for during this run, which may fail for want of it
 	}
-	if s.asOf.IsZero() || !isRequestedSince(*t, s.asOf) {
+	if s.asOf.IsZero() || !s.svc.isRequestedSince(*t, s.asOf) {
 		t.RunRequested = time.Time{}
 	}
 }
 
 // isRequestedSince reports whether a run of t was requested after since. A request that is dated in the future
 // precedes a correction of the clock. It must not count, or it would start runs until that date.
-func isRequestedSince(t state.Task, since time.Time) bool {
-	return t.RunRequested.After(since) && !t.RunRequested.After(time.Now())
+func (svc *Service) isRequestedSince(t state.Task, since time.Time) bool {
+	return t.RunRequested.After(since) && !t.RunRequested.After(svc.Now())
 }
 
 // recheckShare checks whether the share still equals the sent snapshot. If so, this run also
@@ -68,7 +68,7 @@ func (s *sending) recheckShare(ctx context.Context) {
 	if err != nil || !t.RunRequested.After(s.asOf) {
 		return
 	}
-	now, same := time.Now().UTC(), false
+	now, same := s.svc.Now(), false
 	if share, received := s.share, s.received; s.isForwarding() {
 		err = s.locateReplica(ctx)
 		same = s.received.Local == received.Local
@@ -116,7 +116,7 @@ func (s *sending) committed(ctx context.Context, sent *multicast) error {
 			noteFlags(t)
 			t.RunRequested = cmp.Or(t.RunRequested, s.followUp())
 			if t.FullRequested { // during this run
-				t.RunRequested = time.Now().UTC()
+				t.RunRequested = s.svc.Now()
 			}
 			s.handOver(t, s.snap.OTransID >= s.changed)
 		}))
@@ -139,9 +139,9 @@ func (s *sending) committed(ctx context.Context, sent *multicast) error {
 // is current.
 func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.Time) error {
 	return s.change(tx, func(t *state.Task) {
-		t.Base, t.LastCommitted, t.CommittedAt = base, name, time.Now().UTC()
+		t.Base, t.LastCommitted, t.CommittedAt = base, name, s.svc.Now()
 		t.ShareUUID, t.Elsewhere = s.shareUUID(), s.share.Elsewhere
-		if at.After(t.FreshAt) || t.FreshAt.After(time.Now()) { // a clock that was ahead
+		if at.After(t.FreshAt) || t.FreshAt.After(s.svc.Now()) { // a clock that was ahead
 			t.FreshAt = at
 		}
 		t.Failures, t.NextTry, t.Stalled, t.BacklogProblem = 0, time.Time{}, 0, ""
@@ -154,7 +154,7 @@ func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.
 // history, or else the target's snapshots.
 func (s *sending) settle(open []state.Run) error {
 	for _, rec := range open {
-		r, ended := runs.New(s.svc.Store, s.svc.Log, rec, nil), reportedOutcome(rec, s.have)
+		r, ended := runs.New(s.svc.Store, s.svc.Log, rec, nil).WithClock(s.svc.Now), reportedOutcome(rec, s.have)
 		next := protocol.EndStates()[ended.Outcome]
 		err := r.Become(next, func(tx *state.Tx, rec *state.Run) error {
 			if next == state.Done {
@@ -229,9 +229,9 @@ func (s *sending) finish(ctx context.Context, err error) error {
 			s.failBacklog(t, next == state.Failed && mayDependOnContent(err, resumes))
 			rec.Skipped = t.SkipBacklog
 			if isOver {
-				lifecycle.Record(t, lifecycle.Superseded, time.Now().UTC())
+				lifecycle.Record(t, lifecycle.Superseded, s.svc.Now())
 			} else if runs.Refused(err, wire.ReplicaPromoted) {
-				lifecycle.Record(t, lifecycle.Promoted, time.Now().UTC())
+				lifecycle.Record(t, lifecycle.Promoted, s.svc.Now())
 			}
 		})
 	}
@@ -293,7 +293,8 @@ func stalled(before uint32, rec state.Run, err error) uint32 {
 func (s *sending) waitTurn(busy string) error {
 	return s.svc.Store.Update(func(tx *state.Tx) error {
 		return s.change(tx, func(t *state.Task) {
-			t.Busy, t.NextTry = busy, time.Now().UTC().Add(plan.BusyRetry(rand.Float64()))
+			t.Busy = busy
+			t.NextTry = s.svc.Now().Add(plan.BusyRetry(s.svc.retryJitter(t)))
 		})
 	})
 }
@@ -308,10 +309,16 @@ func (svc *Service) reschedule(t *state.Task, end state.RunState) {
 		t.Failures, t.NextTry = 0, time.Time{}
 	default:
 		if t.Failures == 0 || t.FailingSince.IsZero() {
-			t.FailingSince = time.Now().UTC()
+			t.FailingSince = svc.Now()
 		}
 		t.Failures++
 		every := time.Duration(t.EverySeconds) * time.Second
-		t.NextTry = time.Now().UTC().Add(plan.Backoff(int(t.Failures), every, rand.Float64()))
+		t.NextTry = svc.Now().Add(plan.Backoff(int(t.Failures), every, svc.retryJitter(t)))
 	}
+}
+
+// retryJitter returns a number in [0,1) that differs between appliances, tasks and attempts. The minute
+// tells apart the attempts at a busy target, which nothing counts.
+func (svc *Service) retryJitter(t *state.Task) float64 {
+	return jitter.New(svc.Me, t.Name, t.NextRun, t.Failures, svc.Now().Minute()).Fraction()
 }

@@ -130,7 +130,7 @@ func (svc *Service) snapshotSet(
 		jobs[i] = &btrfs.SnapshotJob{Share: m.share, Task: firstHolder(m.tasks[0])}
 	}
 	err = svc.betweenHooks(ctx, members[0].tasks[0], members[0].share, func() error {
-		asOf = time.Now().UTC()
+		asOf = svc.Now()
 		return svc.takeAndRecord(ctx, pool, members, jobs)
 	})
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 // take takes a snapshot for the run.
 func (s *sending) take(ctx context.Context) (snap btrfs.Snapshot, err error) {
 	err = s.svc.betweenHooks(ctx, s.task, s.share, func() error {
-		s.asOf = time.Now().UTC()
+		s.asOf = s.svc.Now()
 		if s.isForwarding() {
 			snap, err = s.svc.Catalog.In(s.pool).HoldCopy(ctx, s.received, s.task.Name)
 		} else {
@@ -122,7 +122,7 @@ func (svc *Service) currentSnapshot(
 // snapshotOnly is the run of a task without a target.
 func (s *sending) snapshotOnly(ctx context.Context) (err error) {
 	s.group.ready(s)
-	s.asOf = time.Now().UTC()
+	s.asOf = s.svc.Now()
 	if s.snap, err = s.svc.snapshotSince(ctx, s.pool, s.task, s.share, s.svc.Now()); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -107,7 +106,7 @@ type survival func(catalog.Entry) bool
 
 // evidenceElsewhere asks the other members what they have. The copies on this appliance do not count.
 func (svc *Service) evidenceElsewhere(ctx context.Context) (survival, error) {
-	asked := time.Now()
+	asked := svc.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {

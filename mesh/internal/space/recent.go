@@ -84,11 +84,11 @@ func (svc *Service) ServeRecent(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			svc.Log.Warn("space not measured", "err", err)
 		}
-		svc.survey.finish(listing.Items, began)
+		svc.survey.finish(listing.Items, began, svc.Now())
 	}
 }
 
-func (s *survey) finish(measured []Pool, began time.Time) {
+func (s *survey) finish(measured []Pool, began, date time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.at = time.Now()
@@ -97,7 +97,7 @@ func (s *survey) finish(measured []Pool, began time.Time) {
 		return slices.ContainsFunc(measured, func(p Pool) bool { return p.Appliance == old.Appliance && p.Name == old.Name })
 	})
 	for _, p := range measured {
-		pools = append(pools, Surveyed{p, s.at})
+		pools = append(pools, Surveyed{p, date})
 	}
 	s.pools = pools
 	close(s.finished)

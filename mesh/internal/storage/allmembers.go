@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -39,7 +38,7 @@ func (svc *Service) AllowAll(pool pools.View, terms Terms, denied []certs.ID, dr
 		g.Peer = state.AllMembers()
 		g.Pool = pool.UUID
 		g.PoolName = pool.Name
-		g.Given = time.Now().UTC()
+		g.Given = svc.Now()
 		result.Grant = withExceptions(terms.apply(g), denied...)
 		result.Unchanged = existed && reflect.DeepEqual(g, result.Grant)
 		return tx.PutGrant(result.Grant)

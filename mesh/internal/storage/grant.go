@@ -27,6 +27,7 @@ type Deps struct {
 	Pools *pools.Set
 	Runs  *runs.Set
 	Log   *slog.Logger
+	Now   func() time.Time // the wall clock
 
 	Inventory *inventory.Service
 }
@@ -76,7 +77,7 @@ func (svc *Service) Allow(pool pools.View, peer state.Peer, terms Terms, dry boo
 		g = g.For(peer.ID)
 		g.Pool = pool.UUID
 		g.PoolName = pool.Name
-		g.Given = time.Now().UTC()
+		g.Given = svc.Now()
 		result.Grant = terms.apply(g)
 		result.Unchanged = existed && reflect.DeepEqual(g, result.Grant)
 		return tx.PutGrant(result.Grant)

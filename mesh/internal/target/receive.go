@@ -52,8 +52,8 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	r := &receiving{svc: svc, in: in, offer: in.Offer(), leave: func() {}}
 	r.offer.Keep = cmp.Or(r.offer.FullKeep, r.offer.Keep)
 	rec := state.Run{Side: state.Receive, Peer: in.Peer(), State: state.Planned}
-	rec.Record = task.Record{Task: r.offer.Task, Number: r.offer.Run, Share: r.offer.Share, Pool: r.offer.Pool, Started: time.Now().UTC()}
-	r.run = runs.New(svc.Store, svc.Log, rec, cancel)
+	rec.Record = task.Record{Task: r.offer.Task, Number: r.offer.Run, Share: r.offer.Share, Pool: r.offer.Pool, Started: svc.Now()}
+	r.run = runs.New(svc.Store, svc.Log, rec, cancel).WithClock(svc.Now)
 	no := r.admit(ctx, cancel)
 	defer r.leave()
 	if no == nil {
@@ -181,7 +181,7 @@ func (r *receiving) confirm(ctx context.Context) error {
 	if n == 0 || r.replica.Snapshots[n-1].Snapshot != r.begin.Snapshot || r.replica.Snapshots[n-1].Modified {
 		return &wire.Refusal{Code: wire.NoParent, Text: "the replica does not hold that snapshot as its newest"}
 	}
-	newest, now := r.replica.Snapshots[n-1], time.Now().UTC()
+	newest, now := r.replica.Snapshots[n-1], r.svc.Now()
 	var known state.Replica
 	err := r.svc.Store.View(func(tx *state.Tx) (err error) {
 		known, _, err = tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
@@ -260,7 +260,7 @@ const maxIncoming = 4
 // turn refuses the run as busy if the pool is receiving too many others.
 func (r *receiving) turn(others []state.Run) *wire.Refusal {
 	var here []plan.Incoming
-	now := time.Now()
+	now := r.svc.Now()
 	for _, o := range others {
 		if o.Side == state.Receive && o.Pool == r.pool.Name {
 			here = append(here, plan.Incoming{Name: o.Task, Full: o.Kind == state.Full, For: now.Sub(o.Started)})

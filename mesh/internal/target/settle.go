@@ -17,7 +17,7 @@ func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
 	open, err := svc.Runs.Interrupted(svc.Store, state.Receive, "")
 	for _, rec := range open {
 		if rec.Pool == pool.Name {
-			r := runs.New(svc.Store, svc.Log, rec, nil)
+			r := runs.New(svc.Store, svc.Log, rec, nil).WithClock(svc.Now)
 			err = errors.Join(err, svc.settleReceive(ctx, pool, r,
 				control.Errorf(control.CodeInterrupted, "the daemon was stopped in the middle of the run.")))
 		}

@@ -162,7 +162,7 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 		if err := tx.PutTask(nt.Task); err != nil {
 			return err
 		}
-		return requestEnclosingRuns(tx, all, nt.Task)
+		return svc.requestEnclosingRuns(tx, all, nt.Task)
 	})
 	if err != nil {
 		return newTask{}, err
@@ -233,7 +233,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
 		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere,
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
-		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1, LocalDays: true,
+		ReceivedFrom: of.From, Enabled: true, Created: svc.Now(), NextRun: 1, LocalDays: true,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req, of); err != nil {
 		return nt, err

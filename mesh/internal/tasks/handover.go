@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
@@ -109,7 +108,7 @@ func (svc *Service) enterHandover(tx *state.Tx, t *state.Task, id btrfs.UUID) (u
 	}
 	t.Handover = id
 	if lifecycle.PhaseOf(*t) == task.HandingOver {
-		t.RunRequested = time.Now().UTC()
+		t.RunRequested = svc.Now()
 	}
 	if unchanged {
 		return true, nil

@@ -41,7 +41,7 @@ func (svc *Service) nameTask(all []state.Task, nt *newTask) error {
 			nt.Task.NextRun = t.NextRun // the target's history has the earlier numbers
 		case t.Phase == task.Archived:
 		case there && nt.Task.Name == "" && t.Name == predecessor:
-			nt.takeOver(t)
+			nt.takeOver(t, svc.Now())
 			return setting.Check(&nt.Task.Settings)
 		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
 			return svc.exists(t)
@@ -75,7 +75,7 @@ func (svc *Service) nameTask(all []state.Task, nt *newTask) error {
 }
 
 // takeOver makes the new task the continuation of old, with its name, history and settings.
-func (nt *newTask) takeOver(old state.Task) {
+func (nt *newTask) takeOver(old state.Task, now time.Time) {
 	nt.resumed = true
 	t := &nt.Task
 	t.Name = old.Name
@@ -86,7 +86,7 @@ func (nt *newTask) takeOver(old state.Task) {
 	t.Policy = old.Policy
 	t.LocalDays = old.LocalDays
 	t.Former = binding.Leaving(old, t.ShareUUID)
-	t.RunRequested = time.Now().UTC() // do not wait for the old task's schedule
+	t.RunRequested = now // do not wait for the old task's schedule
 	if lifecycle.PhaseOf(old) != task.Disabled && nt.isFailbackOf(old) {
 		t.Lineage = cmp.Or(old.Lineage, old.ShareUUID) // the history is that of the same share
 	}

@@ -3,7 +3,6 @@ package tasks
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -75,6 +74,6 @@ func (svc *Service) resume(tx *state.Tx, t *state.Task, r Reclaimed) error {
 	t.StandIn = r.StandIn
 	t.TookOverShare = r.Ends.Share
 	t.TookOverSnapshot = r.Ends.Snapshot
-	t.RunRequested = time.Now().UTC()
+	t.RunRequested = svc.Now()
 	return nil
 }

@@ -3,7 +3,6 @@ package tasks
 import (
 	"context"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
@@ -65,7 +64,7 @@ func (svc *Service) Release(ctx context.Context, t state.Task, dry bool) (Releas
 
 // planRelease returns the plan that deletes all local snapshots of t, or the reason why one must stay.
 func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.Task) (catalog.Plan, error) {
-	asked := time.Now()
+	asked := svc.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {

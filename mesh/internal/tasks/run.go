@@ -70,7 +70,7 @@ func (svc *Service) CheckQueued(name string) error {
 func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, error) {
 	requests := make([]RunRequest, len(tasks))
 	_, err := svc.changeAll(tasks, false, func(tx *state.Tx, all []state.Task) error {
-		now := time.Now().UTC()
+		now := svc.Now()
 		for i := range all {
 			if err := svc.checkRunnable(tx, all[i]); err != nil {
 				return err
@@ -93,7 +93,7 @@ func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, er
 
 // requestEnclosingRuns requests a run of the tasks whose snapshots lack the share of a new task. Until then,
 // no snapshot of theirs is whole. A policy's set needs no request: each member snapshots all of them.
-func requestEnclosingRuns(tx *state.Tx, all []state.Task, added state.Task) error {
+func (svc *Service) requestEnclosingRuns(tx *state.Tx, all []state.Task, added state.Task) error {
 	if !added.Enabled || !added.Set.IsZero() {
 		return nil
 	}
@@ -101,7 +101,7 @@ func requestEnclosingRuns(tx *state.Tx, all []state.Task, added state.Task) erro
 		if !outer.Enabled || outer.Name == added.Name || !isNestedByName(outer, added) {
 			continue
 		}
-		outer.RunRequested = time.Now().UTC()
+		outer.RunRequested = svc.Now()
 		if err := tx.PutTask(outer); err != nil {
 			return fmt.Errorf("request a run of %s: %w", outer.Name, err)
 		}
@@ -133,7 +133,7 @@ func (svc *Service) describeRequest(t state.Task) RunRequest {
 	// A finished run stays live while it prunes.
 	isRunning := isLive && !live.Stored().State.Final() && (live.Recorded() || !live.Quiet.Load())
 	step := svc.Steps.Get(t.Name)
-	switch allowed := plan.HoursOf(t.Settings).At(time.Now(), svc.Zone()); {
+	switch allowed := plan.HoursOf(t.Settings).At(svc.Now(), svc.Zone()); {
 	case isRunning:
 		request.Run = numberOf(live, t)
 		request.Already = true

@@ -6,7 +6,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"time"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
@@ -52,7 +51,7 @@ func (svc *Service) Self(u usage.Usage) control.Appliance {
 	return control.Appliance{
 		Name: svc.Name(), ID: svc.Me.String(), Self: true, State: control.Online, Version: svc.Build,
 		Protocol: int64(wire.Protocol().Max), Address: svc.Address(), WebURL: svc.Peers.WebURL(svc.Me), Site: u.Site,
-		LastSeenAt: time.Now().UTC(), Sends: int64(len(u.Tasks)), Receives: int64(len(u.Replicas)), Removal: svc.Removal(svc.Me),
+		LastSeenAt: svc.Now(), Sends: int64(len(u.Tasks)), Receives: int64(len(u.Replicas)), Removal: svc.Removal(svc.Me),
 	}
 }
 

@@ -157,7 +157,7 @@ func displacedBy(p health.Protection) (name string) {
 
 func (svc *Service) shareProblem(p health.Protection) string {
 	best := bestCopy(p)
-	offline := "offline, last seen " + control.Ago(time.Since(best.ObservedAt))
+	offline := "offline, last seen " + control.Ago(svc.Now().Sub(best.ObservedAt))
 	switch p.Status {
 	case health.Pending:
 		return "is waiting for " + svc.Peers.NameOf(mainTask(p).Target) + " to confirm its first copy"

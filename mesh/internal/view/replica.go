@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
@@ -18,7 +19,7 @@ import (
 
 // Replica renders a local replica.
 func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) control.Replica {
-	newest, now := r.Newest(), time.Now()
+	newest, now := r.Newest(), svc.Now()
 	c := svc.Inventory.Describe(r, now)
 	writer, reported := inv.Writer(r.Route())
 	if reported {
@@ -62,7 +63,7 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		shown.State, shown.Reason = control.StateDisabled, r.From+" was "+removal
 	case reported && !writer.Phase.Runs():
 		shown.State, shown.Reason = control.StateDisabled, "its task is disabled on "+r.From
-	case late && source.At.Before(svc.Started) && health.Lateness(now.Sub(svc.Started), c.Settings) == health.OK:
+	case late && svc.awaitsFirstReport(source.At, c):
 		// After a crash, only the source knows about recent checks.
 		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+" to report after the restart"
 	case late && c.Settings.MayBeAway() && !health.IsOverdue(lag, c.Settings):
@@ -90,4 +91,11 @@ func Guard(s model.GuardSetting) string {
 	default:
 		return control.GuardDefault
 	}
+}
+
+// awaitsFirstReport reports whether the source of c last reported before the daemon started, and is not late yet.
+func (svc *Service) awaitsFirstReport(reportedAt time.Time, c inventory.Copy) bool {
+	now := svc.Now()
+	started := wallclock.FromMonotonic(svc.Started, now)
+	return reportedAt.Before(started) && health.Lateness(now.Sub(started), c.Settings) == health.OK
 }

@@ -70,7 +70,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.Share = scanned.ShareName // the stored name changes only with the next run
 	}
 	missing := inv.Missing(entry)
-	lag, known := plan.Lag(svc.Fresh.Task(t), time.Now())
+	lag, known := plan.Lag(svc.Fresh.Task(t), svc.Now())
 	known = known && !missing
 	if known {
 		shown.LagSeconds = new(lag.Seconds())

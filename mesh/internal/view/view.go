@@ -31,6 +31,7 @@ type Deps struct {
 	Peers   *peers.Set
 	Net     *stream.Endpoint
 	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
 	Zone    func() *time.Location
 
 	Inventory *inventory.Service
