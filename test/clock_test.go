@@ -1,0 +1,140 @@
+package test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// systemClockUsers lists, by file below mesh, the functions that may use time.Now, time.Since and time.Until.
+// Unless a comment says otherwise, they only measure elapsed time or set deadlines. A time that is stored, sent,
+// shown or compared with such a time comes from the node's clock instead; see package wallclock.
+var systemClockUsers = map[string][]string{
+	"alert/courier.go":                     {"send", "awaitTurn"},
+	"alert/http.go":                        {"request"}, // turns a date in Retry-After into a bounded pause
+	"alert/teller.go":                      {"runCouriers"},
+	"api/status.go":                        {"Node"},
+	"control/download.go":                  {"Write"},
+	"control/server.go":                    {"NewServer", "write"}, // also the default of Options.Now
+	"hook/hook.go":                         {"Run"},
+	"internal/clock/clock.go":              {"restore", "advance"},
+	"internal/gateways/register.go":        {"Elapsed", "markChange", "awaitRegistration"},
+	"internal/holder/fetch.go":             {"awaitSnapshot"},
+	"internal/hosting/hosting.go":          {"Expire"},
+	"internal/inventory/announce.go":       {"Announce"},
+	"internal/inventory/firstcopy.go":      {"markFirstCopies", "IsAdvancing"},
+	"internal/inventory/watch.go":          {"Watch", "confirms"},
+	"internal/monitor/condition.go":        {"rejections"},
+	"internal/monitor/monitor.go":          {"Poll", "judge"},
+	"internal/monitor/polls.go":            {"Stale"},
+	"internal/monitor/watch.go":            {"Conditions"},
+	"internal/offsite/upkeep.go":           {"lookAfter", "isProbeDue"},
+	"internal/policy/capacity.go":          {"measure"},
+	"internal/policy/intent.go":            {"ByProducts", "byProducts"},
+	"internal/policy/observe.go":           {"observeMembers"},
+	"internal/recovery/takeover_select.go": {"awaitHandovers"},
+	"internal/snapshots/paging.go":         {"load", "store"},
+	"internal/space/recent.go":             {"requestIfDue", "ServeRecent", "finish"},
+	"internal/space/space.go":              {"measure"},
+	"internal/target/admission.go":         {"awaitMembership"},
+	"internal/target/shortage.go":          {"Awaited", "noteShortage"},
+	"internal/vaults/add.go":               {"awaitIdle"},
+	"internal/vaults/probe.go":             {"Probe"},
+	"internal/verify/schedule.go":          {"StartDue"},
+	"internal/view/run.go":                 {"Run"},
+	"member/machines.go":                   {"Watch", "Duplicates"},
+	"node.go":                              {"newNode"},
+	"peers/nat.go":                         {"ReverseNATLinks"},
+	"peers/pace.go":                        {"isTarget"},
+	"peers/peers.go":                       {"Absence", "markOnline", "pollAll", "HearRejection"},
+	"peers/query.go":                       {"refreshInfo", "answered"},
+	"pools/retire.go":                      {"Retire"},
+	"pools/room.go":                        {"Receive", "Read"},
+	"pools/usage.go":                       {"IsBusy", "enter"},
+	"start.go":                             {"Run"}, // supplies the clock of the node
+	"web/access.go":                        {"countOthers"},
+	"web/live.go":                          {"events"},
+	"web/login.go":                         {"Link", "useLink", "checkPassword"},
+	"web/session.go":                       {"begin", "find"},
+	"web/share_cache.go":                   {"content"},
+}
+
+// timerPackages deal only in timeouts, and have no wall clock.
+var timerPackages = []string{"discover", "gossip"}
+
+func TestServices_UseClockOfNode(t *testing.T) {
+	found := map[string][]string{}
+	err := fs.WalkDir(os.DirFS("../mesh"), ".", func(name string, _ fs.DirEntry, err error) error {
+		isProduct := strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
+		if isProduct && !slices.Contains(timerPackages, path.Dir(name)) {
+			found[name] = findSystemClockUsers(t, path.Join("../mesh", name))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file, functions := range found {
+		for _, function := range functions {
+			if !slices.Contains(systemClockUsers[file], function) {
+				t.Errorf("mesh/%s: %s reads the system clock; call the service's Now, or see systemClockUsers", file, function)
+			}
+		}
+	}
+	for file, functions := range systemClockUsers {
+		for _, function := range functions {
+			if !slices.Contains(found[file], function) {
+				t.Errorf("mesh/%s: the exception for %s is obsolete", file, function)
+			}
+		}
+	}
+}
+
+// findSystemClockUsers returns the functions of a file that read the system clock. Taking a date from it fails the test.
+func findSystemClockUsers(t *testing.T, name string) (functions []string) {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, decl := range file.Decls {
+		user := "a variable"
+		if function, ok := decl.(*ast.FuncDecl); ok {
+			user = function.Name.Name
+		}
+		for node := range ast.Preorder(decl) {
+			if isSystemClock(node) {
+				functions = append(functions, user)
+			}
+			if isSystemDate(node) {
+				t.Errorf("%s: %s takes a date from the system clock; call the service's Now", name, user)
+			}
+		}
+	}
+	return slices.Compact(functions)
+}
+
+func isSystemClock(node ast.Node) bool {
+	selector, ok := node.(*ast.SelectorExpr)
+	if !ok {
+		return false
+	}
+	pkg, ok := selector.X.(*ast.Ident)
+	return ok && pkg.Name == "time" && slices.Contains([]string{"Now", "Since", "Until"}, selector.Sel.Name)
+}
+
+// isSystemDate reports whether node is an expression such as time.Now().UTC.
+func isSystemDate(node ast.Node) bool {
+	method, ok := node.(*ast.SelectorExpr)
+	if !ok {
+		return false
+	}
+	call, ok := method.X.(*ast.CallExpr)
+	return ok && isSystemClock(call.Fun) && slices.Contains([]string{"UTC", "In", "Local", "Format", "Unix", "AddDate"}, method.Sel.Name)
+}
