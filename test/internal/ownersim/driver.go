@@ -24,6 +24,8 @@
 // "in order": expectOrder then requires a current copy of every share and a status without
 // warnings. A mistake or accident ends the order until the owner tidies up.
 //
+// A failed simulation saves its history as a [Script], which a [Suite] can replay and shorten.
+//
 // Drivers connect the package to simulated nodes and to real daemons on btrfs.
 package ownersim
 

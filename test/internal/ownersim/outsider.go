@@ -2,7 +2,6 @@ package ownersim
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"time"
 
@@ -105,7 +104,7 @@ func (s *sim) hostVault(ctx context.Context, dir string) string {
 
 // newVaultDirectory returns a directory whose last element is unique, since that names a guest.
 func (s *sim) newVaultDirectory() string {
-	return filepath.Join(s.t.TempDir(), fmt.Sprint("vault-", s.next()))
+	return filepath.Join(s.t.TempDir(), s.uniqueName("vault-"))
 }
 
 func (s *sim) hostedVault() (*vault, bool) { return s.at.vault, s.at.vault != nil && s.outsider != nil }

@@ -2,7 +2,6 @@ package ownersim
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -177,7 +176,7 @@ func (s *sim) runRelays() bool {
 
 func (s *sim) editTask() bool { return taskCommand("edit", s.pickSetting()...)(s) }
 
-func (s *sim) renameTask() bool { return taskCommand("rename", fmt.Sprint("task-", s.next()))(s) }
+func (s *sim) renameTask() bool { return taskCommand("rename", s.uniqueName("task-"))(s) }
 
 // shortenRetention keeps only the newest snapshots of the episode's share, so that a few runs prune all others.
 func (s *sim) shortenRetention() bool {

@@ -29,9 +29,9 @@ func (s *sim) setUp() {
 	}
 	s.settle()
 
-	s.create("photos")
+	s.create(firstShare)
 	if !s.oneIn(4) {
-		s.create("photos/raw")
+		s.create(firstShare + "/raw")
 	}
 	s.protectAll(!s.oneIn(5))
 	if s.oneIn(2) {

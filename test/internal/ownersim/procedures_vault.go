@@ -35,7 +35,7 @@ func protectInVault(options ...string) func(*sim) bool {
 		} else if _, ok := s.outermost(); !ok {
 			return false
 		}
-		name := fmt.Sprint("disk-", s.next())
+		name := s.uniqueName("disk-")
 		s.must(s.run(s.at, append([]string{"vault", "add", name, s.newVaultDirectory()}, options...)...))
 		if len(s.listTasks(s.at)) == 0 || (s.at.policy != nil && s.oneIn(2)) {
 			s.must(s.run(s.at, "protect", "--to", name, "--every", fiveMinutes))

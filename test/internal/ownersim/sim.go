@@ -14,8 +14,9 @@ import (
 
 // Config describes one simulation.
 type Config struct {
-	Seed     uint64
-	Steps    int           // the minimum number of operations
+	Script   *Script       // has the seed, and receives each line before it is played
+	Replay   bool          // play the lines of Script instead of choosing new ones
+	Steps    int           // the minimum number of operations to choose
 	Patience time.Duration // how long a status may be wrong while all connections are up
 	Virtual  bool          // time is virtual, so the owner may let days pass; every appliance is then a Clock
 	Tally    *Tally
@@ -30,6 +31,9 @@ const (
 	maxBackoff     = 3 * time.Minute         // that a task may wait after it failed during a simulation
 	day            = 24 * time.Hour
 )
+
+// firstShare is the share that every set-up creates.
+const firstShare = "photos"
 
 // node is an appliance and the owner's knowledge of it.
 type node struct {
@@ -57,12 +61,18 @@ type sim struct {
 	reversions
 
 	t        *testing.T
-	random   *rand.Rand
 	nodes    []*node
 	outsider *node // nil without Config.Outsider
 	log      []string
 	serial   int
 	steps    int
+
+	checkedSteps int // steps at the end of the last episode
+
+	// See beginLine.
+	line     uint64
+	random   *rand.Rand
+	newNames uint64 // made by this line
 
 	// The operations of one episode concern one share name on one appliance.
 	at   *node
@@ -82,8 +92,9 @@ type sim struct {
 // Run runs one simulation on three appliances that are running, unpaired and without shares.
 func Run(t *testing.T, c Config, appliances ...Appliance) {
 	t.Helper()
-	s := &sim{Config: c, t: t, random: rand.New(rand.NewPCG(c.Seed, 0)), intent: newIntent(), ledger: newLedger()}
+	s := &sim{Config: c, t: t, name: firstShare, intent: newIntent(), ledger: newLedger()}
 	s.reversions = newReversions()
+	s.beginLine(0)
 	for _, a := range appliances {
 		s.nodes = append(s.nodes, &node{
 			Appliance: a, configuration: newConfiguration(), restores: map[string]restoration{}, heirs: map[string]string{},
@@ -93,109 +104,10 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 		s.useOutsider()
 	}
 	s.setUp()
-	if c.Seed%4 == 3 { // every fourth history has related shares from the start
-		s.play([]operation{cloneShare}, s.running())
-	}
-	for s.steps < c.Steps {
-		s.playNext()
-		if !s.inOrder() && s.oneIn(2) {
-			s.tidy()
-		}
-	}
-	if !s.inOrder() {
-		s.tidy()
-	}
-}
-
-// playNext plays one episode. Every fifth history gets a vault whenever it is in order without one.
-func (s *sim) playNext() {
-	owner, hasVault := s.vaultOwner()
-	switch {
-	case s.Seed%5 == 2 && !hasVault && s.inOrder():
-		episode, _ := pick(s, vaultStarts)
-		s.play(episode, s.running())
-		if owner, hasVault = s.vaultOwner(); hasVault {
-			episode, _ = pick(s, vaultRoutines)
-			s.play(episode, []*node{owner})
-		}
-	case s.outsider != nil && s.inOrder() && s.oneIn(3):
-		episode, _ := pick(s, outsiderRoutines)
-		on := s.running()
-		if hasVault {
-			on = []*node{owner}
-		}
-		s.play(episode, on)
-	case hasVault && !owner.down && s.oneIn(2):
-		s.play(s.chooseEpisode(vaultRoutines, vaultMishaps), []*node{owner})
-	default:
-		s.play(s.chooseEpisode(slices.Concat(routines, inPlaceRoutines), slices.Concat(mishaps, inPlaceMishaps)), s.running())
-	}
-}
-
-// chooseEpisode favours the procedures of the manual while they are possible.
-func (s *sim) chooseEpisode(routines, mishaps [][]operation) []operation {
-	choices := mishaps
-	if s.inOrder() && s.oneIn(2) {
-		choices = routines
-	}
-	episode, _ := pick(s, choices)
-	return episode
-}
-
-// play applies the operations of an episode to one share on one of the appliances.
-func (s *sim) play(episode []operation, on []*node) {
-	s.chooseShare(on)
-	before := s.steps
-	for _, op := range episode {
-		s.step(op)
-	}
-	if !s.available() || slices.ContainsFunc(s.members(), func(n *node) bool { return n.wrongClock }) {
-		s.disturb("an unfinished episode")
-	}
-	if s.steps > before {
-		s.expectOrder()
-	}
-}
-
-// chooseShare selects the subject of an episode. It favours outermost shares with a task.
-func (s *sim) chooseShare(on []*node) {
-	type choice struct {
-		at   *node
-		name string
-	}
-	choices := []choice{{on[0], "photos"}}
-	for _, n := range on {
-		for _, share := range s.disks.shares(n) {
-			choices = append(choices, choice{n, share.Path})
-		}
-		for _, t := range filter(s.listTasks(n), sendsShare) {
-			weight := 6
-			if strings.Contains(t.Share, "/") {
-				weight = 1
-			}
-			choices = append(choices, slices.Repeat([]choice{{n, t.Share}}, weight)...)
-		}
-	}
-	chosen, _ := pick(s, choices)
-	s.at = chosen.at
-	s.name = chosen.name
-}
-
-// step applies an operation, if it is possible, and checks the result.
-func (s *sim) step(op operation) {
-	s.refusal = nil
-	s.observe()
-	if s.at.down || (op.kind.needsOrder() && !s.inOrder()) || !op.apply(s) {
-		return
-	}
-	if op.kind.endsOrder() {
-		s.disturb(op.name)
-	}
-	s.Tally.add(op.name)
-	s.pause()
-	if r := s.refusal; r != nil && !s.inOrder() && s.oneIn(2) {
-		s.pasteRefusal(*r)
-		s.settle()
+	if c.Replay {
+		s.replay()
+	} else {
+		s.improvise()
 	}
 }
 
@@ -346,14 +258,13 @@ func (s *sim) next() int {
 	return s.serial
 }
 
-func (s *sim) newName() string { return fmt.Sprint("share ", s.next()) }
-
 func (s *sim) note(n *node, format string, args ...any) {
-	s.log = append(s.log, time.Now().Format("02 15:04:05 ")+n.Name()+": "+fmt.Sprintf(format, args...))
+	prefix := fmt.Sprintf("line %d, day %s %s: ", s.line, time.Now().Format("2 15:04:05"), n.Name())
+	s.log = append(s.log, prefix+fmt.Sprintf(format, args...))
 }
 
 func (s *sim) fail(format string, args ...any) {
-	s.t.Fatalf("seed %d: %s\nsteps:\n%s\ndisks:\n%s", s.Seed, fmt.Sprintf(format, args...), strings.Join(s.log, "\n"), s.disks)
+	s.t.Fatalf("seed %d: %s\nsteps:\n%s\ndisks:\n%s", s.Script.Seed, fmt.Sprintf(format, args...), strings.Join(s.log, "\n"), s.disks)
 }
 
 func (s *sim) must(err error) {
