@@ -24,7 +24,7 @@ type Assembly struct {
 // Assemble builds a node from resources that the caller has opened. It exists for this module's simulated
 // cluster; other programs call [Run].
 func Assemble(cfg Config, r platform.Resources) (*Assembly, error) {
-	if err := identify(r.Store, cfg.StateDir, r.Identity.ID(), cfg.Name); err != nil {
+	if err := identify(r.Store, cfg.StateDir, r.Identity.ID(), cfg.Name, r.Clock()); err != nil {
 		return nil, err
 	}
 	n, err := newNode(cfg, r)

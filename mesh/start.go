@@ -203,7 +203,7 @@ func (p *parts) openStore(cfg Config) error {
 		return err
 	}
 	p.Store, p.repairs, p.opened = store, repairs, append(p.opened, store)
-	return identify(store, cfg.StateDir, p.Identity.ID(), cfg.Name)
+	return identify(store, cfg.StateDir, p.Identity.ID(), cfg.Name, p.Clock())
 }
 
 // listen opens the UDP port, the TCP port with the same number, and the local API socket.
@@ -268,14 +268,14 @@ func reportRepairs(log *slog.Logger, m state.Mended) {
 }
 
 // identify records id as the owner of a new store, or verifies that id owns an existing one.
-func identify(store *state.Store, dir string, id certs.ID, name string) error {
+func identify(store *state.Store, dir string, id certs.ID, name string, now time.Time) error {
 	return store.Update(func(tx *state.Tx) error {
 		rec, err := tx.Appliance()
 		if err != nil {
 			return err
 		}
 		if rec.ID.IsZero() {
-			rec = state.Appliance{ID: id, Created: time.Now().UTC()}
+			rec = state.Appliance{ID: id, Created: now.UTC()}
 		}
 		if rec.ID != id {
 			return fail.ForeignState(dir, rec.ID.Short(), id.Short())

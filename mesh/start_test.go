@@ -3,6 +3,7 @@ package mesh
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/api"
@@ -23,7 +24,7 @@ func TestIdentify_AdoptsHostNameLater(t *testing.T) {
 			}
 			defer store.Close() //nolint:errcheck // in memory
 			for _, s := range starts {
-				if err := identify(store, "", me, s.host); err != nil {
+				if err := identify(store, "", me, s.host, time.Now()); err != nil {
 					t.Fatal(err)
 				}
 				got, err := state.Read(store, (*state.Tx).Appliance)

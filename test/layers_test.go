@@ -72,6 +72,8 @@ var layers = map[string][]string{
 	"internal/parse":          {},
 	"internal/inodes":         {},
 	"internal/mkfs":           {},
+	"internal/jitter":         {},
+	"internal/wallclock":      {},
 	"internal/shell":          {},
 	"internal/model":          {"btrfs"},
 	"btrfs":                   {"btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream"},
@@ -248,7 +250,8 @@ func TestLayers(t *testing.T) {
 			t.Errorf("package %s has no line in the layer table", p.name())
 			continue
 		}
-		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes") // any package may use these
+		// Any package may use these.
+		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes", "internal/jitter", "internal/wallclock")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}

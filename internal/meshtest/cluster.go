@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -42,6 +41,7 @@ type Cluster struct {
 	Nodes  []*Member
 	Delay  atomic.Int64 // extra latency per packet, in nanoseconds
 	locals atomic.Int64 // sockets that localSocket has opened
+	seeds  atomic.Int64 // see nextSeed
 
 	TCP simtcp.Network // only for the members that have hasTCP
 
@@ -71,7 +71,7 @@ type Member struct {
 	ended     chan error
 	Lost      bool                          // whether the database was ever lost
 	AutoPools bool                          // find the pools by their labels; set it before start
-	Skew      time.Duration                 // wall-clock offset
+	skew      atomic.Int64                  // see Skew
 	Zone      atomic.Pointer[time.Location] // time zone; nil means UTC
 	StateDir  string                        // holds the vaults
 	Listen    string                        // configured address; empty means the actual one
@@ -136,18 +136,10 @@ func WithUncheckedCluster(t *testing.T, n int, test func(*Cluster)) {
 // measure process memory.
 func WithSerialCluster(t *testing.T, n int, test func(*Cluster)) {
 	t.Helper()
-	var keys []*certs.Identity
-	for range n {
-		id, err := certs.CreateIdentity(filepath.Join(t.TempDir(), "identity.key"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		keys = append(keys, id)
-	}
 	synctest.Test(t, func(t *testing.T) {
 		f := &Cluster{T: t, silent: map[string]bool{}}
-		for i, id := range keys {
-			f.Nodes = append(f.Nodes, f.Build(fmt.Sprintf("nas-%c", 'a'+i), id, f.NewSocket(0, i+1)))
+		for i := range n {
+			f.Nodes = append(f.Nodes, f.Build(fmt.Sprintf("nas-%c", 'a'+i), f.NewIdentity(), f.NewSocket(0, i+1)))
 		}
 		defer f.shutdown() // also after t.Fatal
 		for _, m := range f.Nodes {
@@ -207,7 +199,7 @@ func (f *Cluster) Build(name string, id *certs.Identity, conn net.PacketConn) *M
 	if err != nil {
 		f.T.Fatal(err)
 	}
-	fake := btrfstest.NewFake("tank")
+	fake := f.NewFake("tank")
 	m := &Member{
 		T: f.T, Cluster: f, Name: name, Fake: fake, Volume: NewVolume(fake), Identity: id, Store: store, Conn: conn,
 		Log: &LogBuffer{}, StateDir: f.T.TempDir(),
@@ -245,6 +237,9 @@ func (m *Member) Start() {
 			want = append(want, pools.Place{Name: usb.Fake.Label(), Path: usb.Fake.Path()})
 		}
 	}
+	for _, v := range volumes {
+		v.Fake.SetClock(m.wallClock)
+	}
 	found := pools.New(want, log)
 	if m.AutoPools {
 		found.Want = nil
@@ -269,7 +264,7 @@ func (m *Member) Start() {
 	}
 	p := platform.Resources{
 		Identity: m.Identity, Loopback: m.Cluster.localSocket, Store: m.Store, Pools: found, Conn: m.Conn, StreamVersion: 1,
-		Clock: func() time.Time { return time.Now().Add(m.Skew) }, DialBucket: m.Cluster.dialBucket,
+		Clock: m.wallClock, DialBucket: m.Cluster.dialBucket,
 	}
 	if m.hasTCP {
 		p.TCP = m.Cluster.TCP.Listen(netip.MustParseAddrPort(m.Addr()))

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 )
 
@@ -58,7 +57,7 @@ func (m *Member) NewestPath(replica string) string {
 func (m *Member) ReplaceDisk() {
 	m.T.Helper()
 	m.Halt()
-	m.Fake = btrfstest.NewFake("tank")
+	m.Fake = m.Cluster.NewFake("tank")
 	m.Volume = NewVolume(m.Fake)
 	m.Start()
 	time.Sleep(20 * time.Second)

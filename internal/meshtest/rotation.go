@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -31,7 +30,7 @@ func WithRotation(t *testing.T, test func(r *Rotation)) {
 func WithDisks(t *testing.T, setup DiskSetup, test func(r *Rotation)) {
 	t.Helper()
 	WithAlertMesh(t, func(m *AlertMesh) {
-		r := &Rotation{AlertMesh: m, Holder: m.A, Usb1: NewVolume(btrfstest.NewFake("usb1")), Usb2: NewVolume(btrfstest.NewFake("usb2"))}
+		r := &Rotation{AlertMesh: m, Holder: m.A, Usb1: NewVolume(m.A.Cluster.NewFake("usb1")), Usb2: NewVolume(m.A.Cluster.NewFake("usb2"))}
 		if setup.Remote {
 			r.Holder = m.B
 		}

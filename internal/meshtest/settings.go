@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -190,7 +189,7 @@ func ProtectByPolicy(a, c *Member) {
 func (m *Member) AddToSecondPool(b *Member) string {
 	m.T.Helper()
 	b.Halt()
-	b.USB = NewVolume(btrfstest.NewFake("usb"))
+	b.USB = NewVolume(b.Cluster.NewFake("usb"))
 	b.Start()
 	time.Sleep(20 * time.Second)
 	_, err := b.AllowPool(b.Ctx(), control.AllowPool{Pool: "usb", Appliance: m.Name})

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -16,7 +15,7 @@ func WithSecondPool(t *testing.T, test func(f *Cluster, a *Member)) {
 	WithUncheckedCluster(t, 1, func(f *Cluster) {
 		a := f.Nodes[0]
 		a.Halt()
-		a.USB = NewVolume(btrfstest.NewFake("usb"))
+		a.USB = NewVolume(a.Cluster.NewFake("usb"))
 		a.Start()
 		a.NewShare("photos", map[string]string{"one": "1"})
 		test(f, a)

@@ -122,9 +122,9 @@ func TestInvite_GrantIsAppliedOnce(t *testing.T) {
 func TestInvite_ClosesAfterClockCorrection(t *testing.T) {
 	meshtest.WithCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
-		a.Skew = meshtest.TenYears
+		a.SetSkew(meshtest.TenYears)
 		a.NewInvite(control.CreateInvite{})
-		a.Skew = 0
+		a.SetSkew(0)
 		if a.Members.Pairing() {
 			f.T.Error("pairing is still open after the clock was corrected")
 		}

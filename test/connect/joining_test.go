@@ -132,7 +132,7 @@ func TestMembership_IgnoresClockSkew(t *testing.T) {
 		for i, skew := range []time.Duration{-year, year, 0, -year, year} {
 			m := f.Nodes[i]
 			m.Halt()
-			m.Skew = skew
+			m.SetSkew(skew)
 			m.Start()
 		}
 		for i := range f.Nodes[1:] {

@@ -1,12 +1,10 @@
 package connect
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"btrmesh/certs"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
@@ -24,9 +22,7 @@ func loseKey(m *meshtest.Member) {
 	if m.Store, err = state.OpenMemory(); err != nil {
 		m.T.Fatal(err)
 	}
-	if m.Identity, err = certs.CreateIdentity(filepath.Join(m.T.TempDir(), "identity.key")); err != nil {
-		m.T.Fatal(err)
-	}
+	m.Identity = m.Cluster.NewIdentity()
 	m.Start()
 }
 

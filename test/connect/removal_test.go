@@ -179,11 +179,7 @@ func TestRemove_RejoinRequiresNewKey(t *testing.T) {
 func resetIdentity(m *meshtest.Member) {
 	m.T.Helper()
 	m.Halt()
-	id, err := certs.CreateIdentity(m.T.TempDir() + "/identity.key")
-	if err != nil {
-		m.T.Fatal(err)
-	}
-	m.Identity = id
+	m.Identity = m.Cluster.NewIdentity()
 	m.LoseState()
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/peers"
@@ -228,7 +227,7 @@ func TestStatus_UnpluggedDiskIsOffline(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
 		a.Halt()
-		a.USB = meshtest.NewVolume(btrfstest.NewFake("usb"))
+		a.USB = meshtest.NewVolume(a.Cluster.NewFake("usb"))
 		a.AutoPools = true
 		a.Start()
 		meshtest.SmallShare(a)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
@@ -112,7 +111,7 @@ func TestSync_NamesUnpluggedDiskAndClosedWindow(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
 		a.Halt()
-		a.USB = meshtest.NewVolume(btrfstest.NewFake("usb"))
+		a.USB = meshtest.NewVolume(a.Cluster.NewFake("usb"))
 		a.AutoPools = true
 		a.Start()
 		meshtest.SmallShare(a)

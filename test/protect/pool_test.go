@@ -23,7 +23,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantState(task, control.StateOK, "")
 		b.Halt()
-		b.Fake = btrfstest.NewFake("tank")
+		b.Fake = b.Cluster.NewFake("tank")
 		b.Volume = meshtest.NewVolume(b.Fake)
 		b.Start()
 		time.Sleep(3 * time.Minute)
@@ -62,7 +62,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		tasks := []string{a.Add("my photos", b, 60), a.Add("my photos", c, 60)}
 		a.Churn("my photos", 2) // both targets now have the same snapshot
 		a.Halt()
-		a.Fake = btrfstest.NewFake("tank")
+		a.Fake = a.Cluster.NewFake("tank")
 		a.Volume = meshtest.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)
@@ -104,7 +104,7 @@ func TestAdoptPool_SourceSendsFromNewDisk(t *testing.T) {
 		t := f.T
 		time.Sleep(5 * time.Second)
 		a.Halt()
-		a.Fake = btrfstest.NewFake("tank")
+		a.Fake = a.Cluster.NewFake("tank")
 		a.Volume = meshtest.NewVolume(a.Fake)
 		a.NewShare("photos", map[string]string{"from": "a backup"})
 		a.Start()
@@ -124,7 +124,7 @@ func TestAdoptPool_SourceSendsFromNewDisk(t *testing.T) {
 func TestAdoptPool_SuggestsOneRestoreForAShareWithItsParts(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.Halt()
-		a.Fake = btrfstest.NewFake("tank")
+		a.Fake = a.Cluster.NewFake("tank")
 		a.Volume = meshtest.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)
@@ -150,7 +150,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		time.Sleep(5 * time.Second)
 		a.Halt()
-		a.USB = meshtest.NewVolume(btrfstest.NewFake("usb"))
+		a.USB = meshtest.NewVolume(a.Cluster.NewFake("usb"))
 		a.Start()
 		for _, op := range []btrfstest.Op{
 			btrfstest.OpSpace, btrfstest.OpShares, btrfstest.OpShare, btrfstest.OpSnapshots, btrfstest.OpReplicas,
@@ -209,7 +209,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 func TestPools_ListingFindsNewLabel(t *testing.T) {
 	meshtest.WithCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
-		usb := meshtest.NewVolume(btrfstest.NewFake("usb"))
+		usb := meshtest.NewVolume(f.NewFake("usb"))
 		seen := []btrfs.Mount{
 			usb.Mount("/usb"), {Path: "/y", Err: &btrfs.Error{Op: "open pool", Path: "/y", Err: syscall.EACCES}},
 		}

@@ -46,7 +46,7 @@ func TestAddTask_SameShareNameInTwoPools(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		t, a, b := f.T, f.Nodes[0], f.Nodes[1]
 		a.Halt()
-		a.USB = meshtest.NewVolume(btrfstest.NewFake("old disk"))
+		a.USB = meshtest.NewVolume(a.Cluster.NewFake("old disk"))
 		a.Start()
 		meshtest.PairNodes(a, b)
 		a.NewShare("photos", map[string]string{"in": "tank"})

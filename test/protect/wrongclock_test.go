@@ -12,6 +12,34 @@ import (
 	"btrmesh/state/task"
 )
 
+func TestWrongClock_ReachesEveryRecord(t *testing.T) {
+	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, name string) {
+		a.SetClock(meshtest.TenYears)
+		b.SetClock(meshtest.TenYears)
+		a.EditEachMinute(1, 1)
+		stored, err := state.Read(a.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(name) })
+		a.Check(err)
+		runs, err := state.Read(b.Store, func(tx *state.Tx) ([]state.Run, error) { return tx.Runs(state.RunFilter{Side: state.Receive}) })
+		b.Check(err)
+		events, _ := a.Events.After(0)
+		committed := b.Committed(a, "photos")
+		peer := a.Peers.Get(b.Identity.ID())
+		for record, at := range map[string]time.Time{
+			"commit of the task":   stored.CommittedAt,
+			"start of the run":     runs[0].Started,
+			"end of the run":       runs[0].Ended,
+			"event":                events[0].Time,
+			"received snapshot":    committed[len(committed)-1].Received,
+			"sighting of the peer": peer.Seen,
+			"clock of the peer":    a.Now().Add(peer.Offset),
+		} {
+			if a.Now().Sub(at).Abs() > time.Hour {
+				f.T.Errorf("%s: %s, but the clock shows %s", record, at, a.Now())
+			}
+		}
+	})
+}
+
 func TestWrongClock_EndsNoProtection(t *testing.T) {
 	protections := map[string]func(a, b *meshtest.Member){
 		"pin":         func(_, b *meshtest.Member) { b.Pin("photos@nas-a", 3600) },

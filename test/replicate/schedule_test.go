@@ -141,7 +141,7 @@ func TestStatus_WarnsOfClockSkew(t *testing.T) {
 				t := f.T
 				a, b := f.Nodes[0], f.Nodes[1]
 				a.Halt()
-				a.Skew = skew
+				a.SetSkew(skew)
 				a.Start()
 				meshtest.PairNodes(a, b)
 				time.Sleep(5 * time.Second) // let the peers exchange status

@@ -47,14 +47,14 @@ func TestRestoreTask_UsesNewestOfAllTargetsWhateverTheClock(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 				a.Halt()
-				a.Skew = max(skew, 0)
+				a.SetSkew(max(skew, 0))
 				a.Start()
 				meshtest.SmallShare(a)
 				behind := a.Add("photos", b, meshtest.Daily)
 				ahead := a.Add("photos", c, meshtest.Daily)
 				time.Sleep(10 * time.Second)
 				a.Halt()
-				a.Skew = min(skew, 0)
+				a.SetSkew(min(skew, 0))
 				b.Halt()
 				a.Start()
 				a.Write("photos", map[string]string{"one": "newest"})

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
@@ -106,7 +105,7 @@ func TestRestoreTask_TwoSnapshotsInOneSecond(t *testing.T) {
 		task := a.Add("photos", c, 60)
 		time.Sleep(5 * time.Second)
 		a.Halt()
-		a.Fake = btrfstest.NewFake("tank")
+		a.Fake = a.Cluster.NewFake("tank")
 		a.Volume = meshtest.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)

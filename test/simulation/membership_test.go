@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -41,11 +42,9 @@ func TestSimulation_MeshConverges(t *testing.T) {
 					Cluster: f, random: random, cut: map[way]bool{}, granted: map[way][]span{},
 					orphans: map[*meshtest.Member]bool{}, sponsor: map[*meshtest.Member]*meshtest.Member{},
 				}
+				t.Cleanup(func() { s.report(t) })
 				s.runSteps(8 + random.IntN(12))
 				s.checkConvergence()
-				if t.Failed() || testing.Verbose() {
-					t.Logf("actions (reproduce with -mesh.seed=%d): %q", seed, s.log)
-				}
 			})
 		})
 	}
@@ -81,6 +80,15 @@ type removedIdentity struct {
 
 func (s *simulation) note(format string, args ...any) {
 	s.log = append(s.log, fmt.Sprintf("%s ", time.Now().Format("04:05"))+fmt.Sprintf(format, args...))
+}
+
+// report logs the actions of a failed or verbose simulation, and the command that repeats them.
+func (s *simulation) report(t *testing.T) {
+	t.Helper()
+	if t.Failed() || testing.Verbose() {
+		test, seed, _ := strings.Cut(t.Name(), "/")
+		t.Logf("actions:\n%s\nReplay them: %s -run '^%s$' -mesh.seed %s", strings.Join(s.log, "\n"), testCommand, test, seed)
+	}
 }
 
 // runSteps creates a mesh and performs the given number of random actions.

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"io/fs"
 	"net"
@@ -33,18 +32,20 @@ var realOwnerSeeds = flag.Uint64("owner.real-seeds", 2, "number of owner simulat
 
 func TestOwnerSimulation_RealDaemons(t *testing.T) {
 	t.Parallel()
-	tally := new(ownersim.Tally)
-	t.Cleanup(func() { t.Log(tally) })
-	for seed := range *realOwnerSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			var appliances []ownersim.Appliance
-			for _, a := range lab.New(t, "nas-a", "nas-b", "nas-c").Nodes {
-				appliances = append(appliances, startRealAppliance(a))
-			}
-			ownersim.Run(t, ownersim.Config{Seed: seed, Steps: 20, Patience: time.Minute, Tally: tally}, appliances...)
-		})
+	const command = "sudo unshare --mount go test -tags root ./test/simulation -timeout 2h"
+	ownersim.Suite{Seeds: *realOwnerSeeds, Command: command, Drive: driveReal}.Test(t)
+}
+
+func driveReal(t *testing.T, config ownersim.Config) {
+	t.Helper()
+	t.Parallel()
+	var appliances []ownersim.Appliance
+	for _, a := range lab.New(t, "nas-a", "nas-b", "nas-c").Nodes {
+		appliances = append(appliances, startRealAppliance(a))
 	}
+	config.Steps = 20
+	config.Patience = time.Minute
+	ownersim.Run(t, config, appliances...)
 }
 
 // realAppliance implements ownersim.Appliance.

@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"flag"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"syscall"
@@ -10,43 +9,47 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/ownersim"
 )
+
+// testCommand starts the commands that repeat a failed simulation.
+const testCommand = "go test ./test/simulation"
 
 var ownerSeeds = flag.Uint64("owner.seeds", 12, "number of owner simulations; select one with -run")
 
 func TestOwnerSimulation(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	t.Parallel()
-	tally := new(ownersim.Tally)
-	t.Cleanup(func() { t.Log(tally) })
-	for seed := range *ownerSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			// Half of the histories with a vault, and as many others, take place in homes behind NAT.
-			isInHomes := seed%10 == 7 || seed%10 == 9
-			size := 3
-			if isInHomes {
-				size++
-			}
-			meshtest.WithUncheckedCluster(t, size, func(f *meshtest.Cluster) {
-				config := ownersim.Config{Seed: seed, Steps: 18, Patience: 5 * time.Second, Virtual: true, Tally: tally}
-				if isInHomes {
-					h := &meshtest.Homes{Cluster: f}
-					h.IsStrict.Store(seed%20 >= 10)
-					h.Hide(f.Nodes[:3]...)
-					config.Outsider = newSimulatedAppliance(f.Nodes[3])
-				}
-				var appliances []ownersim.Appliance
-				for _, m := range f.Nodes[:3] {
-					appliances = append(appliances, newSimulatedAppliance(m))
-				}
-				ownersim.Run(f.T, config, appliances...)
-			})
-		})
+	ownersim.Suite{Seeds: *ownerSeeds, Command: testCommand, Drive: driveSimulated}.Test(t)
+}
+
+func driveSimulated(t *testing.T, config ownersim.Config) {
+	t.Helper()
+	config.Steps = 18
+	config.Patience = 5 * time.Second
+	config.Virtual = true
+	seed := config.Script.Seed
+	// Half of the histories with a vault, and as many others, take place in homes behind NAT.
+	isInHomes := seed%10 == 7 || seed%10 == 9
+	size := 3
+	if isInHomes {
+		size++
 	}
+	meshtest.WithUncheckedCluster(t, size, func(f *meshtest.Cluster) {
+		if isInHomes {
+			h := &meshtest.Homes{Cluster: f}
+			h.IsStrict.Store(seed%20 >= 10)
+			h.Hide(f.Nodes[:3]...)
+			config.Outsider = newSimulatedAppliance(f.Nodes[3])
+		}
+		var appliances []ownersim.Appliance
+		for _, m := range f.Nodes[:3] {
+			appliances = append(appliances, newSimulatedAppliance(m))
+		}
+		ownersim.Run(f.T, config, appliances...)
+	})
 }
 
 // simulatedAppliance implements ownersim.Appliance.
@@ -58,7 +61,7 @@ type simulatedAppliance struct {
 // newSimulatedAppliance restarts m with a second pool.
 func newSimulatedAppliance(m *meshtest.Member) *simulatedAppliance {
 	newDisk := func(label string) *meshtest.Volume {
-		v := meshtest.NewVolume(btrfstest.NewFake(label))
+		v := meshtest.NewVolume(m.Cluster.NewFake(label))
 		v.Scratch = m.Volume.Scratch
 		v.FailsOnRot = true
 		return v
@@ -78,7 +81,7 @@ func (a *simulatedAppliance) LoseDatabase()   { a.m.LoseDatabase() }
 
 func (a *simulatedAppliance) SetClock(offset time.Duration) {
 	synctest.Wait()
-	a.m.Skew = offset
+	a.m.SetSkew(offset)
 }
 
 func (a *simulatedAppliance) Disk(pool string) ownersim.Disk {

@@ -31,14 +31,12 @@ func TestSimulation_FaultsLoseNoData(t *testing.T) {
 					simulation: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{},
 					common: map[string]time.Time{},
 				}
+				t.Cleanup(func() { s.report(t) })
 				o.begin()
 				for range 60 {
 					o.step()
 				}
 				o.rest()
-				if t.Failed() || testing.Verbose() {
-					t.Logf("what happened (again with -mesh.seed=%d): %q", seed, s.log)
-				}
 			})
 		})
 	}
@@ -56,7 +54,7 @@ type owners struct {
 func (o *owners) begin() {
 	a := o.Nodes[0]
 	a.Halt()
-	a.USB = meshtest.NewVolume(btrfstest.NewFake("usb"))
+	a.USB = meshtest.NewVolume(a.Cluster.NewFake("usb"))
 	a.Start()
 	a.USB.Scratch = o.T.TempDir()
 	for _, m := range o.Nodes {

@@ -16,7 +16,7 @@ import (
 
 // skipDays moves the wall clock ahead, which costs far less than simulating the days, and waits for the daily work.
 func skipDays(m *meshtest.Member, days int) {
-	m.SetClock(m.Skew + time.Duration(days)*24*time.Hour + time.Minute)
+	m.SetClock(m.Skew() + time.Duration(days)*24*time.Hour + time.Minute)
 	time.Sleep(65 * time.Minute)
 }
 
