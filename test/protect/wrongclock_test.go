@@ -177,3 +177,27 @@ func TestWrongClock_MakesNoOldCopyCurrent(t *testing.T) {
 		meshtest.WantProtection("late", a, b)
 	})
 }
+
+// After a correction of the clock, the last report of a silent member lies in the future.
+func TestWrongClock_OldReportAllowsNoDeletion(t *testing.T) {
+	corrections := map[string]func(*meshtest.Member, time.Duration){
+		"while running":    (*meshtest.Member).SetSkew,
+		"across a restart": (*meshtest.Member).SetClock,
+	}
+	for name, setClock := range corrections {
+		t.Run(name, func(t *testing.T) {
+			meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+				b.SetClock(meshtest.TenYears)
+				meshtest.Stop(a, task)
+				request := control.DeleteReplica{Replica: "photos@nas-a", Dry: control.Dry{DryRun: true}}
+				_, err := b.DeleteReplica(b.Ctx(), request)
+				b.Check(err)
+				a.Halt()
+				setClock(b, 0)
+				if would, err := b.DeleteReplica(b.Ctx(), request); err == nil {
+					f.T.Errorf("the replica of a silent source may be deleted: %+v", would)
+				}
+			})
+		})
+	}
+}

@@ -259,6 +259,24 @@ func (r *Report) forgetFuture(now time.Time) {
 	}
 }
 
+// backdated returns r with the observations that are dated after now moved into the recent past.
+func (r Report) backdated(now time.Time) Report {
+	backdate := func(t *time.Time) {
+		if t.After(now) {
+			*t = now.Add(-maxAhead)
+		}
+	}
+	backdate(&r.At)
+	backdate(&r.ConfirmedAt)
+	if slices.ContainsFunc(r.Copies, func(c Copy) bool { return c.ObservedAt.After(now) }) {
+		r.Copies = slices.Clone(r.Copies) // readers share the original
+		for i := range r.Copies {
+			backdate(&r.Copies[i].ObservedAt)
+		}
+	}
+	return r
+}
+
 // attribute makes r a report by the appliance from, requested at the local time
 // asked. An appliance cannot speak for another one or report the future.
 func (r *Report) attribute(from certs.ID, asked time.Time) {

@@ -139,11 +139,15 @@ func (svc *Service) CopyAt(r Route) (Copy, bool) {
 	return Copy{}, false
 }
 
-// Expire makes the next Refresh ask every member again.
+// Expire makes the next Refresh ask every member again. It dates back the reports that lie in the future
+// after a correction of the clock, so that none passes for an answer to that Refresh.
 func (svc *Service) Expire() {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.expired = svc.Now()
+	for id, report := range svc.reports {
+		svc.reports[id] = report.backdated(svc.expired)
+	}
 }
 
 // Refresh reads the local pools and asks the online members for their reports.
