@@ -125,6 +125,14 @@ func (vs volumes) heads() (heads volumes) {
 	return heads
 }
 
+// byName returns vs sorted by place and replica. The owner's commands follow this order, because
+// concurrent runs create their snapshots in a different order each time.
+func (vs volumes) byName() volumes {
+	return slices.SortedStableFunc(slices.Values(vs), func(a, b volume) int {
+		return cmp.Or(cmp.Compare(a.on.Name(), b.on.Name()), cmp.Compare(a.pool, b.pool), cmp.Compare(a.Replica, b.Replica))
+	})
+}
+
 // address returns the name that selects the replica of v in commands.
 func (vs volumes) address(v volume) string {
 	hasNamesake := slices.ContainsFunc(vs, func(other volume) bool {

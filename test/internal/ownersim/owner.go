@@ -38,7 +38,7 @@ func (s *sim) pickTask() (control.Task, bool) { return pick(s, s.episodeTasks())
 // episodeReplicas returns the newest snapshots of the replicas of the episode's
 // share, or of all replicas if it has none.
 func (s *sim) episodeReplicas() volumes {
-	all := filter(s.disks.heads(), func(v volume) bool { return v.reachable() && !s.inTransit(v) })
+	all := filter(s.disks.heads().byName(), func(v volume) bool { return v.reachable() && !s.inTransit(v) })
 	share, exists := s.share()
 	own := filter(all, func(v volume) bool {
 		return strings.HasPrefix(v.Replica, s.name+"@") || (exists && s.shareOf(v) == share.UUID)
@@ -155,7 +155,7 @@ func (s *sim) addRelay() bool {
 		return false
 	}
 	name, _, _ := strings.Cut(head.Replica, "@")
-	for _, v := range s.disks.heads() {
+	for _, v := range s.disks.heads().byName() {
 		isPart := v.place == head.place && isInside(v.Replica, name) && !v.isRelayed()
 		if v.UUID == head.UUID || (isPart && !s.oneIn(3)) {
 			s.try(v.on, addTaskCommand(v.Replica, place{to, Pool})...)
@@ -354,7 +354,7 @@ func (s *sim) pin() bool {
 
 // unpinAll must work on a full pool too.
 func (s *sim) unpinAll() bool {
-	for _, v := range s.disks {
+	for _, v := range s.disks.byName() {
 		subject := s.pinned[v.UUID]
 		if subject == "" || !v.reachable() {
 			continue

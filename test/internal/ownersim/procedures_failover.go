@@ -40,7 +40,7 @@ func (s *sim) failOverAndBack() bool {
 	s.eraseTree(old)
 	s.eraseTree(interim)
 	s.pause()
-	for _, head := range s.disks.heads() {
+	for _, head := range s.disks.heads().byName() {
 		if head.place == back.place && (head.Replica == back.name || isInside(head.Replica, s.name)) {
 			s.eventually(func() error { return s.run(source, "replica", "delete", head.Replica) })
 		}

@@ -167,7 +167,7 @@ func (s *sim) tidyVault() {
 		return
 	}
 	if s.oneIn(2) {
-		for _, head := range s.inVault(n).heads() {
+		for _, head := range s.inVault(n).heads().byName() {
 			s.try(n, "replica", "delete", s.disks.address(head))
 		}
 		s.try(n, "vault", "prune", n.vault.name)

@@ -156,7 +156,7 @@ func (s *sim) tidyReplicas() {
 			needed[replicaID{place{s.node(t.Target), t.TargetPool}, t.Replica}] = true
 		}
 	}
-	for _, head := range s.disks.heads() {
+	for _, head := range s.disks.heads().byName() {
 		if needed[head.replicaID()] {
 			continue
 		}
