@@ -45,7 +45,7 @@ func WithDisks(t *testing.T, setup DiskSetup, test func(r *Rotation)) {
 				m.B.Check(err)
 			}
 		}
-		Small(m.A)
+		SmallShare(m.A)
 		m.A.NewShare("photos/raw", map[string]string{"negative": "n"})
 		r.Usb2.Unmount(fs.ErrNotExist)
 		time.Sleep(15 * time.Second)

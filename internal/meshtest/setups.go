@@ -67,7 +67,7 @@ func WithStranger(t *testing.T, test func(f *Cluster, a, b, c *Member)) {
 		PairNodes(a, b)
 		PairNodes(b, c)
 		time.Sleep(10 * time.Second)
-		Small(a)
+		SmallShare(a)
 		test(f, a, b, c)
 	})
 }
@@ -79,7 +79,7 @@ func PairWithTask(t *testing.T, every int64, test func(f *Cluster, a, b *Member,
 	WithUncheckedCluster(t, 2, func(f *Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		PairNodes(a, b)
-		Small(a)
+		SmallShare(a)
 		task := a.Add("photos", b, every)
 		time.Sleep(5 * time.Second)
 		test(f, a, b, task)
@@ -95,7 +95,7 @@ func WithNamedTarget(t *testing.T, test func(f *Cluster, a *Member)) {
 			PairNodes(a, m)
 		}
 		time.Sleep(10 * time.Second)
-		Small(a)
+		SmallShare(a)
 		_, err := a.AddPolicy(a.Ctx(), control.SetPolicy{
 			Name: "everything", All: true, To: []string{"nas-b"}, Set: task.Patch{EverySeconds: new(int64(60))},
 		})
@@ -114,7 +114,7 @@ func WithPolicy(t *testing.T, test func(f *Cluster, a *Member)) {
 			PairNodes(a, m)
 		}
 		time.Sleep(10 * time.Second)
-		Small(a)
+		SmallShare(a)
 		_, err := a.AddPolicy(a.Ctx(), control.SetPolicy{
 			Name: "everything", All: true, Copies: 2, ReplaceAfterSeconds: new(int64(120)), Set: task.Patch{EverySeconds: new(int64(60))},
 		})
@@ -147,7 +147,7 @@ func WithNestedShare(t *testing.T, test func(a, b, c *Member)) {
 		PairNodes(a, b)
 		PairNodes(a, c)
 		time.Sleep(10 * time.Second)
-		Small(a)
+		SmallShare(a)
 		a.NewShare("photos/raw", map[string]string{"negative": "1"})
 		test(a, b, c)
 	})
@@ -163,7 +163,7 @@ func WithRecoveredHolder(t *testing.T, protect func(a, c *Member), test func(c, 
 		PairNodes(a, c)
 		PairNodes(b, d)
 		time.Sleep(10 * time.Second)
-		Small(a)
+		SmallShare(a)
 		a.Add("photos", b, 60)
 		protect(a, c)
 		d.NewShare("private", map[string]string{"secret": "1"})
@@ -200,7 +200,7 @@ func WithRelay(t *testing.T, test func(f *Cluster, a, b, c, d *Member)) {
 		PairNodes(a, b)
 		PairNodes(b, c)
 		PairNodes(c, d)
-		Small(a)
+		SmallShare(a)
 		a.Add("photos", b, 60)
 		time.Sleep(5 * time.Second)
 		b.Add("photos@nas-a", c, 60)
@@ -241,7 +241,7 @@ func WithHandMadeTree(t *testing.T, test func(f *Cluster, a, b *Member)) {
 	WithUncheckedCluster(t, 2, func(f *Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		PairNodes(a, b)
-		Small(a)
+		SmallShare(a)
 		a.NewShare("photos/raw", map[string]string{"one": "1"})
 		a.Add("photos", b, 3600)
 		a.Add("photos/raw", b, 3600)

@@ -188,7 +188,7 @@ func TestWrongClock_OldReportAllowsNoDeletion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 				b.SetClock(meshtest.TenYears)
-				meshtest.Stop(a, task)
+				meshtest.DisableTask(a, task)
 				request := control.DeleteReplica{Replica: "photos@nas-a", Dry: control.Dry{DryRun: true}}
 				_, err := b.DeleteReplica(b.Ctx(), request)
 				b.Check(err)

@@ -13,7 +13,7 @@ import (
 )
 
 func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
-	source, err := os.ReadFile("control/routes.go")
+	source, err := os.ReadFile("../../mesh/control/routes.go")
 	if err != nil {
 		t.Fatal(err)
 	}
