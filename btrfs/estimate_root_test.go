@@ -42,6 +42,7 @@ func wantEstimate(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest, low, high fl
 // formats lists the stream formats that two appliances can negotiate.
 var formats = []btrfs.SendRequest{{Version: 1}, {Version: 2}, {Version: 2, Compressed: true}}
 
+//test:full
 func TestEstimate_FullStream(t *testing.T) {
 	for name, make := range map[string]func(dir string) error{
 		"small files": func(dir string) error { return btrfstest.Fill(dir, 3000, 100, 16_000, 1) },

@@ -164,6 +164,8 @@ func TestReadahead_EvictsAfterFailure(t *testing.T) {
 
 // The stream has new, renamed and cloned files, and scattered writes to existing files, for which
 // it carries no inode number.
+//
+//test:full
 func TestReadahead_StreamMatchesBtrfsProgs(t *testing.T) {
 	p := newPool(t, "")
 	share, first := aheadShare(t, p)

@@ -85,6 +85,7 @@ func shell(t *testing.T, script string) func(dir string) {
 	return func(dir string) { run(t, "bash", "-ec", `cd "$0"; `+script, dir) }
 }
 
+//test:full
 func TestSend_ClonesSmallFilesAfterARollback(t *testing.T) {
 	const files, size = 100, 2000 // stored in the metadata
 	for _, options := range []string{"", "compress=zstd"} {
@@ -105,6 +106,7 @@ func TestSend_RestoresTheEndOfATruncatedBlock(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSend_RandomTreesAroundARollback(t *testing.T) {
 	for seed := range *revertSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

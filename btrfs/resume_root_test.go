@@ -40,6 +40,7 @@ func positionsOf(t *testing.T, stream []byte) (list []sendstream.Position) {
 	}
 }
 
+//test:full
 func TestSend_ResumesFromPosition(t *testing.T) {
 	p := newPool(t, "compress=zstd")
 	first, second := history(t, p)

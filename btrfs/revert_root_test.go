@@ -370,6 +370,7 @@ func TestPlanRevert_BusyShare(t *testing.T) {
 	must(t, <-stopped)
 }
 
+//test:full
 func TestPlanRevert_FilesAreSavedByRenameMeanwhile(t *testing.T) {
 	c := newRevertCase(t, "for i in $(seq 2000); do echo old >$i; done", "for i in $(seq 2000); do echo newer >$i; done")
 	client := exec.Command("bash", "-ec", `cd "$0"; for i in $(seq 2000 -4 1); do echo saved >tmp; mv tmp $i; done`, c.dir)

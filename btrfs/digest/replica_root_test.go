@@ -109,6 +109,7 @@ func wantDifferences(tb testing.TB, here, there *digest.Tree, want ...string) {
 	}
 }
 
+//test:full
 func TestTree_ReplicaMatchesSource(t *testing.T) {
 	p := newPair(t)
 	for round := range uint64(6) {

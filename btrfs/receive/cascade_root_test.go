@@ -11,6 +11,8 @@ import (
 )
 
 // TestReceive_Cascade replicates a share from A to B, and B's replica to C.
+//
+//test:full
 func TestReceive_Cascade(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {

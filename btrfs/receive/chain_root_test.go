@@ -21,6 +21,8 @@ var chainSeed = flag.Uint64("chain.seed", 0, "the one chain that TestReceive_Mat
 // TestReceive_MatchesSource replicates randomly changing trees as one full and five
 // incremental streams. It covers every stream format and source compression, with and without
 // interruptions.
+//
+//test:full
 func TestReceive_MatchesSource(t *testing.T) {
 	first, count := uint64(1), inLongForm(4, 200)
 	if *chainSeed != 0 {

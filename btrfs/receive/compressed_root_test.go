@@ -51,6 +51,8 @@ func (c *chain) add(t *testing.T, stream []byte) string {
 
 // TestApply_CompressedMatchesPlain compares snapshots of randomly changed files with
 // their copies from full and incremental streams, both plain and compressed.
+//
+//test:full
 func TestApply_CompressedMatchesPlain(t *testing.T) {
 	for _, algorithm := range []string{"zstd", "lzo", "zlib"} {
 		for seed := range uint64(inLongForm(2, 40)) {

@@ -39,6 +39,7 @@ func deleteAll(ctx context.Context, path string) error {
 	return nil
 }
 
+//test:full
 func TestDelete_AtomicOnKill(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	trees, newest := s.many(t, 40)

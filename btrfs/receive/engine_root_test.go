@@ -35,6 +35,7 @@ func apply(t *testing.T, dir, name string, stream []byte, n int, parent *os.File
 		receive.ApplyDraining(t.Context(), root, rd, receive.Options{Name: name, Parent: parent}, now)
 }
 
+//test:full
 func TestApply_RandomOrderMatchesProgs(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	for seed := range uint64(12) {

@@ -82,6 +82,7 @@ func progs(t *testing.T, args ...string) string {
 	return string(out)
 }
 
+//test:full
 func TestReceive_FullPoolLeavesNothing(t *testing.T) {
 	f := newFullPool(t)
 	ballast := filepath.Join(f.pool.Path(), "ballast")
@@ -99,6 +100,7 @@ func TestReceive_FullPoolLeavesNothing(t *testing.T) {
 // reserve is the space that a pool sets aside for deletions when it can.
 const reserve = 4 << 20
 
+//test:full
 func TestReceive_ExceededQuotaLeavesNothing(t *testing.T) {
 	f := newFullPool(t)
 	pool := f.pool.Path()

@@ -43,6 +43,8 @@ func TestApply_BoundedMemory(t *testing.T) {
 
 // The measurement runs in a child process, because other tests have raised this one's peak
 // memory.
+//
+//test:full
 func TestApply_HugeTreeUnder100MiB(t *testing.T) {
 	files := inLongForm(100_000, 1_000_000)
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestApply_BoundedMemory$",

@@ -72,6 +72,7 @@ func newOutage(t *testing.T, f format) *outage {
 
 func (o *outage) file(name string) string { return filepath.Join(o.dir, name) }
 
+//test:full
 func TestResume_AfterPowerLoss(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {

@@ -208,6 +208,7 @@ func TestDebugSend_NeedsRoot(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDebugReceive_FullPool(t *testing.T) {
 	o := newOrigin(t, "")
 	must(t, btrfstest.Fill(o.share, 1, 300<<20, 300<<20, 1))

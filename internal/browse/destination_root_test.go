@@ -26,6 +26,7 @@ func (f *fixture) mountExFAT(options string) string {
 	return f.mount("mount.exfat-fuse -o " + options + " " + device + " usb >/dev/null 2>&1")
 }
 
+//test:full
 func TestRestore_WritesToExFAT(t *testing.T) {
 	for _, options := range []string{"umask=0", "umask=077", "uid=1000,umask=022"} {
 		t.Run(options, func(t *testing.T) {
@@ -69,6 +70,7 @@ func TestRestore_WritesToExFAT(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRestore_RefillsExFAT(t *testing.T) {
 	f := newFixture(t, `mkdir -p d/x:y; cd d; echo colon >a:b; echo plain >a_b; echo upper >NAME; echo lower >name
 		echo inner >x:y/file; ln -s a_b link`)
@@ -90,6 +92,7 @@ func TestRestore_RefillsExFAT(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRestore_ContinuesOnExFAT(t *testing.T) {
 	f := newFixture(t, largeFiles)
 	req := control.RestoreFile{Path: "photos/d/a", To: f.mountExFAT("umask=0") + "/a"}

@@ -10,6 +10,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestDownload_UnpacksWithRealPrograms(t *testing.T) {
 	f := newFixture(t, `mkdir d; cd d; odd=$(printf 'caf\351'); long=$(printf %0200d 0)
 		echo secret >private; chmod 600 private; setfacl -m u:1234:rw private

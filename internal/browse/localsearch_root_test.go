@@ -110,6 +110,7 @@ var searchSteps = []string{
 	`mkdir -p a/b; touch a/b/again; rm big/1200-*`,
 }
 
+//test:full
 func TestLocalSearch_EqualsWalkOfEachSnapshot(t *testing.T) {
 	l := newSearchLab(t)
 	change := func(dir string, step int) {

@@ -55,6 +55,7 @@ func startAiosmtpd(t *testing.T, dir string) (relay, submission, implicit string
 	return "smtp://127.0.0.1:" + relay, "smtp://" + account + submission, "smtps://" + account + implicit
 }
 
+//test:full
 func TestMail_RealServer(t *testing.T) {
 	dir := t.TempDir()
 	relay, submission, implicit := startAiosmtpd(t, dir)

@@ -7,6 +7,7 @@ import (
 	"time"
 )
 
+//test:full
 func TestFind_BehindFirewall(t *testing.T) {
 	for name, addresses := range map[string][]string{
 		"IPv4": {"192.168.77.1/24", "192.168.77.2/24"},

@@ -34,6 +34,7 @@ func wantNothingLeft(t *testing.T, dir string, pid int) {
 	}
 }
 
+//test:full
 func TestReceive_MeasuresAllAndCleansUp(t *testing.T) {
 	dir := t.TempDir()
 	var out, errs strings.Builder
@@ -48,10 +49,12 @@ func TestReceive_MeasuresAllAndCleansUp(t *testing.T) {
 	wantNothingLeft(t, dir, os.Getpid())
 }
 
+//test:full
 func TestTransfer_CleansUp(t *testing.T) {
 	wantRows(t, "transfer -ssh=false -mbit 1000 -runs 1 -scale 0.001 -only small-1%", " send | receive ", " btrmesh ")
 }
 
+//test:full
 func TestDelta_CleansUp(t *testing.T) {
 	wantRows(t, "delta -runs 1 -scale 0.01 -only insertions", " rsync -z ", " btrmesh --delta auto ")
 }
@@ -79,6 +82,7 @@ func wantRows(t *testing.T, line string, rows ...string) {
 	wantNothingLeft(t, dir, os.Getpid())
 }
 
+//test:full
 func TestRun_CleansUpAfterInterrupt(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "bench")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, ".").CombinedOutput(); err != nil {
@@ -118,6 +122,7 @@ func interrupt(t *testing.T, program string, line ...string) {
 	wantNothingLeft(t, dir, cmd.Process.Pid)
 }
 
+//test:full
 func TestGrowth_LeavesNothing(t *testing.T) {
 	wantRows(t, "growth -runs 1 -scale 0.001 -only files", "\nfinding a damaged file ")
 }

@@ -42,6 +42,7 @@ type badLink struct {
 	profile shaper.Profile
 }
 
+//test:full
 func TestRun_SucceedsOverBadLinks(t *testing.T) {
 	t.Parallel()
 	s := lab.NewShapedPair(t)
@@ -73,6 +74,7 @@ func disruptRun(t *testing.T, limit time.Duration, disrupt func(s *lab.ShapedPai
 	s.WantDone(run, limit)
 }
 
+//test:full
 func TestRun_SurvivesMTUBlackHole(t *testing.T) {
 	t.Parallel()
 	disruptRun(t, 3*time.Minute, func(s *lab.ShapedPair) {
@@ -91,6 +93,7 @@ func outage(d time.Duration) func(s *lab.ShapedPair) {
 	}
 }
 
+//test:full
 func TestRun_SurvivesShortOutage(t *testing.T) {
 	t.Parallel()
 	disruptRun(t, 2*time.Minute, outage(4*time.Second))
@@ -108,6 +111,7 @@ func TestRun_SurvivesTenMinuteOutage(t *testing.T) {
 	disruptRun(t, 15*time.Minute, outage(10*time.Minute))
 }
 
+//test:full
 func TestRun_SurvivesTargetAddressChange(t *testing.T) {
 	t.Parallel()
 	disruptRun(t, 3*time.Minute, func(s *lab.ShapedPair) {
@@ -117,6 +121,7 @@ func TestRun_SurvivesTargetAddressChange(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRun_SurvivesSourceAddressChange(t *testing.T) {
 	t.Parallel()
 	disruptRun(t, 3*time.Minute, func(s *lab.ShapedPair) {
@@ -141,6 +146,7 @@ func killAndResume(t *testing.T, victim func(s *lab.ShapedPair) *lab.Appliance, 
 	s.WantDone(run, 4*time.Minute)
 }
 
+//test:full
 func TestShapedLink_ResumesAfterTargetKilled(t *testing.T) {
 	t.Parallel()
 	killAndResume(t, func(s *lab.ShapedPair) *lab.Appliance { return s.B }, 0)
@@ -167,6 +173,7 @@ func TestShapedLink_ResumesAfterSourceDowntime(t *testing.T) {
 // maxResident is the limit, in bytes, on a daemon's peak memory use during four concurrent runs.
 const maxResident = 300 << 20
 
+//test:full
 func TestDaemon_BoundsMemoryWithFourRuns(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)

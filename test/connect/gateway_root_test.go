@@ -23,6 +23,7 @@ func receivedBytes(a *lab.Appliance) int64 {
 	return lab.Number(a.T, strings.Fields(counters)[0])
 }
 
+//test:full
 func TestGateway_SharesReplicateBehindEveryKindOfRouter(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -91,6 +92,7 @@ func wantRunSurvives(t *testing.T, a, b *lab.Appliance, disrupt func()) {
 	}
 }
 
+//test:full
 func TestGateway_RealRunSurvivesItsRestart(t *testing.T) {
 	t.Parallel()
 	n := lab.NewInternet(t)
@@ -105,6 +107,7 @@ func TestGateway_RealRunSurvivesItsRestart(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGateway_RealRunSurvivesTheEndOfAPunchedPath(t *testing.T) {
 	t.Parallel()
 	n := lab.NewInternet(t)
@@ -117,6 +120,7 @@ func TestGateway_RealRunSurvivesTheEndOfAPunchedPath(t *testing.T) {
 	n.WaitForPath(control.PathGateway, a, b)
 }
 
+//test:full
 func TestGateway_MemberIsUsedOnceTheHintIsFollowed(t *testing.T) {
 	t.Parallel()
 	n := lab.NewInternet(t)

@@ -15,6 +15,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestMesh_StatusAndRemovalWithFiveAppliances(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 5)

@@ -38,6 +38,7 @@ chain in { type filter hook input priority 0; iifname "eth0" ct state new drop; 
 	return a
 }
 
+//test:full
 func TestNAT_ReplicatesInBothDirections(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)

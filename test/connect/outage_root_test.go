@@ -13,6 +13,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestMesh_RecoversFromKillPartitionAndMove(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 5)
@@ -83,6 +84,7 @@ func wantMovedFound(t *testing.T, l *lab.Lab, d *lab.Appliance) {
 	t.Logf("found at its new address within %v", healed.Round(time.Millisecond))
 }
 
+//test:full
 func TestMesh_StaysOnlineWithPacketLoss(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 5)
@@ -92,6 +94,7 @@ func TestMesh_StaysOnlineWithPacketLoss(t *testing.T) {
 	l.WantOnlineFor(lab.Lasting(20*time.Second, time.Minute))
 }
 
+//test:full
 func TestMesh_StaysOnlineDuringTransfers(t *testing.T) {
 	l := lab.NewMesh(t, 4)
 	senders := []*lab.Appliance{l.Nodes[0], l.Nodes[2]}

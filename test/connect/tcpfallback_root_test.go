@@ -14,6 +14,8 @@ import (
 
 // UDP is dropped at the receiver, so the sender sees no error. The connection must fall back to TCP, and
 // return to UDP once that works again.
+//
+//test:full
 func TestMesh_FallsBackToTCP(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)

@@ -80,6 +80,7 @@ func TestFailback_ReturnsAPartInsideAReadOnlySnapshot(t *testing.T) {
 	a.WantInPool("photos/snap/f", "old")
 }
 
+//test:full
 func TestFailback_ReturnsPartsThatAnEarlierReleaseDoesNotList(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

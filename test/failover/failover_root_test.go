@@ -15,6 +15,8 @@ import (
 
 // The source dies, and its replica is promoted and modified. The source then returns with unsent changes
 // of its own. Failback must send only the difference and preserve those changes.
+//
+//test:full
 func TestFailover_FailsBackIncrementally(t *testing.T) {
 	a, b, old := lab.TwoPaired(t)
 	lab.Mutate(t, old, 1, 500)
@@ -65,6 +67,7 @@ func TestFailover_FailsBackIncrementally(t *testing.T) {
 	}
 }
 
+//test:full
 func TestReplica_CascadesToThirdAppliance(t *testing.T) {
 	l := lab.NewMesh(t, 3)
 	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]

@@ -55,6 +55,7 @@ func wantHealthy(r *lab.Reader, source *lab.Appliance, content string) {
 	lab.WantShares("safe"+strings.Repeat(" safe", len(r.Parts)), source, r.B)
 }
 
+//test:full
 func TestManual_Files(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
@@ -85,6 +86,7 @@ func TestManual_Files(t *testing.T) {
 	wantPhoto(r, r.B, ".", "first")
 }
 
+//test:full
 func TestManual_Restoring(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
@@ -103,6 +105,7 @@ func TestManual_Restoring(t *testing.T) {
 	r.Follow("restoring.md", "Repair a replica")
 }
 
+//test:full
 func TestManual_Failover(t *testing.T) {
 	t.Parallel()
 	for name, failOver := range map[string]func(*lab.Reader){
@@ -135,6 +138,8 @@ func TestManual_Failover(t *testing.T) {
 
 // The commands for single replicas swap subvolumes. After the first round, the parts of the share are themselves
 // made from snapshots.
+//
+//test:full
 func TestPromote_NoticeDeletesOldShare(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t, "raw/2026")

@@ -49,6 +49,7 @@ func wantUnharmed(r *lab.Reader, a *lab.Appliance, before btrfstest.Tree) {
 	wantTree(r, a, "photos", "first")
 }
 
+//test:full
 func TestGuide_Ransomware(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
@@ -60,6 +61,7 @@ func TestGuide_Ransomware(t *testing.T) {
 	wantHealthy(r, r.A, "second")
 }
 
+//test:full
 func TestGuide_RansomwareOnTheNAS(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
@@ -71,6 +73,7 @@ func TestGuide_RansomwareOnTheNAS(t *testing.T) {
 	wantHealthy(r, r.C, "second")
 }
 
+//test:full
 func TestGuide_LostNAS(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
@@ -89,6 +92,7 @@ func TestGuide_LostNAS(t *testing.T) {
 	wantHealthy(r, r.C, "fourth")
 }
 
+//test:full
 func TestGuide_LostDiskWithAVaultSendsOnlyChanges(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucketReader(t) // the vault has the later snapshots of the same files
@@ -127,6 +131,7 @@ func newBucketReader(t *testing.T) (*lab.Reader, *s3test.Server) {
 	return r, server
 }
 
+//test:full
 func TestGuide_S3And321(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucketReader(t)
@@ -142,6 +147,7 @@ func TestGuide_S3And321(t *testing.T) {
 	lab.WantCheapIncrement(t, r.C, "photos-cloud")
 }
 
+//test:full
 func TestGuide_RansomwareEmptiesTheBucket(t *testing.T) {
 	t.Parallel()
 	r, server := newBucketReader(t)
@@ -171,6 +177,7 @@ func unmount(a *lab.Appliance, path string) {
 	a.Eventually(lab.Patience, path+" is unmounted", func() bool { return syscall.Unmount(path, 0) == nil })
 }
 
+//test:full
 func TestGuide_USBPools(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
@@ -201,6 +208,7 @@ func TestGuide_USBPools(t *testing.T) {
 	wantTree(r, a, "check", "second")
 }
 
+//test:full
 func TestGuide_USBVaults(t *testing.T) {
 	t.Parallel()
 	red, blue := lab.NewDisk(t), lab.NewDisk(t)

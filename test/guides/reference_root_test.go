@@ -25,6 +25,7 @@ func mockServices(p *lab.Player, a *lab.Appliance) {
 	}
 }
 
+//test:full
 func TestReference_Examples(t *testing.T) {
 	t.Parallel()
 	for _, s := range lab.ReadScripts(t, "reference/*") {
@@ -38,6 +39,8 @@ func TestReference_Examples(t *testing.T) {
 }
 
 // The demo runs alone, because its mount namespace would keep the disks of other tests mounted.
+//
+//test:full
 func TestReference_Demo(t *testing.T) {
 	lab.NewPlayer(t, lab.ReadScripts(t, "demo")[0], lab.Program(t)).Play()
 }

@@ -9,6 +9,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestManual_Settings(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)

@@ -71,6 +71,7 @@ func TestManual_Tutorial(t *testing.T) {
 	r.Follow("monitoring.md", "Snooze alerts")
 }
 
+//test:full
 func TestManual_TwoHomes(t *testing.T) {
 	t.Parallel()
 	const page = "guides/two-homes.md"
@@ -143,6 +144,7 @@ func linkLikeTailscale(a, b *lab.Appliance) {
 	}
 }
 
+//test:full
 func TestManual_Space(t *testing.T) {
 	t.Parallel()
 	const page = "guides/space.md"
@@ -218,6 +220,7 @@ func btrbkOf(r *lab.Reader, page string) (run func()) {
 	return func() { lab.MustRun(r.T, "btrbk", "--config", path, "run") }
 }
 
+//test:full
 func TestManual_FromBtrbk(t *testing.T) {
 	t.Parallel()
 	const page, size = "guides/from-btrbk.md", 32 << 20

@@ -14,6 +14,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestManual_FriendAndGateway(t *testing.T) {
 	t.Parallel()
 	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b", "nas-c", "nas-new", "nas-spare"))

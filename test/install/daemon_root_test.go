@@ -85,6 +85,7 @@ func (n *service) run(t *testing.T, args ...string) (stdout, stderr string, code
 	return client.Run(args...)
 }
 
+//test:full
 func TestDaemon_ServesUntilSIGTERM(t *testing.T) {
 	n := newService(t)
 	n.start(t)

@@ -16,6 +16,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestCLI_ReportsUserErrors(t *testing.T) {
 	l := lab.New(t, "nas-a", "nas-b", "nas-c")
 	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
@@ -133,6 +134,7 @@ func wantStartFailure(t *testing.T, a *lab.Appliance, code int, text string) {
 	}
 }
 
+//test:full
 func TestRun_FullTargetRefusesWithoutLeftovers(t *testing.T) {
 	l := lab.NewWithPoolSize(t, 512<<20, "nas-b")
 	small := l.Nodes[0]

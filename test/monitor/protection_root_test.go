@@ -37,6 +37,7 @@ func TestProtection_ReplicaDeletedOrModifiedOnDisk(t *testing.T) {
 	lab.WantShares("no_copy", a, b)
 }
 
+//test:full
 func TestProtection_PreviousReleaseAsPeer(t *testing.T) {
 	t.Parallel()
 	for _, r := range lab.Releases() {

@@ -58,6 +58,7 @@ func TestGuard_HintsRestoreTheShareAfterAnAttack(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 	for _, c := range []struct{ options, problems, named string }{
 		{"compress=no", "|||damaged|damaged|", "before"},
@@ -98,6 +99,7 @@ func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRepair_ScheduledVerificationRepairs(t *testing.T) {
 	t.Parallel() // it waits for the daemon's next check
 	f := lab.NewFileLab(t, lab.PoolSize)
@@ -133,6 +135,7 @@ func TestRepair_SourceDamageHintsRestoreTheFile(t *testing.T) {
 	lab.WantEqual(f.A, f.B, "photos-nas-b", "photos")
 }
 
+//test:full
 func TestRelease_SourceIsGuardedAndRepairsAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

@@ -34,6 +34,7 @@ func TestPoolAllow_KeepsOmittedLimits(t *testing.T) {
 	}
 }
 
+//test:full
 func TestGrant_OlderTargetNeedsNestedSubvolumeListed(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

@@ -14,6 +14,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestPolicy_KeepsTwoCopiesOfATree(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 4)
@@ -41,6 +42,7 @@ func TestPolicy_KeepsTwoCopiesOfATree(t *testing.T) {
 	d.WantSameTree("restored", a)
 }
 
+//test:full
 func TestSet_StaysWholeThroughRetentionRestoreAndHandover(t *testing.T) {
 	t.Parallel()
 	l, a, b := lab.NewTreeLab(t, 2)

@@ -26,6 +26,8 @@ type removablePool struct {
 }
 
 // The daemons must recover from every disk fault without a restart.
+//
+//test:full
 func TestPool_RecoversFromDiskFaults(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

@@ -71,6 +71,7 @@ func TestRollback_UnchangedShareIsNotSentAgain(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSourceDamage_EndsOnceTheFileIsRestored(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	marker := []byte("on the disk of the source ")

@@ -29,6 +29,7 @@ func wantFreed(a *lab.Appliance, option control.SpaceOption, action string, marg
 	}
 }
 
+//test:full
 func TestSpace_EstimatesMatchTheSpaceThatIsFreed(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)
@@ -62,6 +63,7 @@ func TestSpace_EstimatesMatchTheSpaceThatIsFreed(t *testing.T) {
 	wantFreed(b, pool.Uses[0].Options[0], "delete_replica", pool.MarginBytes)
 }
 
+//test:full
 func TestSpace_HintForAFullTargetMakesTheRunFit(t *testing.T) {
 	t.Parallel()
 	l := lab.NewWithPoolSize(t, 512<<20, "nas-a", "nas-b")
@@ -92,6 +94,7 @@ func TestSpace_HintForAFullTargetMakesTheRunFit(t *testing.T) {
 	lab.MustRun(t, "cmp", filepath.Join(photos, "video"), filepath.Join(b.Newest("nas-a", "photos"), "video"))
 }
 
+//test:full
 func TestPurge_RemovesEverythingButTheShares(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)

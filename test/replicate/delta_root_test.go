@@ -59,6 +59,7 @@ func TestDelta_FollowsTaskSetting(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDelta_ReachesPreviousRelease(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

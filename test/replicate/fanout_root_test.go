@@ -35,6 +35,7 @@ func twoTargets(t *testing.T) (l *lab.Lab, share string, tasks []string) {
 	return l, share, tasks
 }
 
+//test:full
 func TestFanout_SharesSnapshotAndStream(t *testing.T) {
 	l, share, tasks := twoTargets(t)
 	a := l.Nodes[0]

@@ -15,6 +15,8 @@ import (
 )
 
 // The target keeps its state on the pool, which is full before the run begins.
+//
+//test:full
 func TestFullStateDisk_TargetRespondsAndRecovers(t *testing.T) {
 	l := lab.NewWithPoolSize(t, 1<<30, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
@@ -62,6 +64,8 @@ func TestFullStateDisk_TargetRespondsAndRecovers(t *testing.T) {
 }
 
 // A source that cannot record a run must not start it, and must report the reason.
+//
+//test:full
 func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 	t.Parallel()
 	l := lab.NewWithPoolSize(t, 1<<30, "nas-a", "nas-b")

@@ -31,6 +31,7 @@ func releasePair(t *testing.T, old string) (a, b *lab.Appliance, share string) {
 	return a, b, share
 }
 
+//test:full
 func TestFirstRun_FindsBaseBehindManySnapshots(t *testing.T) {
 	for name, old := range map[string]string{"current target": "", "released target": "nas-b"} {
 		t.Run(name, func(t *testing.T) {
@@ -51,6 +52,7 @@ func TestFirstRun_FindsBaseBehindManySnapshots(t *testing.T) {
 	}
 }
 
+//test:full
 func TestVerify_PagesThroughReleasedSource(t *testing.T) {
 	a, b, share := releasePair(t, "nas-a")
 	for i := range 5000 {
@@ -68,6 +70,7 @@ func TestVerify_PagesThroughReleasedSource(t *testing.T) {
 	b.Refuses(1, "last: cannot be read on the target", "replica", "verify", "photos@nas-a", "--deep")
 }
 
+//test:full
 func TestQuota_CountsDataOfPrunedStreams(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	b.Must("pool", "allow", "tank", "nas-a", "--quota", "20M")

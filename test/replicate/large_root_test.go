@@ -17,6 +17,8 @@ import (
 
 // An idle appliance must use few resources, even with many tasks and a long history. The documented CPU
 // limit needs an idle machine, so only test/run -long enforces it.
+//
+//test:full
 func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
 	tasks, rows := lab.InLongForm(10, 200), lab.InLongForm(500, 5000)
 	names := []string{"nas-a", "nas-b"}

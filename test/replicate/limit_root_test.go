@@ -10,6 +10,8 @@ import (
 )
 
 // Only the upper bound is tested, because a busy machine cannot violate it.
+//
+//test:full
 func TestBandwidthLimit_HoldsUntilLifted(t *testing.T) {
 	t.Parallel()
 	const limit, burst = 512 << 10, 1 << 20

@@ -23,6 +23,7 @@ func useSubvolumeAsPool(a *lab.Appliance) {
 	})
 }
 
+//test:full
 func TestPoolRollback_ReplicationRecovers(t *testing.T) {
 	const (
 		task      = "photos-nas-b"

@@ -30,6 +30,7 @@ func writeAndLosePower(d *lab.Disk, mount, file string, content []byte) {
 	lab.MustRun(d.T, "mount", "-o", "noatime", d.Device, mount)
 }
 
+//test:full
 func TestPowerFailure_EarlierSnapshotDoesNotStandInForReplayedWrites(t *testing.T) {
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]

@@ -87,6 +87,7 @@ func awaitCopies(a *lab.Appliance, tasks int) {
 	})
 }
 
+//test:full
 func TestRelatives_TakeTheSpaceOfTheSource(t *testing.T) {
 	t.Parallel()
 	for name, readOnly := range map[string]bool{"image with a task": false, "read-only image": true} {
@@ -148,6 +149,7 @@ func TestRelatives_UnknownDamageLeadsToPlainData(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRelatives_InterruptedFirstCopyResumes(t *testing.T) {
 	t.Parallel()
 	for name, base := range map[string]string{"parent": "photos", "clone source": "sibling"} {
@@ -208,6 +210,7 @@ func replicaSidecar(a *lab.Appliance, share string) (s receive.Sidecar) {
 	return s
 }
 
+//test:full
 func TestRelease_TargetGetsRelativesInFull(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

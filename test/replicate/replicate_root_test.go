@@ -124,10 +124,12 @@ func killMidRun(t *testing.T, victim func(a, b *lab.Appliance) *lab.Appliance) {
 	}
 }
 
+//test:full
 func TestRun_KilledTargetLeavesNothingVisible(t *testing.T) {
 	killMidRun(t, func(_, b *lab.Appliance) *lab.Appliance { return b })
 }
 
+//test:full
 func TestRun_KilledSourceLeavesNothingVisible(t *testing.T) {
 	killMidRun(t, func(a, _ *lab.Appliance) *lab.Appliance { return a })
 }
@@ -156,10 +158,12 @@ func cutAfterCheckpoint(t *testing.T, victim func(a, b *lab.Appliance) *lab.Appl
 	lab.Outcomes(a, b, "photos-nas-b", "photos@nas-a")
 }
 
+//test:full
 func TestRun_ResumesAfterTargetKilled(t *testing.T) {
 	cutAfterCheckpoint(t, func(_, b *lab.Appliance) *lab.Appliance { return b })
 }
 
+//test:full
 func TestRun_ResumesAfterSourceKilled(t *testing.T) {
 	cutAfterCheckpoint(t, func(a, _ *lab.Appliance) *lab.Appliance { return a })
 }

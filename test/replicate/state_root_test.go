@@ -14,6 +14,8 @@ import (
 )
 
 // The stores of both the source and the target are corrupted while their daemons are stopped.
+//
+//test:full
 func TestState_RunIsIncrementalAfterCorruption(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	const size = 4 << 20

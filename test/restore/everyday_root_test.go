@@ -90,6 +90,7 @@ func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 	f.WantText("raw/s", "unsent")
 }
 
+//test:full
 func TestRestore_FolderAfterRollbackAndUndo(t *testing.T) {
 	f := lab.NewFileLab(t, 1<<30)
 	wantFiles := func(want string) {

@@ -131,6 +131,7 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFileRestore_ReproducesTree(t *testing.T) {
 	t.Parallel()
 	f := lab.NewFileLab(t, lab.PoolSize)
@@ -207,6 +208,7 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFile_NamesReleasedTargetAsNotSearched(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

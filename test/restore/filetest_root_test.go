@@ -64,6 +64,8 @@ func TestFileTest_RestoresFromTheCopyAndOverwritesNothing(t *testing.T) {
 }
 
 // The holder runs eca60df, which knows neither kept files nor limits for restores.
+//
+//test:full
 func TestFileRestore_ContinuesAfterCrash(t *testing.T) {
 	l := lab.New(t, "nas-a", "nas-b")
 	f := &lab.FileLab{Tb: t, A: l.Nodes[0], B: l.Nodes[1], Share: l.Nodes[0].Share("photos")}

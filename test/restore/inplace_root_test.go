@@ -101,6 +101,7 @@ func (k killer) complete(name string, args ...string) {
 	k.took[name] = time.Since(began)
 }
 
+//test:full
 func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	t.Parallel()
 	a, b, mount := newInPlaceLab(t)
@@ -127,6 +128,7 @@ func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFailback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	t.Parallel()
 	a, b, mount := newInPlaceLab(t)
@@ -157,6 +159,7 @@ func sentSince(a *lab.Appliance, task string, number uint64) (bytes int64) {
 	return bytes
 }
 
+//test:full
 func TestRollback_AfterRansomwareSendsAlmostNothing(t *testing.T) {
 	t.Parallel()
 	for name, laterRuns := range map[string]int{"local snapshot": 0, "fetched snapshot": 3} {
@@ -208,6 +211,7 @@ func TestRollback_AfterRansomwareSendsAlmostNothing(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFailback_SendsNothingBackThatTheTargetWrote(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)
@@ -252,6 +256,8 @@ func TestRollback_StopsForAnOpenWriter(t *testing.T) {
 }
 
 // The outer subvolume does not change between the first alarm and the second.
+//
+//test:full
 func TestRollback_BeforeTwoAlarmsChangesNothingWhenRepeated(t *testing.T) {
 	t.Parallel()
 	a, _, mount := newInPlaceLab(t)

@@ -15,6 +15,8 @@ import (
 )
 
 // Incus makes such a tree when it snapshots a container that has subvolumes of its own.
+//
+//test:full
 func TestRestore_PlacesPartsInsideAReadOnlySnapshot(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 3)
@@ -114,6 +116,7 @@ func TestRepair_OnARelayLeavesTheSourceHealthy(t *testing.T) {
 	lab.MustRun(t, "cmp", a.Pool.Path()+"/photos/f1", c.Pool.Path()+"/copy/f1")
 }
 
+//test:full
 func TestUpgrade_RestoresNamedSnapshotWithSeparatelyCopiedPart(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

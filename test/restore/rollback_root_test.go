@@ -23,6 +23,7 @@ func reconcile(a *lab.Appliance) {
 	a.Must("policy", "enable", "everything")
 }
 
+//test:full
 func TestPolicy_RollbackWithRunsBetweenTheSteps(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)
@@ -121,6 +122,7 @@ func whileSaving(a *lab.Appliance, label string, do func()) {
 	}
 }
 
+//test:full
 func TestRollback_LosesNothingThatAClientSavesMeanwhile(t *testing.T) {
 	t.Parallel()
 	a, b, mount := newInPlaceLab(t)

@@ -67,6 +67,7 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 	wantSalvaged(a, "by-task", restore...)
 }
 
+//test:full
 func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b", "nas-c")
@@ -151,6 +152,7 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 	b.InPool(`test $(cat lacking/dir/raw/file) = raw; touch lacking/dir/raw/year/usable`)
 }
 
+//test:full
 func TestRestore_FetchesFromEachRelease(t *testing.T) {
 	for _, old := range lab.Releases() {
 		t.Run(old.Commit, func(t *testing.T) {

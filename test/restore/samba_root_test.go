@@ -67,6 +67,7 @@ func startSamba(a *lab.Appliance, dir, shares string) func(share, command string
 	}
 }
 
+//test:full
 func TestSamba_ServesPreviousVersions(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	root := t.TempDir()

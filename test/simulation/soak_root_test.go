@@ -39,6 +39,7 @@ type soak struct {
 
 const soakTask, soakReplica = "photos-nas-b", "photos@nas-a"
 
+//test:full
 func TestSoak_RecoversFromRandomKills(t *testing.T) {
 	kills := cmp.Or(*soakKills, lab.InLongForm(20, 2000))
 	seed := cmp.Or(*soakSeed, rand.Uint64())

@@ -152,6 +152,7 @@ func (h markedHistory) wantRestorable(holder *lab.Appliance) {
 	}
 }
 
+//test:full
 func TestUpgrade_KeepsPinsAlarmDamageAndHolders(t *testing.T) {
 	t.Parallel()
 	lab.ForReleasesSince(t, lab.ReleaseEca60df, upgradeMarkedHistory)
@@ -233,6 +234,7 @@ func storeAlert(a *lab.Appliance) {
 	}
 }
 
+//test:full
 func TestDowngrade_OldReleaseHonoursNewPins(t *testing.T) {
 	t.Parallel()
 	lab.ForReleasesSince(t, lab.ReleaseEca60df, downgradeWithPins)
@@ -269,6 +271,8 @@ func downgradeWithPins(t *testing.T, old lab.Release) {
 }
 
 // In each script, a release stores something, and the current code then uses it.
+//
+//test:full
 func TestUpgrade_UsesStoredData(t *testing.T) {
 	t.Parallel()
 	for _, s := range lab.ReadScripts(t, "upgrade/*") {

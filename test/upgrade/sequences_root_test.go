@@ -14,6 +14,8 @@ import (
 var currentRelease = flag.String("sequences.current", "", "let this `release` play the current code in TestSequences")
 
 // TestSequences runs the same commands on a release and on the current code, and compares their results.
+//
+//test:full
 func TestSequences(t *testing.T) {
 	t.Parallel()
 	current := lab.Program(t)

@@ -9,6 +9,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 	t.Parallel()
 	for _, r := range lab.Releases() {
@@ -35,6 +36,7 @@ func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 	}
 }
 
+//test:full
 func TestUpgrade_ResumesInterruptedRun(t *testing.T) {
 	t.Parallel()
 	for _, r := range lab.Releases() {

@@ -73,6 +73,7 @@ func readAll(t *testing.T, dirs ...string) (all []byte) {
 	return all
 }
 
+//test:full
 func TestOutsiders_SeeNoNamesAndNoContents(t *testing.T) {
 	t.Parallel()
 	n := lab.NewInternet(t)
@@ -148,6 +149,7 @@ func startRclone(t *testing.T, options ...string) string {
 
 var loopbackAddress = regexp.MustCompile(`127\.0\.0\.1:[1-9]\d*\b`)
 
+//test:full
 func TestREST_StockServerKeepsTheContractOfABackend(t *testing.T) {
 	t.Parallel()
 	address := startRclone(t)
@@ -165,6 +167,7 @@ func TestREST_StockServerKeepsTheContractOfABackend(t *testing.T) {
 	})
 }
 
+//test:full
 func TestREST_VaultOnAStockServerRecovers(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

@@ -12,6 +12,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestVault_BucketSurvivesKillsOfARunAndARecovery(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")

@@ -34,8 +34,11 @@ func newTestEnv(t *testing.T) testEnv {
 	must(t, err)
 	t.Cleanup(func() { must(t, os.Remove(temporary)) })
 	s := testEnv{program: filepath.Join(t.TempDir(), "btrmesh"), temporary: temporary}
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", s.program,
-		"btrmesh/cmd/btrmesh").CombinedOutput(); err != nil {
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", s.program, "btrmesh/cmd/btrmesh")
+	if built := os.Getenv("BTRMESH_TEST_PROGRAM"); built != "" { // by test/run
+		build = exec.CommandContext(t.Context(), "cp", built, s.program)
+	}
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	t.Cleanup(func() { s.wantNothingLeft(t) })
@@ -143,6 +146,7 @@ func readUntil(t *testing.T, out io.Reader, part string) {
 	t.Fatalf("no %q in:\n%s", part, strings.Join(all, "\n"))
 }
 
+//test:full
 func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 	s := newTestEnv(t)
 	out, err := s.demo(t, "--once", "--from", sampleTree(t)).Output()
@@ -161,6 +165,7 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 	s.wantNothingLeft(t)
 }
 
+//test:full
 func TestDemo_WaitsForInterrupt(t *testing.T) {
 	s := newTestEnv(t)
 	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
@@ -176,6 +181,7 @@ func TestDemo_WaitsForInterrupt(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDemo_CleansUpAfterInterrupt(t *testing.T) {
 	s := newTestEnv(t)
 	for _, part := range []string{"Copying", "1. ", "nas-b$ btrmesh pair join", "nas-a$ btrmesh sync", "nas-a$ btrmesh rollback"} {
@@ -192,6 +198,7 @@ func TestDemo_CleansUpAfterInterrupt(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDemo_CleansUpAfterClosedPipe(t *testing.T) {
 	s := newTestEnv(t)
 	c := s.demo(t, "--from", sampleTree(t))
@@ -203,6 +210,7 @@ func TestDemo_CleansUpAfterClosedPipe(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDemo_FailsWhenDaemonDies(t *testing.T) {
 	s := newTestEnv(t)
 	c := s.demo(t, "--from", sampleTree(t))
@@ -222,6 +230,7 @@ func TestDemo_FailsWhenDaemonDies(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDemo_KillStopsDaemons(t *testing.T) {
 	s := newTestEnv(t)
 	c := s.demo(t, "--from", sampleTree(t))
@@ -246,6 +255,7 @@ func TestDemo_KillStopsDaemons(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDemo_KeepPreservesFiles(t *testing.T) {
 	s := newTestEnv(t)
 	dir := filepath.Join(t.TempDir(), "kept")
@@ -267,6 +277,7 @@ func TestDemo_KeepPreservesFiles(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDemo_ReportsMissingLoopDevices(t *testing.T) {
 	if _, err := os.Stat("/dev/loop-control"); errors.Is(err, fs.ErrNotExist) {
 		t.Fatal("this machine has no loop devices")

@@ -151,6 +151,7 @@ func TestRestic_AcceptsEveryStateOfPrune(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPrune_OnFullFileSystem(t *testing.T) {
 	for _, kind := range []string{"tmpfs", "ext4", "btrfs"} {
 		t.Run(kind, func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/vault/s3/s3test"
 )
 
+//test:full
 func TestRealServer_Unversioned(t *testing.T) {
 	t.Parallel()
 	server := s3test.StartReal(t, s3test.Options{})
@@ -37,6 +38,7 @@ func TestRealServer_Unversioned(t *testing.T) {
 	expectError(t, err, fs.ErrNotExist, "")
 }
 
+//test:full
 func TestRealServer_Versioned(t *testing.T) {
 	t.Parallel()
 	server := s3test.StartReal(t, versioned)
@@ -64,6 +66,7 @@ func TestRealServer_Versioned(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRealServer_Locked(t *testing.T) {
 	t.Parallel()
 	options := s3test.Options{Lock: s3.LockCompliance, LockDays: 2, Restricted: true}
