@@ -91,6 +91,7 @@ var layers = map[string][]string{
 	"btrfs/receive":    {"btrfs", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
 	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
 	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper"},
+	"test/drills":      {"btrfs/image", "test/internal/daemon"},
 	"test/journal":     {},
 	"test/shaper":      {},
 	"test":             {},

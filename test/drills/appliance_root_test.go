@@ -1,0 +1,156 @@
+//go:build root
+
+package drills
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"btrmesh/test/internal/daemon"
+)
+
+// An appliance is a daemon with the pool tank and one USB port.
+type appliance struct {
+	lab     *lab
+	name    string
+	address string
+	tank    *disk
+	config  daemon.Config
+	process *daemon.Process // nil while it is off
+	hanging bool
+}
+
+// newAppliance starts an appliance with an empty tank. usbPools names the pool that it expects in its USB port, if any.
+func (l *lab) newAppliance(name string, usbPools ...string) *appliance {
+	return l.newApplianceWith(l.newDisk("tank"), name, usbPools...)
+}
+
+func (l *lab) newApplianceWith(tank *disk, name string, usbPools ...string) *appliance {
+	a := &appliance{lab: l, name: name, address: fmt.Sprintf("%s.%d", l.subnet, len(l.appliances)+1), tank: tank}
+	a.config = daemon.Config{
+		Program: l.program,
+		Name:    name,
+		Dir:     l.newDir(name + "."),
+		Listen:  a.address + ":7945",
+		Flags:   []string{"--discover", "off"},
+	}
+	a.tank.plug(a.path(""))
+	a.config.Pools = []string{"tank=" + a.tank.dir}
+	for _, pool := range usbPools {
+		a.config.Pools = append(a.config.Pools, pool+"="+a.usbPort())
+	}
+	l.must(os.WriteFile(a.config.ConfigFile(), []byte("[web]\nlisten = \"off\"\n"), 0o640)) // all would want the same port
+	l.appliances = append(l.appliances, a)
+	a.start()
+	return a
+}
+
+// path returns the path of a share or file in the tank.
+func (a *appliance) path(name string) string { return filepath.Join(a.config.Dir, "tank", name) }
+
+func (a *appliance) usbPort() string { return filepath.Join(a.config.Dir, "usb") }
+
+func (a *appliance) isRunning() bool { return a.process != nil && !a.hanging }
+
+// start makes the appliance answer, whether it is off or hangs.
+func (a *appliance) start() {
+	a.lab.note("%s is on", a.name)
+	if a.process != nil {
+		a.lab.must(a.process.Signal(syscall.SIGCONT))
+		a.hanging = false
+		return
+	}
+	process, err := daemon.Start(a.lab.t.Context(), a.config)
+	a.lab.must(err)
+	a.process = process
+}
+
+func (a *appliance) hang() {
+	a.lab.note("%s hangs", a.name)
+	a.lab.must(a.process.Signal(syscall.SIGSTOP))
+	a.hanging = true
+}
+
+func (a *appliance) shutDown() { a.stop(syscall.SIGTERM) }
+
+func (a *appliance) kill() { a.stop(syscall.SIGKILL) }
+
+func (a *appliance) stop(sig syscall.Signal) {
+	if a.process == nil {
+		return
+	}
+	a.process.Stop(sig)
+	a.lab.note("%s is off (%s)", a.name, sig)
+	a.process = nil
+	a.hanging = false
+}
+
+// destroy loses the appliance and its tank. A USB disk survives.
+func (a *appliance) destroy() {
+	a.kill()
+	a.tank.destroy()
+}
+
+// A result is the outcome of a btrmesh command.
+type result struct {
+	appliance      *appliance
+	args           []string
+	stdout, stderr string
+	exit           int
+}
+
+func (r result) ok() bool { return r.exit == 0 }
+
+func (r result) output() string { return r.stdout + r.stderr }
+
+func (r result) String() string {
+	return fmt.Sprintf("%s$ btrmesh %s (exit %d)\n%s", r.appliance.name, strings.Join(r.args, " "), r.exit, strings.TrimSpace(r.output()))
+}
+
+// execute runs a command. It confirms every question, and types the recovery key if asked.
+func (a *appliance) execute(args ...string) result {
+	ctx, cancel := context.WithTimeout(a.lab.t.Context(), hangTimeout)
+	defer cancel()
+	global := []string{"--socket", a.config.Socket(), "--timeout", hangTimeout.String(), "--yes"}
+	cmd := exec.CommandContext(ctx, a.lab.program, slices.Concat(global, args)...)
+	if key, err := os.ReadFile(a.lab.keyFile()); err == nil {
+		cmd.Stdin = strings.NewReader(string(key))
+	}
+	var stdout, stderr strings.Builder
+	cmd.Dir = a.config.Dir
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	err := cmd.Run()
+	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
+		a.lab.must(err)
+	}
+	r := result{appliance: a, args: args, stdout: stdout.String(), stderr: stderr.String(), exit: cmd.ProcessState.ExitCode()}
+	if ctx.Err() != nil {
+		a.lab.t.Fatalf("a command hangs: %s", r)
+	}
+	return r
+}
+
+// run runs a command and adds it to the transcript.
+func (a *appliance) run(args ...string) result {
+	r := a.execute(args...)
+	a.lab.note("%s", r)
+	return r
+}
+
+// mustRun runs a command without which the drill cannot continue.
+func (a *appliance) mustRun(args ...string) result {
+	a.lab.t.Helper()
+	r := a.run(args...)
+	if !r.ok() {
+		a.lab.t.Fatal(r)
+	}
+	return r
+}

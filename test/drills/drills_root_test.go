@@ -1,0 +1,116 @@
+//go:build root
+
+package drills
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/test/internal/daemon"
+)
+
+var (
+	release  = flag.String("drills.release", "", "test this `commit` instead of the working tree, and ignore the known failures")
+	patience = flag.Duration("drills.patience", 2*time.Minute, "how long the owner waits for an alarm to appear or a warning to end")
+)
+
+func TestDrills(t *testing.T) { runDrills(t, defaultDrills) }
+
+//test:full
+func TestDrills_More(t *testing.T) { runDrills(t, fullDrills) }
+
+//test:long
+func TestDrills_Rest(t *testing.T) { runDrills(t, longDrills()) }
+
+func runDrills(t *testing.T, drills []combination) {
+	t.Helper()
+	program, err := buildProgram(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range drills {
+		t.Run(c.String(), func(t *testing.T) {
+			t.Parallel()
+			d := &drill{lab: newLab(t, program), found: findings{}, pasted: map[*appliance][]string{}}
+			if *release == "" {
+				d.known = knownFailuresOf(c)
+			}
+			d.perform(c)
+			faults, surprises := judge(d.found, d.known)
+			if len(surprises) > 0 {
+				t.Fatal(strings.Join(surprises, "\n"))
+			}
+			if len(faults) > 0 {
+				t.Skip("known failure: " + strings.Join(faults, " "))
+			}
+		})
+	}
+}
+
+func buildProgram(ctx context.Context) (string, error) {
+	if *release != "" {
+		return daemon.BuildRelease(ctx, *release)
+	}
+	return daemon.Build(ctx)
+}
+
+// A drill is one owner's equipment, files and experience.
+type drill struct {
+	*lab
+
+	source  *appliance // where the shares belong
+	live    *appliance // where the clients work; it differs from source after a failover
+	places  []*place
+	relayed []string // the shares for which the owner has added a relay task
+
+	subvolumes []*subvolume
+	saved      int // the number of files so far, which makes their names unique
+
+	absent  *place      // away or hanging until the owner needs it
+	disturb disturbance // nil if commands run undisturbed
+
+	outputs []result                // of the owner's commands
+	pasted  map[*appliance][]string // hints, by the appliance on which they ran
+
+	known map[check]knownFailure
+	found findings
+}
+
+func (d *drill) perform(c combination) {
+	d.note("set-up: %s", c.setup)
+	setupScripts[c.setup](d)
+	d.work()
+	d.syncEverywhere()
+
+	d.note("twist: %s", c.twist)
+	script := twistScripts[c.twist]
+	if script.before != nil {
+		script.before(d)
+	}
+	d.passTime()
+	if script.during != nil {
+		script.during(d)
+	}
+	d.work()
+
+	d.note("trouble: %s", c.trouble)
+	troubleScripts[c.trouble](d)
+	d.disturb = nil
+	d.bringBack()
+
+	d.note("checks")
+	d.runChecks()
+}
+
+// fail records the failure of a check. The drill continues, so that the other checks apply too.
+func (d *drill) fail(c check, format string, args ...any) {
+	message := fmt.Sprintf(format, args...)
+	d.note("FAILED %s: %s", c, message)
+	if d.found[c] == "" {
+		d.found[c] = message
+	}
+}

@@ -1,0 +1,86 @@
+//go:build root
+
+package drills
+
+// The scripts in this file follow docs/failover.md.
+
+func (d *drill) failBackAndCleanUp() {
+	if !d.failOverAndBack() {
+		return
+	}
+	d.deletePromotedShares()
+	for _, r := range d.source.replicas() {
+		if r.Source == d.target().name {
+			d.do(d.source, "replica", "delete", r.Address)
+		}
+	}
+}
+
+func (d *drill) failOverAndBack() bool {
+	d.source.kill()
+	failedOver := d.failOver()
+	d.switchOn(d.source)
+	return failedOver && d.failBack()
+}
+
+// undoFailover tries a failover while the clients stay on the source.
+func (d *drill) undoFailover() {
+	d.do(d.target(), "failover", "--all", "--from", d.source.name)
+	d.work()
+	d.sync()
+	d.deletePromotedShares()
+}
+
+func (d *drill) failBackToSuccessor() {
+	d.source.destroy()
+	d.writeOffLosses()
+	d.failOver()
+	d.replaceSource()
+	d.do(d.source, "recover")
+	if d.failBack() {
+		d.recoverVaults()
+	}
+}
+
+func (d *drill) moveAndReturn() {
+	d.do(d.source, "pool", "allow", "tank", d.target().name)
+	if d.do(d.source, "handover", "--all", "--to", d.target().name) && d.failOver() {
+		d.sync()
+		d.failBack()
+	}
+}
+
+// failOver moves the clients to the target, and reports whether that succeeded.
+func (d *drill) failOver() bool {
+	if !d.do(d.target(), "failover", "--all", "--from", d.source.name) {
+		return false
+	}
+	d.live = d.target()
+	d.work()
+	return true
+}
+
+// failBack moves the clients to the source, and reports whether that succeeded.
+func (d *drill) failBack() bool {
+	d.work()
+	if !d.do(d.target(), "handover", "--all", "--to", d.source.name) {
+		return false
+	}
+	if !d.do(d.source, "failback", "--all", "--from", d.target().name) {
+		return false
+	}
+	d.live = d.source
+	d.work()
+	return true
+}
+
+func (d *drill) deletePromotedShares() {
+	for _, s := range d.subvolumes {
+		if name, exists := s.nameOn(d.target()); exists {
+			d.note("the owner deletes %s on %s", name, d.target().name)
+			dir := d.target().path(name)
+			d.system("find", dir, "-type", "d", "-inum", "256", "-exec", "btrfs", "property", "set", "-ts", "{}", "ro", "false", ";")
+			d.system("find", dir, "-depth", "-type", "d", "-inum", "256", "-exec", "btrfs", "subvolume", "delete", "{}", "+")
+		}
+	}
+}

@@ -1,0 +1,82 @@
+//go:build root
+
+package drills
+
+import (
+	"encoding/json"
+	"slices"
+)
+
+// These types declare the parts of the JSON output that the drills read.
+type (
+	status struct {
+		Appliances []member     `json:"appliances"`
+		Tasks      []task       `json:"send"`
+		Protection []protection `json:"protection"`
+		Causes     []cause      `json:"causes"`
+	}
+	member struct {
+		Name  string `json:"name"`
+		State string `json:"state"`
+	}
+	task struct {
+		Name         string `json:"task"`
+		Share        string `json:"share"`
+		Target       string `json:"target"`
+		TargetPool   string `json:"target_pool"`
+		Replica      string `json:"replica"`
+		Enabled      bool   `json:"enabled"`
+		EverySeconds int    `json:"every_seconds"`
+	}
+	replica struct {
+		Name       string    `json:"replica"`
+		Address    string    `json:"address"`
+		Source     string    `json:"source"`
+		Share      string    `json:"share"`
+		Pool       string    `json:"pool"`
+		MassChange *struct{} `json:"mass_change"`
+	}
+	protection struct {
+		Appliance string `json:"appliance"`
+		Share     string `json:"share"`
+		State     string `json:"state"`
+	}
+	cause struct {
+		Code  string   `json:"code"`
+		Level string   `json:"level"`
+		Text  string   `json:"text"`
+		Hints []string `json:"hints"`
+	}
+	policy struct {
+		Name string `json:"policy"`
+	}
+	fileList struct {
+		Entries []struct {
+			Name string `json:"name"`
+		} `json:"entries"`
+	}
+	answer[T any] struct {
+		Item  T   `json:"item"`
+		Items []T `json:"items"`
+	}
+)
+
+// query runs a command that changes nothing, and decodes its output.
+func query[T any](a *appliance, args ...string) answer[T] {
+	r := a.execute(append(args, "--json")...)
+	if !r.ok() {
+		a.lab.t.Fatal(r)
+	}
+	var decoded answer[T]
+	a.lab.must(json.Unmarshal([]byte(r.stdout), &decoded))
+	return decoded
+}
+
+func (a *appliance) status() status { return query[status](a, "status").Item }
+
+func (a *appliance) replicas() []replica { return query[replica](a, "replica", "list").Items }
+
+// warnings returns the problems that status shows, the worst first.
+func (a *appliance) warnings() []cause {
+	return slices.DeleteFunc(a.status().Causes, func(c cause) bool { return c.Level == "note" })
+}

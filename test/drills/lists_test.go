@@ -1,0 +1,108 @@
+package drills
+
+import "slices"
+
+// A setup is an arrangement of appliances and disks from the manual.
+type setup string
+
+const (
+	quickStart    setup = "quick-start"
+	threeTwoOne   setup = "3-2-1"
+	vaultDisk     setup = "vault-disk"
+	btrfsDisk     setup = "btrfs-disk"
+	rotatingDisks setup = "rotating-disks"
+	relay         setup = "relay"
+)
+
+// A twist is an event before or during the trouble.
+type twist string
+
+const (
+	plain           twist = "plain"
+	added           twist = "added"
+	renamed         twist = "renamed"
+	excluded        twist = "excluded"
+	deleted         twist = "deleted"
+	remade          twist = "remade"
+	clientSaves     twist = "client-saves"
+	placeAway       twist = "place-away"
+	placeHangs      twist = "place-hangs"
+	earlierDrill    twist = "earlier-drill"
+	earlierRollback twist = "earlier-rollback"
+	earlierFailover twist = "earlier-failover"
+	killed          twist = "killed"
+)
+
+// A trouble is an incident from which the owner recovers.
+type trouble string
+
+const (
+	filesDeleted     trouble = "files-deleted"
+	ransomware       trouble = "ransomware"
+	sourceDiskDead   trouble = "source-disk-dead"
+	backupDiskDead   trouble = "backup-disk-dead"
+	sourceLost       trouble = "source-lost"
+	targetLost       trouble = "target-lost"
+	relayEndLost     trouble = "relay-end-lost"
+	failback         trouble = "failback"
+	failoverUndone   trouble = "failover-undone"
+	failoverReplaced trouble = "failover-replaced"
+	plannedMove      trouble = "planned-move"
+)
+
+// Append new members, because their positions decide the combinations.
+var (
+	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay}
+	twists = []twist{
+		plain, added, renamed, excluded, deleted, remade, clientSaves, placeAway, placeHangs,
+		earlierDrill, earlierRollback, earlierFailover, killed,
+	}
+	troubles = []trouble{
+		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
+		failback, failoverUndone, failoverReplaced, plannedMove,
+	}
+)
+
+// An impossibility declares that none of its twists and troubles can occur in its set-ups.
+type impossibility struct {
+	setups   []setup
+	twists   []twist
+	troubles []trouble
+	reason   string
+}
+
+var impossibilities = []impossibility{
+	{
+		setups:   []setup{vaultDisk, btrfsDisk, rotatingDisks},
+		twists:   []twist{earlierFailover},
+		troubles: []trouble{targetLost, failback, failoverUndone, failoverReplaced, plannedMove},
+		reason:   "there is no second appliance",
+	},
+	{
+		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks},
+		troubles: []trouble{relayEndLost},
+		reason:   "there is no third appliance",
+	},
+	{
+		setups: []setup{vaultDisk, btrfsDisk, rotatingDisks},
+		twists: []twist{placeHangs},
+		reason: "all places are local disks, and a frozen one would leave unkillable processes after an interrupted test",
+	},
+}
+
+// whyImpossible returns the reason why a combination or pair cannot occur, or "" if it can.
+func whyImpossible(c combination) string {
+	for _, rule := range impossibilities {
+		ruledOut := slices.Contains(rule.twists, c.twist) || slices.Contains(rule.troubles, c.trouble)
+		if ruledOut && slices.Contains(rule.setups, c.setup) {
+			return rule.reason
+		}
+	}
+	return ""
+}
+
+// These drills run by default and in a full run. They must pass, and their outcome must not depend on timing.
+var (
+	defaultDrills = []combination{}
+	fullDrills    = []combination{}
+)

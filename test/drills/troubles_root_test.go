@@ -1,0 +1,224 @@
+//go:build root
+
+package drills
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// troubleScripts cause the damage, and then follow the manual.
+var troubleScripts = map[trouble]func(*drill){
+	filesDeleted:     (*drill).loseFiles,
+	ransomware:       (*drill).sufferRansomware,
+	sourceDiskDead:   (*drill).loseSourceDisk,
+	backupDiskDead:   (*drill).loseBackupDisk,
+	sourceLost:       (*drill).loseSource,
+	targetLost:       (*drill).loseTarget,
+	relayEndLost:     (*drill).loseRelayEnd,
+	failback:         (*drill).failBackAndCleanUp,
+	failoverUndone:   (*drill).undoFailover,
+	failoverReplaced: (*drill).failBackToSuccessor,
+	plannedMove:      (*drill).moveAndReturn,
+}
+
+// loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
+func (d *drill) loseFiles() {
+	for i, path := range d.protectedFiles() {
+		if i%5 == 0 {
+			d.must(os.Remove(path))
+		}
+	}
+	d.writeOffLosses()
+	d.work()
+	d.sync()
+	for _, share := range d.shares() {
+		d.do(d.live, "restore", d.live.path(share))
+	}
+}
+
+// sufferRansomware encrypts the protected subvolumes, and follows docs/guides/ransomware.md.
+func (d *drill) sufferRansomware() {
+	for _, path := range d.protectedFiles() {
+		d.must(os.WriteFile(path+".locked", []byte(contentOf(path)), 0o644))
+		d.must(os.Remove(path))
+	}
+	d.writeOffLosses()
+	d.sync()
+	d.awaitAlarms()
+	d.work()
+	if !d.do(d.live, "rollback", "--before-alarm") {
+		return
+	}
+	for _, a := range d.running() {
+		if slices.ContainsFunc(d.places, func(p *place) bool { return p.host == a }) {
+			d.do(a, "acknowledge")
+		}
+	}
+}
+
+// protectedFiles returns the paths of the live files, without those of excluded subvolumes.
+func (d *drill) protectedFiles() []string {
+	var paths []string
+	for _, s := range d.subvolumes {
+		if name, exists := s.nameOn(d.live); exists && !s.excluded {
+			files, err := filepath.Glob(d.live.path(name + "/file-*"))
+			d.must(err)
+			paths = append(paths, files...)
+		}
+	}
+	return paths
+}
+
+// awaitAlarms waits for the guards of the available places, which compare the files after a copy has ended.
+func (d *drill) awaitAlarms() {
+	for _, t := range d.live.status().Tasks {
+		for _, p := range d.places {
+			isAlarm := func(r replica) bool {
+				return r.MassChange != nil && r.Pool == p.pool() && strings.HasPrefix(t.Replica, r.Share+"@")
+			}
+			hasAlarm := func() bool { return slices.ContainsFunc(p.host.replicas(), isAlarm) }
+			if p.receives(t) && p.isAvailable() && !eventually(*patience, hasAlarm) {
+				d.fail(hintsLeadHome, "%s raises no alarm for %s", p, t.Share)
+				return
+			}
+		}
+	}
+}
+
+// loseSourceDisk follows docs/guides/lost-nas.md.
+func (d *drill) loseSourceDisk() {
+	d.replacePool(d.source, d.source.tank)
+	d.rollBackToLatest()
+}
+
+func (d *drill) rollBackToLatest() {
+	d.do(d.live, slices.Concat([]string{"rollback"}, d.shares(), []string{"--to", "latest"})...)
+}
+
+// loseBackupDisk follows docs/guides/lost-nas.md for a pool, and docs/vaults.md for a vault.
+func (d *drill) loseBackupDisk() {
+	p := d.places[0]
+	if p.kind == usbVault {
+		d.replaceVault(p)
+	} else {
+		if d.absent == p {
+			d.bringBack()
+		}
+		d.replacePool(p.host, p.disk)
+	}
+	d.sync()
+}
+
+func (d *drill) replacePool(a *appliance, k *disk) {
+	a.shutDown()
+	k.replace()
+	d.writeOffLosses()
+	d.switchOn(a)
+	d.do(a, "pool", "adopt", k.label)
+}
+
+func (d *drill) replaceVault(p *place) {
+	d.losePlace(p)
+	d.addVault("green")
+	edit := []string{"policy", "edit", firstVault}
+	for _, vault := range d.placesOf(usbVault) {
+		edit = append(edit, "--to", vault.disk.label)
+	}
+	d.do(d.source, edit...)
+	d.archiveTasks(d.source, p)
+	d.do(d.source, "vault", "remove", p.disk.label)
+}
+
+func (d *drill) archiveTasks(sender *appliance, p *place) {
+	for _, t := range sender.status().Tasks {
+		if p.receives(t) {
+			d.do(sender, "task", "archive", t.Name)
+		}
+	}
+}
+
+func (d *drill) losePlace(p *place) {
+	if !p.isUSB() {
+		p.host.kill()
+	}
+	p.disk.destroy()
+	d.places = slices.DeleteFunc(d.places, func(other *place) bool { return other == p })
+	if d.absent == p {
+		d.absent = nil
+	}
+	d.writeOffLosses()
+}
+
+// loseSource follows docs/guides/lost-nas.md.
+func (d *drill) loseSource() {
+	d.source.destroy()
+	d.writeOffLosses()
+	d.replaceSource()
+	d.live = d.source
+	if len(d.placesOf(targetPool, usbPool)) > 0 {
+		d.do(d.source, "recover")
+	}
+	d.recoverVaults()
+}
+
+// replaceSource installs a successor, and gives it the USB disks and the replicas of the lost source.
+func (d *drill) replaceSource() {
+	var usbPools []string
+	for _, p := range d.placesOf(usbPool) {
+		usbPools = append(usbPools, p.pool())
+	}
+	for _, p := range d.placesOf(targetPool) {
+		d.need(p.host)
+	}
+	lost := d.source
+	d.source = d.newAppliance("nas-new", usbPools...)
+	for _, p := range d.placesOf(usbPool, usbVault) {
+		p.disk.unplug()
+		p.host = d.source
+	}
+	for _, p := range d.placesOf(usbPool) {
+		d.attach(p)
+		d.do(d.source, "pool", "adopt", p.pool())
+	}
+	for _, p := range d.placesOf(targetPool) {
+		d.pair(p.host, d.source)
+	}
+	for _, p := range d.placesOf(targetPool, relayEnd, usbPool) {
+		d.do(p.host, "appliance", "replace", lost.name, d.source.name)
+	}
+}
+
+func (d *drill) recoverVaults() {
+	for _, p := range d.placesOf(usbVault) {
+		d.attach(p)
+		d.do(d.source, "recover", "--from", vaultIn(p.disk.dir))
+		d.sync()
+	}
+}
+
+// loseTarget removes the target from the mesh, and sets up a new one in the same way.
+func (d *drill) loseTarget() {
+	d.replaceHolder(d.placesOf(targetPool)[0], d.source)
+	for _, end := range d.placesOf(relayEnd) {
+		d.do(end.host, "pool", "allow", "tank", d.target().name)
+	}
+	d.sync()
+}
+
+// loseRelayEnd also replaces the relay's tasks, which no policy maintains.
+func (d *drill) loseRelayEnd() {
+	lost := d.placesOf(relayEnd)[0]
+	d.replaceHolder(lost, d.target())
+	d.archiveTasks(d.target(), lost)
+	d.sync()
+}
+
+func (d *drill) replaceHolder(lost *place, sender *appliance) {
+	d.losePlace(lost)
+	d.do(sender, "appliance", "remove", lost.host.name)
+	d.addHolder(lost.kind, sender, "nas-new")
+	d.relayed = nil
+}

@@ -1,0 +1,131 @@
+//go:build root
+
+package drills
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// A twistScript has one of its two functions.
+type twistScript struct {
+	before func(*drill) // ends a day before the trouble
+	during func(*drill) // starts a condition that lasts through the trouble
+}
+
+var twistScripts = map[twist]twistScript{
+	plain:           {},
+	added:           {before: func(d *drill) { d.createSubvolumes("music", "photos/scans") }},
+	renamed:         {before: (*drill).renameSubvolumes},
+	excluded:        {before: (*drill).excludeSubvolumes},
+	deleted:         {before: (*drill).retireSubvolumes},
+	remade:          {before: (*drill).remakeSubvolumes},
+	clientSaves:     {during: func(d *drill) { d.disturb = d.saveDuring }},
+	placeAway:       {during: (*drill).takePlaceAway},
+	placeHangs:      {during: (*drill).hangPlace},
+	earlierDrill:    {before: (*drill).rehearseRestore},
+	earlierRollback: {before: (*drill).rollBackRecentWork},
+	earlierFailover: {before: func(d *drill) { d.failOverAndBack() }},
+	killed:          {during: func(d *drill) { d.disturb = d.killDuring }},
+}
+
+// twisted names the share and the nested part that a twist changes.
+var twisted = []string{"docs", "photos/raw"}
+
+func (d *drill) renameSubvolumes() {
+	for _, name := range twisted {
+		s := d.subvolume(name)
+		s.names = slices.Insert(s.names, 0, name+"-renamed")
+		d.must(os.Rename(d.live.path(name), d.live.path(s.name())))
+	}
+}
+
+// excludeSubvolumes follows docs/policies.md.
+func (d *drill) excludeSubvolumes() {
+	var flags []string
+	for _, name := range twisted {
+		d.subvolume(name).excluded = true
+		flags = append(flags, "--exclude", name)
+	}
+	for _, p := range query[policy](d.live, "policy", "list").Items {
+		d.do(d.live, append([]string{"policy", "edit", p.Name}, flags...)...)
+	}
+}
+
+// retireSubvolumes follows docs/policies.md for a share that is deleted on purpose.
+func (d *drill) retireSubvolumes() {
+	for _, t := range d.deleteSubvolumes() {
+		d.do(d.live, "task", "archive", t.Name)
+	}
+}
+
+// remakeSubvolumes follows docs/tasks.md for an unrelated share that takes the name of a deleted one.
+func (d *drill) remakeSubvolumes() {
+	tasks := d.deleteSubvolumes()
+	d.createSubvolumes(twisted...)
+	for _, p := range d.places {
+		if p.isUSB() {
+			d.attach(p)
+		}
+		for _, t := range tasks {
+			if p.receives(t) {
+				d.do(d.live, "task", "run", t.Name, "--full", "--wait")
+			}
+		}
+	}
+}
+
+// deleteSubvolumes gives up the twisted subvolumes with their files, and returns their tasks.
+func (d *drill) deleteSubvolumes() []task {
+	tasks := d.live.status().Tasks
+	for _, name := range twisted {
+		d.system("btrfs", "subvolume", "delete", d.live.path(name))
+	}
+	d.subvolumes = slices.DeleteFunc(d.subvolumes, func(s *subvolume) bool { return slices.Contains(twisted, s.name()) })
+	return slices.DeleteFunc(tasks, func(t task) bool { return !slices.Contains(twisted, t.Share) })
+}
+
+func (d *drill) takePlaceAway() {
+	d.absent = d.places[len(d.places)-1]
+	d.note("%s is away", d.absent)
+	if d.absent.isUSB() {
+		d.absent.disk.unplug()
+	} else {
+		d.absent.host.shutDown()
+	}
+}
+
+func (d *drill) hangPlace() {
+	remote := d.placesOf(targetPool, relayEnd)
+	d.absent = remote[len(remote)-1]
+	d.absent.host.hang()
+}
+
+// rehearseRestore tests every place, as docs/restoring.md and docs/vaults.md describe.
+func (d *drill) rehearseRestore() {
+	for _, p := range d.placesOf(targetPool, relayEnd, usbPool) {
+		for _, r := range p.host.replicas() {
+			d.do(p.host, "replica", "restore", r.Address, "--test")
+			scratch := d.newDir("restored")
+			d.do(p.host, "replica", "restore", r.Address, "--from-disk", p.disk.dir, "--as", filepath.Join(scratch, "share"))
+			d.must(os.RemoveAll(scratch))
+		}
+	}
+	for _, p := range d.placesOf(usbVault) {
+		spare := d.newAppliance("nas-spare")
+		p.disk.plug(spare.usbPort())
+		d.do(spare, "recover", "--from", vaultIn(p.disk.dir))
+		d.try(spare, "sync")
+		spare.shutDown()
+		spare.destroy()
+		d.attach(p)
+		d.do(d.source, "vault", "add", p.disk.label, vaultIn(p.disk.dir), "--take-over", "--key-file", d.keyFile())
+	}
+}
+
+// rollBackRecentWork follows docs/rollback.md.
+func (d *drill) rollBackRecentWork() {
+	d.work()
+	d.rollBackToLatest()
+}

@@ -1,0 +1,95 @@
+//go:build root
+
+package drills
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var snapshotName = regexp.MustCompile(`\d{8}T\d{6}(\.\d+)?Z`)
+
+// checkNothingVanished looks for each good file in its live subvolume, and then where the output pointed.
+func (d *drill) checkNothingVanished() {
+	var losses []string
+	for _, s := range d.subvolumes {
+		missing := s.files
+		for _, search := range []func(*subvolume) []string{d.liveFiles, d.filesInNamedSnapshots, d.filesFromPrintedRestores} {
+			if len(missing) > 0 {
+				missing = without(missing, search(s))
+			}
+		}
+		if len(missing) > 0 {
+			losses = append(losses, fmt.Sprintf("%s lacks %d of %d files, such as %s", s.name(), len(missing), len(s.files), missing[0]))
+		}
+	}
+	if len(losses) > 0 {
+		d.fail(nothingVanishes, "%s; no output leads to them", strings.Join(losses, "; "))
+	}
+}
+
+func (d *drill) liveFiles(s *subvolume) []string {
+	name, exists := s.nameOn(d.live)
+	if !exists {
+		return nil
+	}
+	return d.readTree(d.live.path(name)).goodFiles()
+}
+
+// filesInNamedSnapshots restores a subvolume from each snapshot that a data command named, as docs/rollback.md describes.
+// Other commands name snapshots without suggesting that they have files which the share lacks.
+func (d *drill) filesInNamedSnapshots(s *subvolume) []string {
+	var snapshots, files []string
+	for _, r := range d.outputs {
+		if slices.Contains(dataCommands, r.args[0]) {
+			snapshots = append(snapshots, snapshotName.FindAllString(r.output(), -1)...)
+		}
+	}
+	slices.Sort(snapshots)
+	for _, snapshot := range slices.Compact(snapshots) {
+		for _, name := range s.names {
+			dir := d.newDir("restored")
+			d.live.run("restore", name, "--at", snapshot, "--to", dir+"/")
+			files = append(files, d.readTree(dir).goodFiles()...)
+		}
+	}
+	return files
+}
+
+// filesFromPrintedRestores runs each command that the output offered to restore something beside the shares.
+func (d *drill) filesFromPrintedRestores(*subvolume) []string {
+	var files []string
+	for _, r := range d.outputs {
+		files = append(files, d.filesRestoredBy(r.appliance, r.args)...) // the owner has pasted it already
+		for _, h := range parseHints(r.appliance.name, strings.Split(r.output(), "\n")) {
+			if a := d.applianceFor(h); a != nil && restoreDestination(h.args) != "" {
+				a.run(h.args...)
+				files = append(files, d.filesRestoredBy(a, h.args)...)
+			}
+		}
+	}
+	return files
+}
+
+func (d *drill) filesRestoredBy(a *appliance, args []string) []string {
+	destination := restoreDestination(args)
+	if destination == "" {
+		return nil
+	}
+	if !filepath.IsAbs(destination) {
+		destination = a.path(destination)
+	}
+	return d.readTree(destination).goodFiles()
+}
+
+// restoreDestination returns the share or path that a restore creates, or "" for any other command.
+func restoreDestination(args []string) string {
+	i := slices.IndexFunc(args[:len(args)-1], func(arg string) bool { return arg == "--as" || arg == "--to" })
+	if i < 0 || !slices.Contains(args, "restore") {
+		return ""
+	}
+	return args[i+1]
+}
