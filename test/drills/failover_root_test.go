@@ -16,11 +16,12 @@ func (d *drill) failBackAndCleanUp() {
 	}
 }
 
+// failOverAndBack fails back share by share, as status suggests on a source that returns.
 func (d *drill) failOverAndBack() bool {
 	d.source.kill()
 	failedOver := d.failOver()
 	d.switchOn(d.source)
-	return failedOver && d.failBack()
+	return failedOver && d.failBack(d.shares()...)
 }
 
 // undoFailover tries a failover while the clients stay on the source.
@@ -37,7 +38,7 @@ func (d *drill) failBackToSuccessor() {
 	d.failOver()
 	d.replaceSource()
 	d.do(d.source, "recover")
-	if d.failBack() {
+	if d.failBack("--all") {
 		d.recoverVaults()
 	}
 }
@@ -46,7 +47,7 @@ func (d *drill) moveAndReturn() {
 	d.do(d.source, "pool", "allow", "tank", d.target().name)
 	if d.do(d.source, "handover", "--all", "--to", d.target().name) && d.failOver() {
 		d.sync()
-		d.failBack()
+		d.failBack("--all")
 	}
 }
 
@@ -61,13 +62,16 @@ func (d *drill) failOver() bool {
 }
 
 // failBack moves the clients to the source, and reports whether that succeeded.
-func (d *drill) failBack() bool {
+// Each selection is the name of a share, or --all.
+func (d *drill) failBack(selections ...string) bool {
 	d.work()
-	if !d.do(d.target(), "handover", "--all", "--to", d.source.name) {
-		return false
-	}
-	if !d.do(d.source, "failback", "--all", "--from", d.target().name) {
-		return false
+	for _, selection := range selections {
+		if !d.do(d.target(), "handover", selection, "--to", d.source.name) {
+			return false
+		}
+		if !d.do(d.source, "failback", selection, "--from", d.target().name) {
+			return false
+		}
 	}
 	d.live = d.source
 	d.work()

@@ -25,14 +25,14 @@ type subvolume struct {
 
 func (s *subvolume) name() string { return s.names[0] }
 
-// nameOn returns the name under which an appliance has the subvolume, or false if it lacks it.
+// nameOn returns the name under which an appliance has the subvolume, or the latest name and false if it lacks it.
 func (s *subvolume) nameOn(a *appliance) (string, bool) {
 	for _, name := range s.names {
 		if _, err := os.Stat(a.path(name)); err == nil {
 			return name, true
 		}
 	}
-	return "", false
+	return s.name(), false
 }
 
 func (d *drill) subvolume(name string) *subvolume {
@@ -43,8 +43,8 @@ func (d *drill) subvolume(name string) *subvolume {
 func (d *drill) shares() []string {
 	var names []string
 	for _, s := range d.subvolumes {
-		if !s.excluded && !strings.Contains(s.name(), "/") {
-			names = append(names, s.name())
+		if name, _ := s.nameOn(d.live); !s.excluded && !strings.Contains(name, "/") {
+			names = append(names, name)
 		}
 	}
 	return names
