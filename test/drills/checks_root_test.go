@@ -96,7 +96,7 @@ func (d *drill) checkEveryPlaceIsCurrent(protected []liveShare, restored map[*pl
 	for _, p := range d.places {
 		for _, share := range protected {
 			if !share.isAmong(restored[p]) {
-				d.fail(hintsLeadHome, "no warning is left, but %s does not restore the current %s", p, share.name)
+				d.fail(hintsLeadHome, "no warning is left, but %s does not restore the current %s after %s", p, share.name, d.lastSync)
 			}
 		}
 	}

@@ -73,8 +73,9 @@ type drill struct {
 	absent  *place      // away or hanging until the owner needs it
 	disturb disturbance // nil if commands run undisturbed
 
-	outputs []result                // of the owner's commands
-	pasted  map[*appliance][]string // hints, by the appliance on which they ran
+	lastSync result                  // on the live appliance
+	outputs  []result                // of the owner's commands
+	pasted   map[*appliance][]string // hints, by the appliance on which they ran
 
 	known map[check]knownFailure
 	found findings

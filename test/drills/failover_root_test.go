@@ -8,6 +8,7 @@ func (d *drill) failBackAndCleanUp() {
 	if !d.failOverAndBack() {
 		return
 	}
+	d.pastePrintedRestores()
 	d.deletePromotedShares()
 	for _, r := range d.source.replicas() {
 		if r.Source == d.target().name {

@@ -12,6 +12,7 @@ type (
 	status struct {
 		Appliances []member     `json:"appliances"`
 		Tasks      []task       `json:"send"`
+		MeshTasks  []task       `json:"mesh_tasks"`
 		Protection []protection `json:"protection"`
 		Causes     []cause      `json:"causes"`
 	}
@@ -24,7 +25,6 @@ type (
 		Share        string `json:"share"`
 		Target       string `json:"target"`
 		TargetPool   string `json:"target_pool"`
-		Replica      string `json:"replica"`
 		Enabled      bool   `json:"enabled"`
 		EverySeconds int    `json:"every_seconds"`
 	}
@@ -75,6 +75,19 @@ func query[T any](a *appliance, args ...string) answer[T] {
 func (a *appliance) status() status { return query[status](a, "status").Item }
 
 func (a *appliance) replicas() []replica { return query[replica](a, "replica", "list").Items }
+
+// enabledTasksOfMesh returns the sorted tasks of all members, each with its share.
+func (a *appliance) enabledTasksOfMesh() []string {
+	s := a.status()
+	var tasks []string
+	for _, t := range slices.Concat(s.Tasks, s.MeshTasks) {
+		if t.Enabled {
+			tasks = append(tasks, t.Name+"="+t.Share)
+		}
+	}
+	slices.Sort(tasks)
+	return tasks
+}
 
 // warnings returns the problems that status shows, the worst first.
 func (a *appliance) warnings() []cause {

@@ -80,7 +80,7 @@ func (d *drill) applianceFor(h hint) *appliance {
 
 // sync stands in for the schedule, so the owner does not react to its failure. The checks find its consequences.
 func (d *drill) sync() {
-	d.try(d.live, "sync")
+	d.lastSync = d.try(d.live, "sync")
 	for _, end := range d.placesOf(relayEnd) {
 		if end.isAvailable() && d.target().isRunning() {
 			d.relayNewReplicas(end)
@@ -112,5 +112,22 @@ func (d *drill) passTime() {
 				d.try(d.live, "task", "run", t.Name, "--wait")
 			}
 		}
+	}
+	d.awaitReports()
+}
+
+// awaitReports waits until all appliances list the same enabled tasks. The manual allows 30 seconds for that.
+func (d *drill) awaitReports() {
+	var views [][]string
+	agree := func() bool {
+		views = nil
+		for _, a := range d.running() {
+			views = append(views, a.enabledTasksOfMesh())
+		}
+		views = slices.CompactFunc(views, slices.Equal)
+		return len(views) == 1
+	}
+	if !eventually(hangTimeout, agree) {
+		d.t.Fatalf("the appliances list different tasks: %v", views)
 	}
 }

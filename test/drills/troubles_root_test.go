@@ -47,15 +47,10 @@ func (d *drill) sufferRansomware() {
 	}
 	d.writeOffLosses()
 	d.sync()
-	d.awaitAlarms()
+	d.awaitAlarms(d.subvolumes, d.places...)
 	d.work()
-	if !d.do(d.live, "rollback", "--before-alarm") {
-		return
-	}
-	for _, a := range d.running() {
-		if slices.ContainsFunc(d.places, func(p *place) bool { return p.host == a }) {
-			d.do(a, "acknowledge")
-		}
+	if d.do(d.live, "rollback", "--before-alarm") {
+		d.acknowledgeAlarms()
 	}
 }
 
@@ -73,17 +68,30 @@ func (d *drill) protectedFiles() []string {
 }
 
 // awaitAlarms waits for the guards of the available places, which compare the files after a copy has ended.
-func (d *drill) awaitAlarms() {
-	for _, t := range d.live.status().Tasks {
-		for _, p := range d.places {
-			isAlarm := func(r replica) bool {
-				return r.MassChange != nil && r.Pool == p.pool() && strings.HasPrefix(t.Replica, r.Share+"@")
-			}
-			hasAlarm := func() bool { return slices.ContainsFunc(p.host.replicas(), isAlarm) }
-			if p.receives(t) && p.isAvailable() && !eventually(*patience, hasAlarm) {
-				d.fail(hintsLeadHome, "%s raises no alarm for %s", p, t.Share)
-				return
-			}
+func (d *drill) awaitAlarms(subvolumes []*subvolume, places ...*place) {
+	for _, p := range places {
+		hasAllAlarms := func() bool {
+			replicas := p.host.replicas()
+			return !slices.ContainsFunc(subvolumes, func(s *subvolume) bool { return !s.excluded && !hasAlarm(replicas, p, s) })
+		}
+		if p.isAvailable() && !eventually(*patience, hasAllAlarms) {
+			d.fail(hintsLeadHome, "%s does not raise an alarm for every mass change", p)
+		}
+	}
+}
+
+func hasAlarm(replicas []replica, p *place, s *subvolume) bool {
+	return slices.ContainsFunc(replicas, func(r replica) bool {
+		share, _, _ := strings.Cut(r.Name, "@")
+		return r.MassChange != nil && r.Pool == p.pool() && slices.Contains(s.names, share)
+	})
+}
+
+// acknowledgeAlarms ends the alarms on each appliance that has a copy.
+func (d *drill) acknowledgeAlarms() {
+	for _, a := range d.running() {
+		if slices.ContainsFunc(d.places, func(p *place) bool { return p.host == a }) {
+			d.do(a, "acknowledge")
 		}
 	}
 }
@@ -186,7 +194,7 @@ func (d *drill) replaceSource() {
 	for _, p := range d.placesOf(targetPool) {
 		d.pair(p.host, d.source)
 	}
-	for _, p := range d.placesOf(targetPool, relayEnd, usbPool) {
+	for _, p := range d.placesOf(targetPool, usbPool) {
 		d.do(p.host, "appliance", "replace", lost.name, d.source.name)
 	}
 }

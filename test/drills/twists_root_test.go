@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 )
 
 // A twistScript has one of its two functions.
@@ -60,10 +61,12 @@ func (d *drill) retireSubvolumes() {
 	}
 }
 
-// remakeSubvolumes follows docs/tasks.md for an unrelated share that takes the name of a deleted one.
+// remakeSubvolumes follows docs/tasks.md for an unrelated share that takes the name of a deleted one,
+// and docs/snapshots.md for the alarms that this raises.
 func (d *drill) remakeSubvolumes() {
 	tasks := d.deleteSubvolumes()
 	d.createSubvolumes(twisted...)
+	created := d.subvolumes[len(d.subvolumes)-len(twisted):]
 	for _, p := range d.places {
 		if p.isUSB() {
 			d.attach(p)
@@ -73,6 +76,11 @@ func (d *drill) remakeSubvolumes() {
 				d.do(d.live, "task", "run", t.Name, "--full", "--wait")
 			}
 		}
+		if p.kind == relayEnd {
+			d.sync()
+		}
+		d.awaitAlarms(created, p)
+		d.do(p.host, "acknowledge")
 	}
 }
 
@@ -105,12 +113,13 @@ func (d *drill) hangPlace() {
 // rehearseRestore tests every place, as docs/restoring.md and docs/vaults.md describe.
 func (d *drill) rehearseRestore() {
 	for _, p := range d.placesOf(targetPool, relayEnd, usbPool) {
-		for _, r := range p.host.replicas() {
+		scratch := d.newDisk("scratch")
+		scratch.plug(d.newDir("scratch"))
+		for i, r := range p.host.replicas() {
 			d.do(p.host, "replica", "restore", r.Address, "--test")
-			scratch := d.newDir("restored")
-			d.do(p.host, "replica", "restore", r.Address, "--from-disk", p.disk.dir, "--as", filepath.Join(scratch, "share"))
-			d.must(os.RemoveAll(scratch))
+			d.do(p.host, "replica", "restore", r.Address, "--from-disk", p.disk.dir, "--as", filepath.Join(scratch.dir, strconv.Itoa(i)))
 		}
+		scratch.destroy()
 	}
 	for _, p := range d.placesOf(usbVault) {
 		spare := d.newAppliance("nas-spare")

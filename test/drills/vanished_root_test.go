@@ -59,16 +59,25 @@ func (d *drill) filesInNamedSnapshots(s *subvolume) []string {
 	return files
 }
 
-// filesFromPrintedRestores runs each command that the output offered to restore something beside the shares.
+// pastePrintedRestores runs each command that the output offered to restore something beside the shares.
+func (d *drill) pastePrintedRestores() {
+	for _, r := range d.outputs {
+		for _, h := range parseHints(r.appliance.name, strings.Split(r.output(), "\n")) {
+			isDone := slices.ContainsFunc(d.outputs, func(earlier result) bool { return slices.Equal(earlier.args, h.args) })
+			isNewRestore := restoreDestination(h.args) != "" && !isDone
+			if a := d.applianceFor(h); a != nil && isNewRestore {
+				d.try(a, h.args...)
+			}
+		}
+	}
+}
+
 func (d *drill) filesFromPrintedRestores(*subvolume) []string {
+	d.pastePrintedRestores()
 	var files []string
 	for _, r := range d.outputs {
-		files = append(files, d.filesRestoredBy(r.appliance, r.args)...) // the owner has pasted it already
-		for _, h := range parseHints(r.appliance.name, strings.Split(r.output(), "\n")) {
-			if a := d.applianceFor(h); a != nil && restoreDestination(h.args) != "" {
-				a.run(h.args...)
-				files = append(files, d.filesRestoredBy(a, h.args)...)
-			}
+		if r.ok() {
+			files = append(files, d.filesRestoredBy(r.appliance, r.args)...)
 		}
 	}
 	return files

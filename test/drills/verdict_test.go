@@ -25,7 +25,7 @@ type findings map[check]string
 type knownFailure struct {
 	fault    string
 	check    check
-	fragment string // of the check's message
+	fragment string // of the check's message, in lower case
 	drills   []combination
 }
 
@@ -49,7 +49,7 @@ func judge(found findings, known map[check]knownFailure) (faults, surprises []st
 			surprises = append(surprises, fmt.Sprintf("check %q failed: %s", c, message))
 		case listed && !failed:
 			surprises = append(surprises, fmt.Sprintf("check %q passed; remove the drill from the known failure %q", c, failure.fault))
-		case failed && !strings.Contains(message, failure.fragment):
+		case failed && !strings.Contains(strings.ToLower(message), failure.fragment):
 			surprises = append(surprises, fmt.Sprintf("check %q failed, but not with %q: %s", c, failure.fragment, message))
 		case failed:
 			faults = append(faults, failure.fault)

@@ -33,7 +33,7 @@ func (d *drill) followHints() {
 		timeout = knownFailurePatience
 	}
 	if len(left) > 0 && !eventually(timeout, isCalm) {
-		d.fail(hintsLeadHome, "warnings outlast the hints:\n%s", strings.Join(left, "\n"))
+		d.fail(hintsLeadHome, "warnings outlast the hints:\n%s\nafter %s", strings.Join(left, "\n"), d.lastSync)
 	}
 }
 
