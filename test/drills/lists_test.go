@@ -103,6 +103,19 @@ func whyImpossible(c combination) string {
 
 // These drills run by default and in a full run. They must pass, and their outcome must not depend on timing.
 var (
-	defaultDrills = []combination{}
-	fullDrills    = []combination{}
+	defaultDrills = []combination{
+		{quickStart, plain, failback},
+		{threeTwoOne, plain, ransomware},
+		{vaultDisk, earlierRollback, sourceLost},
+	}
+	fullDrills = []combination{
+		{quickStart, renamed, sourceLost},
+		{quickStart, earlierFailover, plannedMove},
+		{quickStart, deleted, targetLost},
+		{threeTwoOne, excluded, failback},
+		{vaultDisk, earlierDrill, filesDeleted},
+		{btrfsDisk, added, sourceDiskDead},
+		{rotatingDisks, placeAway, backupDiskDead},
+		{relay, plain, relayEndLost},
+	}
 )
