@@ -3,7 +3,6 @@
 package drills
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 )
@@ -35,12 +34,13 @@ func (d *drill) do(a *appliance, args ...string) bool {
 	first := r
 	for !r.ok() {
 		pasted, found := d.pasteFirst(a, strings.Split(r.stderr, "\n"))
-		switch {
-		case !found:
+		if !found {
 			d.fail(hintsLeadHome, "no hint gets past %s", first)
 			return false
-		case pasted.ok() && pasted.args[0] == args[0] && len(without(args, pasted.args)) == 0:
-			return true // the hint was this command with a further flag
+		}
+		onlyAddsFlags := len(without(args, pasted.args)) == 0
+		if onlyAddsFlags && pasted.ok() {
+			return true
 		}
 		r = d.try(a, args...)
 	}
@@ -76,58 +76,4 @@ func (d *drill) applianceFor(h hint) *appliance {
 		}
 	}
 	return nil
-}
-
-// sync stands in for the schedule, so the owner does not react to its failure. The checks find its consequences.
-func (d *drill) sync() {
-	d.lastSync = d.try(d.live, "sync")
-	for _, end := range d.placesOf(relayEnd) {
-		if end.isAvailable() && d.target().isRunning() {
-			d.relayNewReplicas(end)
-			d.try(d.target(), "sync")
-		}
-	}
-}
-
-// syncEverywhere also gives each unplugged disk its turn.
-func (d *drill) syncEverywhere() {
-	unplugged := slices.DeleteFunc(d.placesOf(usbPool, usbVault), (*place).isAvailable)
-	d.sync()
-	for _, p := range unplugged {
-		d.attach(p)
-		d.sync()
-	}
-}
-
-// passTime stands in for an ordinary day, at the end of which the places with the shortest interval are ahead.
-func (d *drill) passTime() {
-	d.work()
-	d.syncEverywhere()
-	d.work()
-	tasks := d.live.status().Tasks
-	shortest := slices.MinFunc(tasks, func(a, b task) int { return cmp.Compare(a.EverySeconds, b.EverySeconds) }).EverySeconds
-	for _, p := range d.places {
-		for _, t := range tasks {
-			if p.isAvailable() && p.receives(t) && t.EverySeconds == shortest {
-				d.try(d.live, "task", "run", t.Name, "--wait")
-			}
-		}
-	}
-	d.awaitReports()
-}
-
-// awaitReports waits until all appliances list the same enabled tasks. The manual allows 30 seconds for that.
-func (d *drill) awaitReports() {
-	var views [][]string
-	agree := func() bool {
-		views = nil
-		for _, a := range d.running() {
-			views = append(views, a.enabledTasksOfMesh())
-		}
-		views = slices.CompactFunc(views, slices.Equal)
-		return len(views) == 1
-	}
-	if !eventually(hangTimeout, agree) {
-		d.t.Fatalf("the appliances list different tasks: %v", views)
-	}
 }

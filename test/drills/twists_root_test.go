@@ -9,9 +9,9 @@ import (
 	"strconv"
 )
 
-// A twistScript has one of its two functions.
+// A twistScript says when a twist happens. Either function may be nil.
 type twistScript struct {
-	before func(*drill) // ends a day before the trouble
+	before func(*drill) // is followed by ordinary work
 	during func(*drill) // starts a condition that lasts through the trouble
 }
 
