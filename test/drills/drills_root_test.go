@@ -8,14 +8,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"btrmesh/test/internal/daemon"
 )
 
 var (
 	release  = flag.String("drills.release", "", "test this `commit` instead of the working tree, and ignore the known failures")
-	patience = flag.Duration("drills.patience", 2*time.Minute, "how long the owner waits for an alarm to appear or a warning to end")
+	patience = flag.Duration("drills.patience", hangTimeout, "how long the owner waits for an alarm to appear or a warning to end")
 )
 
 func TestDrills(t *testing.T) { runDrills(t, defaultDrills) }
