@@ -10,6 +10,8 @@ import (
 )
 
 // Each case damages all files of one type in a copy of an open store, as left by a killed process.
+//
+//test:full
 func TestOpen_RecoversFromDamagedFiles(t *testing.T) {
 	above := t.TempDir()
 	s := populatedStore(t, above)

@@ -15,6 +15,8 @@ import (
 )
 
 // An interruption at any step must fail both sides. synctest checks that no goroutine leaks.
+//
+//test:full
 func TestRun_InterruptionFailsBothSides(t *testing.T) {
 	for _, step := range []string{"have", "begin", "data", "end"} {
 		for _, how := range []string{

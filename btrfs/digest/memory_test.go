@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+//test:full
 func TestDirectories_BoundedMemory(t *testing.T) {
 	dir := t.TempDir()
 	const files = 100_000

@@ -23,6 +23,7 @@ func worstCaseDetection(size int) time.Duration {
 	return time.Duration(probes*float64(probeInterval)) + time.Second
 }
 
+//test:full
 func TestGossip_FailureDetectionTime(t *testing.T) {
 	sizes := []int{2, 3, 5, 8, 32}
 	if testing.Short() || raceEnabled {

@@ -22,6 +22,7 @@ type measurement struct {
 	wall, cpuTime    time.Duration
 }
 
+//test:full
 func TestGossip_CostScalesLogarithmically(t *testing.T) {
 	sizes := []int{4, 16, 64}
 	if testing.Short() || raceEnabled {

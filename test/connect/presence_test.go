@@ -133,6 +133,7 @@ func TestPresence_RestartInAnyOrder(t *testing.T) {
 	}
 }
 
+//test:full
 func TestPresence_ToleratesHighLatency(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 5, func(f *meshtest.Cluster) {

@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/meshtest"
 )
 
+//test:full
 func TestAlarm_NeverExpires(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithGuardedShare(t, func(a, b *meshtest.Member, _ string) {

@@ -41,6 +41,7 @@ func snooze(m *meshtest.Member, req control.SnoozeAlerts) {
 	m.Check(err)
 }
 
+//test:full
 func TestCauses_OfflineTargetIsOneAlert(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 20, func(int) string { return "x" })
@@ -169,6 +170,7 @@ func TestCauses_MassChangeAlertsAtOnceInQuietHours(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCauses_ProgressingFirstCopiesSendNoAlert(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 6, func(i int) string { return meshtest.Blob(byte(i), 2<<20) })

@@ -83,6 +83,7 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVerify_RunsOnSchedule(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {

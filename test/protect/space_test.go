@@ -131,6 +131,7 @@ func TestSpace_FullTargetNamesADeletionThatIsEnough(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSpace_ForecastsFromSamplesThatSurviveARestart(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {

@@ -244,6 +244,8 @@ func TestFanout_SurvivesLongTargetOutage(t *testing.T) {
 }
 
 // The share is larger than the buffer that a feed keeps for a slow session.
+//
+//test:full
 func TestFanout_SlowTargetContinuesSeparately(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithFanout(t, 2, 600, func(a *meshtest.Member) {

@@ -81,6 +81,7 @@ func TestLostDisk_RestoreSurvivesACrashAndAWrongClock(t *testing.T) {
 	}
 }
 
+//test:full
 func TestLostDisk_PendingFullRunDoesNotAcceptAnUnrelatedShare(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.MustAddVault("usb")

@@ -161,6 +161,7 @@ func TestRecover_UsesRelayedCopyOfSurvivingRelay(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_ReportsNewerSnapshotOfLateHolder(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withLostSource(t, func(f *meshtest.Cluster, b, c, d *meshtest.Member) {

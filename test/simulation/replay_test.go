@@ -63,6 +63,7 @@ func TestReplay_IssuesSameCommands(t *testing.T) {
 // faultVariable turns the test below into a failing simulation. The test sets it for its child processes.
 const faultVariable = "BTRMESH_TEST_INJECT_FAULT"
 
+//test:full
 func TestReplay_ReproducesAndShortensFailure(t *testing.T) {
 	if os.Getenv(faultVariable) != "" {
 		ownersim.Suite{Seeds: 1, Command: testCommand, Drive: driveFaulty}.Test(t)

@@ -63,6 +63,8 @@ func TestBucket_ExpiredCredentialsAreReportedAndReplaced(t *testing.T) {
 }
 
 // The manual gives these figures.
+//
+//test:full
 func TestBucket_RequestsPerDay(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {

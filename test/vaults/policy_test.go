@@ -32,6 +32,7 @@ func TestProtect_AddsAPeerBesideAVault(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_SecondDiskJoinsThePolicy(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, first meshtest.Vault) {
 		a.MustAddVault("usb2")

@@ -39,6 +39,7 @@ func TestVault_RecoversEverythingOnANewAppliance(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_HasOnlyOneWriter(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Name: "usb", Location: v.Dir, Key: v.Key})

@@ -210,6 +210,7 @@ func randomText(n int) string {
 	return text.String()
 }
 
+//test:full
 func TestVault_GuardKeepsTheStateBeforeAnAttack(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		keepInVault(a, "last=1")

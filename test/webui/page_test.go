@@ -90,6 +90,8 @@ func wantPage(t *testing.T, name, page string) {
 
 // TestWeb_LinksAndButtonsWork crawls all links from the status page and checks that every button
 // names a known action.
+//
+//test:full
 func TestWeb_LinksAndButtonsWork(t *testing.T) {
 	withPopulatedPages(t, func(a, b *meshtest.Browser) {
 		for _, user := range []*meshtest.Browser{a, b} {

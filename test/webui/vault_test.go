@@ -61,6 +61,8 @@ func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 }
 
 // TestWeb_VaultIsNoPool crawls the pages of an appliance whose only place is a vault.
+//
+//test:full
 func TestWeb_VaultIsNoPool(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
 		time.Sleep(time.Minute)

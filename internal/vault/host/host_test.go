@@ -125,6 +125,8 @@ func (h *hosted) status(request string) int {
 
 // The guest changes its vault at random and revives earlier states. Every state must stay readable as it was. After more
 // than maxDeletedNames revivals it may have further files.
+//
+//test:full
 func TestStore_KeepsEveryEarlierState(t *testing.T) {
 	for seed := range uint64(8) {
 		withHost(t, func(h *hosted) {
@@ -203,6 +205,7 @@ func TestStore_CountsDeletedFilesUntilTheyExpire(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStore_RevivesAlthoughAnAttackerHasFilledIt(t *testing.T) {
 	withHost(t, func(h *hosted) {
 		h.must(h.save(backend.Config, "config"))

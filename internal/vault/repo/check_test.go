@@ -90,6 +90,7 @@ var accidents = map[string]struct {
 	"key altered":        {func(s scene) { s.memory.Damage(s.identity.keyHandle(), 50) }, daily, false, 0},
 }
 
+//test:full
 func TestRepair_MendsWhatCheckFinds(t *testing.T) {
 	for name, accident := range accidents {
 		t.Run(name, func(t *testing.T) {
@@ -126,6 +127,7 @@ func TestRepair_MendsWhatCheckFinds(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRepair_SurvivesKillAtEveryRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		base := inMemory(t)

@@ -102,6 +102,7 @@ func TestPrune_MergesSmallPacks(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPrune_SurvivesFailureAtEveryRequest(t *testing.T) {
 	failures := map[string]func(m *backendtest.Memory, point int){
 		"kill": (*backendtest.Memory).KillAfter,

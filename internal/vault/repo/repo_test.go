@@ -336,6 +336,7 @@ func (f *fixture) changeCache(change func(path string, content []byte) error) {
 	}))
 }
 
+//test:full
 func TestCache_IsDisposable(t *testing.T) {
 	accidents := map[string]func(path string, content []byte) error{
 		"deleted":   func(path string, _ []byte) error { return os.Remove(path) },

@@ -85,7 +85,9 @@ func judgeTest(name string, m mode, events []event) outcome {
 		}
 		if e.Test == name {
 			o.verdict = v
-			o.seconds = e.Elapsed
+			o.seconds = max(o.seconds, e.Elapsed)
+		} else if strings.Count(e.Test, "/") == 1 {
+			o.seconds += e.Elapsed // the time of a test omits its parallel subtests
 		}
 	}
 	if len(o.faults) > 0 {

@@ -39,7 +39,7 @@ type selection struct {
 	pattern *regexp.Regexp // matches a label
 }
 
-// label names a test in one mode, as in "test/restore.TestRollback_Undo (race)".
+// label names a test in one mode, as in "test/restore.TestName (race)".
 func label(dir, name string, m mode) string {
 	return dir + "." + name + " (" + string(m) + ")"
 }
