@@ -1,10 +1,12 @@
 package replicate
 
 import (
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 )
@@ -61,6 +63,25 @@ func TestLocalTarget_RestoresSnapshot(t *testing.T) {
 		}
 		if files, err := a.Fake.Files("photos-then"); err != nil || len(files) != 1 {
 			f.T.Errorf("restored: %q, %v", files, err)
+		}
+	})
+}
+
+func TestLocalTarget_SlowDiskIsPrunedAfterEachRun(t *testing.T) {
+	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		a.USB.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpFind, Every: true, Pause: time.Second})
+		a.AddWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60, KeepTarget: "last=1"},
+		})
+		time.Sleep(20 * time.Second)
+		a.Churn("photos", 4)
+		if log := a.Log.String(); strings.Contains(log, "replica not pruned") {
+			f.T.Error("the end of a run interrupted retention")
+		}
+		replica, _, err := a.USB.Fake.Find(a.Ctx(), a.ID(), "photos")
+		a.Check(err)
+		if got := len(replica.Snapshots); got != 1 {
+			f.T.Errorf("the disk has %d snapshots, want 1", got)
 		}
 	})
 }

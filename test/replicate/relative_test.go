@@ -127,7 +127,7 @@ func TestRelative_OfAnotherMemberIsRefused(t *testing.T) {
 				t.Errorf("%s is offered %v, and building on it gives %v", m.Name, have.Relatives, err)
 			}
 			out.Close()
-			leave()
+			leave(m.Ctx())
 		}
 	})
 }

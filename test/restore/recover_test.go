@@ -95,7 +95,7 @@ func TestOffer_CannotBuildOnAnotherMembersReplica(t *testing.T) {
 		out, have, leave, err := d.Daemon.Services.Source.Offer(d.Ctx(), b.Identity.ID(), wire.Offer{Task: "t", Run: 1, Share: "x", Pool: "tank", Known: []btrfs.UUID{known}})
 		d.Check(err)
 		out.Close()
-		leave()
+		leave(d.Ctx())
 		if len(have.Own) > 0 {
 			f.T.Error("the target offers a snapshot that the source may not read")
 		}

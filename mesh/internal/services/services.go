@@ -82,7 +82,7 @@ type Appliance struct {
 	// See source.Deps.
 	WakeUp  func()
 	Wake    <-chan struct{}
-	Offer   func(context.Context, certs.ID, wire.Offer) (*stream.Outbound, wire.Have, func(), error)
+	Offer   func(context.Context, certs.ID, wire.Offer) (*stream.Outbound, wire.Have, source.Leave, error)
 	Ended   func(context.Context, *runs.Run)
 	Planned func()
 }

@@ -47,6 +47,6 @@ func (svc *Service) MayTakeBack(ctx context.Context, t state.Task) error {
 	}
 	out.Abort(wire.Cancelled, "the source only checked the replica")
 	out.Close()
-	leave()
+	leave(ctx)
 	return nil
 }

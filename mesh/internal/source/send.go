@@ -44,7 +44,7 @@ type sending struct {
 	cloneFrom  btrfs.Snapshot // besides the parent, the stream may refer to its data; zero if there is none
 	to         destination
 	out        *stream.Outbound // of a toPool
-	leave      func()           // frees the connection of out
+	leave      Leave            // frees the connection of out
 	have       wire.Have
 	hasParent  bool             // an incremental run is possible
 	frozen     bool             // the share is read-only for a handover

@@ -45,5 +45,5 @@ func (s toPool) hangUp(ctx context.Context, err error) {
 		s.out.Abort(runs.AbortOf(ctx, err))
 	}
 	s.out.Close()
-	s.leave()
+	s.leave(ctx)
 }

@@ -50,7 +50,7 @@ type Deps struct {
 	Offsite   *offsite.Service
 	Hooks     hook.Set
 	// Offer opens a run with a target, which may be this appliance. leave frees the connection.
-	Offer func(ctx context.Context, target certs.ID, o wire.Offer) (out *stream.Outbound, have wire.Have, leave func(), err error)
+	Offer func(ctx context.Context, target certs.ID, o wire.Offer) (*stream.Outbound, wire.Have, Leave, error)
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
 	// Planned is called after each pass of the scheduler.
@@ -88,3 +88,7 @@ func (svc *Service) Recover() error {
 		return errors.Join(errs...)
 	})
 }
+
+// Leave frees the connection of a closed session. If the target is a local pool, it first waits until the
+// target has reviewed and pruned the replica, or until ctx is done.
+type Leave func(ctx context.Context)
