@@ -74,7 +74,7 @@ type AlertMesh struct {
 	*Cluster
 	A, B, C  *Member
 	receiver *AlertReceiver
-	Url      string
+	URL      string
 }
 
 func WithAlertMesh(t *testing.T, test func(m *AlertMesh)) {
@@ -84,11 +84,11 @@ func WithAlertMesh(t *testing.T, test func(m *AlertMesh)) {
 	server := httptest.NewServer(receiver)
 	t.Cleanup(server.Close)
 	WithUncheckedCluster(t, 3, func(f *Cluster) {
-		m := &AlertMesh{Cluster: f, A: f.Nodes[0], B: f.Nodes[1], C: f.Nodes[2], receiver: receiver, Url: server.URL + "/canary"}
+		m := &AlertMesh{Cluster: f, A: f.Nodes[0], B: f.Nodes[1], C: f.Nodes[2], receiver: receiver, URL: server.URL + "/canary"}
 		PairNodes(m.A, m.B)
 		PairNodes(m.A, m.C)
 		for _, n := range f.Nodes {
-			_, err := n.AddAlertChannel(n.Ctx(), control.AddAlertChannel{Kind: "webhook", URL: m.Url})
+			_, err := n.AddAlertChannel(n.Ctx(), control.AddAlertChannel{Kind: "webhook", URL: m.URL})
 			n.Check(err)
 		}
 		time.Sleep(10 * time.Second)

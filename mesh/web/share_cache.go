@@ -17,7 +17,7 @@ type openShares struct {
 type openShare struct {
 	shareContent
 	revision string
-	loadedAt  time.Time
+	loadedAt time.Time
 }
 
 // maxContentAge limits the delay of facts that a revision does not cover, such as change counts and pins.

@@ -270,7 +270,7 @@ func TestAlertChannels_AreManagedWithoutShowingSecrets(t *testing.T) {
 
 		var shown []string
 		for _, invalid := range []url.Values{
-			{"do": {"add-channel"}, "kind": {"gotify"}, "url": {m.Url}},
+			{"do": {"add-channel"}, "kind": {"gotify"}, "url": {m.URL}},
 			{"do": {"add-channel"}, "kind": {"command"}, "url": {"/canary"}},
 			{"do": {"add-mail-channel"}, "recipients": {"nobody"}, "server": {"smtp://me:canary@127.0.0.1"}, "password": {"canary"}},
 		} {
@@ -280,7 +280,7 @@ func TestAlertChannels_AreManagedWithoutShowingSecrets(t *testing.T) {
 			}
 			shown = append(shown, answer.Body.String())
 		}
-		page.Does("/alerts", "add-channel", url.Values{"kind": {"webhook"}, "url": {m.Url}, "name": {"home"}})
+		page.Does("/alerts", "add-channel", url.Values{"kind": {"webhook"}, "url": {m.URL}, "name": {"home"}})
 		a.LoseDatabase()
 		page = a.Browse()
 		page.Does("/alerts", "test-alert", url.Values{})

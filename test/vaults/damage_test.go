@@ -13,7 +13,7 @@ import (
 
 func TestVault_UnpluggedDiskIsNotWrittenAndCatchesUp(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
-		plugIn := unplug(v, a.T)
+		plugIn := unplug(a.T, v)
 		a.Write("photos", map[string]string{"one": "changed"})
 		time.Sleep(time.Minute)
 		a.WantShare("photos", "offline", 0)
@@ -31,7 +31,7 @@ func TestVault_RepairsDeletedAndAlteredFiles(t *testing.T) {
 	remove := func(pattern string) func(*testing.T, meshtest.Vault) {
 		return func(t *testing.T, v meshtest.Vault) {
 			t.Helper()
-			for _, path := range files(v, t, pattern) {
+			for _, path := range files(t, v, pattern) {
 				must(t, os.Remove(path))
 			}
 		}
@@ -40,7 +40,7 @@ func TestVault_RepairsDeletedAndAlteredFiles(t *testing.T) {
 		"packs": remove("data/*/*"), "snapshots": remove("snapshots/*"), "config": remove("config"),
 		"altered packs": func(t *testing.T, v meshtest.Vault) {
 			t.Helper()
-			for _, path := range files(v, t, "data/*/*") {
+			for _, path := range files(t, v, "data/*/*") {
 				content, err := os.ReadFile(path)
 				must(t, err)
 				content[20] ^= 1
@@ -94,13 +94,13 @@ func TestVault_VerificationComparesWithTheSource(t *testing.T) {
 
 func TestVault_KeepsWhatIsLeftOfAPinnedSnapshotThatDisappeared(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
-		before := files(v, a.T, "data/*/*")
+		before := files(a.T, v, "data/*/*")
 		a.Write("photos", map[string]string{"one": randomText(50_000)})
 		a.WantSynced()
-		packs := slices.DeleteFunc(files(v, a.T, "data/*/*"), func(path string) bool { return slices.Contains(before, path) })
+		packs := slices.DeleteFunc(files(a.T, v, "data/*/*"), func(path string) bool { return slices.Contains(before, path) })
 		pinned := forgetLocally(a)
 		dataPack := slices.MaxFunc(packs, func(x, y string) int { return int(sizeOf(a.T, x) - sizeOf(a.T, y)) })
-		for _, path := range append(files(v, a.T, "snapshots/*"), dataPack) {
+		for _, path := range append(files(a.T, v, "snapshots/*"), dataPack) {
 			must(a.T, os.Remove(path))
 		}
 		skipDays(a, 1)
@@ -130,7 +130,7 @@ func TestVault_KeepsItsKeyWhenItsSettingsAreUnreadable(t *testing.T) {
 
 func TestVault_UnpluggedDiskIsNoGapForAPeer(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		unplug(b.MustAddVault("usb"), b.T)
+		unplug(b.T, b.MustAddVault("usb"))
 		time.Sleep(time.Minute)
 		plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
 		if err != nil || len(plan.Gaps) > 0 {
@@ -141,7 +141,7 @@ func TestVault_UnpluggedDiskIsNoGapForAPeer(t *testing.T) {
 
 func TestVault_UnpluggedDiskIsNamedAsTheCause(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
-		unplug(v, a.T)
+		unplug(a.T, v)
 		time.Sleep(time.Minute)
 		_, err := a.Snapshots(a.Ctx(), control.ListSnapshots{Share: "photos@nas-a:vault/usb"})
 		if control.AsError(err).Code != control.CodePoolAbsent {

@@ -40,7 +40,7 @@ func TestVault_SecondDiskJoinsThePolicy(t *testing.T) {
 		edit.Set.AwaySeconds = new(int64(14 * 24 * 3600))
 		_, err := a.EditPolicy(a.Ctx(), edit)
 		a.Check(err)
-		unplug(first, a.T)
+		unplug(a.T, first)
 		a.Write("photos", map[string]string{"one": "newer"})
 		time.Sleep(3 * time.Hour)
 		if status, err := a.Status(a.Ctx(), control.StatusRequest{}); err != nil || len(status.Warnings) > 0 {
@@ -56,10 +56,10 @@ func TestSync_WaitsForAVaultThatWasJustPluggedIn(t *testing.T) {
 		edit.Set.AwaySeconds = new(int64(14 * 24 * 3600))
 		_, err := a.EditPolicy(a.Ctx(), edit)
 		a.Check(err)
-		plugIn := unplug(first, a.T)
+		plugIn := unplug(a.T, first)
 		time.Sleep(10*time.Minute + 7*time.Second) // between two periodic probes
 		a.Write("photos", map[string]string{"one": "newer"})
-		unplug(second, a.T)
+		unplug(a.T, second)
 		plugIn()
 		isCopied := func(c control.SyncCopy) bool { return c.Task == "photos-usb" && c.Result == control.ResultOK }
 		if copies := a.WantSynced().Copies; !slices.ContainsFunc(copies, isCopied) {

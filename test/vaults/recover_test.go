@@ -64,11 +64,11 @@ func TestVault_HasOnlyOneWriter(t *testing.T) {
 
 func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
-		before := files(v, a.T, "snapshots/*")
+		before := files(a.T, v, "snapshots/*")
 		a.Write("photos", map[string]string{"one": "newer"})
 		a.WantSynced()
 		a.Halt()
-		for _, path := range files(v, a.T, "snapshots/*") {
+		for _, path := range files(a.T, v, "snapshots/*") {
 			if !slices.Contains(before, path) {
 				must(a.T, os.WriteFile(path, []byte(strings.Repeat("rot", 100)), 0o600))
 			}

@@ -46,7 +46,7 @@ func recoverFrom(m *meshtest.Member, v meshtest.Vault) {
 }
 
 // files returns the paths of the vault's files of one kind.
-func files(v meshtest.Vault, t *testing.T, pattern string) []string {
+func files(t *testing.T, v meshtest.Vault, pattern string) []string {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(v.Dir, pattern))
 	if err != nil || len(paths) == 0 {
@@ -55,7 +55,7 @@ func files(v meshtest.Vault, t *testing.T, pattern string) []string {
 	return paths
 }
 
-func unplug(v meshtest.Vault, t *testing.T) (plugIn func()) {
+func unplug(t *testing.T, v meshtest.Vault) (plugIn func()) {
 	t.Helper()
 	must(t, os.Rename(v.Dir, v.Dir+".away"))
 	must(t, os.Mkdir(v.Dir, 0o700))

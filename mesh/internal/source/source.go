@@ -49,7 +49,7 @@ type Deps struct {
 	Inventory *inventory.Service
 	Offsite   *offsite.Service
 	Hooks     hook.Set
-	// Offer opens a run with a target, which may be this appliance. leave frees the connection.
+	// Offer opens a run with a target, which may be this appliance.
 	Offer func(ctx context.Context, target certs.ID, o wire.Offer) (*stream.Outbound, wire.Have, Leave, error)
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
