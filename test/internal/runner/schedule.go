@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	maxJobsPerCore = 3
+	maxJobsPerCore = 4
 	sampleInterval = 200 * time.Millisecond
 )
 
 // scheduler runs one job per core. Many tests wait for timers and networks, so it starts
-// further jobs, one at a time, while at least half a core is idle.
+// further jobs, one at a time, while at least a quarter of a core is idle.
 type scheduler struct {
 	cores    int
 	idleTime func() (time.Duration, error) // of all cores together, since any fixed moment
@@ -59,7 +59,7 @@ func (s scheduler) run(ctx context.Context, jobs []job, done func(result)) error
 			if err != nil {
 				return err
 			}
-			hasIdleCore := idle-idleBefore >= sampleInterval/2
+			hasIdleCore := idle-idleBefore >= sampleInterval/4
 			idleBefore = idle
 			if hasIdleCore && len(jobs) > 0 && running < maxJobsPerCore*s.cores {
 				startNext()
