@@ -65,6 +65,10 @@ func (s *sim) followReversion(v volume) bool {
 	if !v.torn && (!known || recorded != v.content) {
 		s.record(v.UUID, v.content)
 	}
+	// A run may have sent the new state already, so this cannot wait for endReversion.
+	if old, existed := r.before.find(v.UUID); existed && !v.torn && old.family != v.family {
+		s.overwritten[old.family] = true
+	}
 	return true
 }
 
@@ -154,9 +158,6 @@ func (s *sim) checkSaved(r *reversion, old volume) {
 	}
 	s.reverted[old.UUID] = true
 	s.revived[now.content] = true
-	if now.family != old.family {
-		s.overwritten[old.family] = true
-	}
 	s.forgetUnsentMassChange(old)
 	s.forsake(old.family)
 	s.keepSaved(saved, r.takeover == nil || s.includes(now.content, old.content))
