@@ -15,6 +15,7 @@ import (
 	"btrmesh/state"
 )
 
+//test:full
 func TestJoin_PropagatesToAllMembers(t *testing.T) {
 	for _, n := range []int{5, 16} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {

@@ -77,6 +77,7 @@ func TestFailback_ReportsResumedTaskAndReadOnlyOldShare(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSnapshotCreate_IncludesNestedSubvolumes(t *testing.T) {
 	for name, byPolicy := range map[string]bool{"policy": true, "tasks": false} {
 		for _, changed := range [][]string{meshtest.TreeShares, {"/raw/2026"}} {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/state"
 )
 
+//test:full
 func TestPolicy_RollbackWorksAtAnyPace(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -99,6 +100,7 @@ func TestTask_StaysWithRenamedShareThatIsInUse(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPolicy_FailbackWorksAtAnyPace(t *testing.T) {
 	for _, pause := range []time.Duration{10 * time.Second, 11 * time.Minute} {
 		t.Run(fmt.Sprint(pause), func(t *testing.T) {

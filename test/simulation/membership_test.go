@@ -22,6 +22,8 @@ var (
 )
 
 // Each seed applies random faults and operator actions to a mesh, which must then converge.
+//
+//test:full
 func TestSimulation_MeshConverges(t *testing.T) {
 	first, end := 0, *simulationSeeds
 	if meshtest.RaceEnabled {

@@ -17,6 +17,8 @@ import (
 
 // TestSimulation_FaultsLoseNoData applies random share, task and replica operations to three
 // appliances, with faults in between, and checks the invariants after every step.
+//
+//test:full
 func TestSimulation_FaultsLoseNoData(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	first, end := 0, *simulationSeeds/4
