@@ -3,7 +3,6 @@ package stream
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"net"
 	"slices"
@@ -128,7 +127,13 @@ func TestLoopback_Measure(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) {
 			noLeaks(t)
 			a, b, _ := onSockets(t)
-			m := a.measured(t, b, kind)
+			m, err := a.Measure(t.Context(), b.id, kind, 200*time.Millisecond)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if m.Bytes < sinkBuffer {
+				t.Errorf("sent %d bytes, want at least one buffer", m.Bytes)
+			}
 			if m.Kind != kind || m.Took <= 0 || m.RTT <= 0 || m.Packets <= 0 || m.Congestion == "" {
 				t.Errorf("%+v", m)
 			}
@@ -136,22 +141,11 @@ func TestLoopback_Measure(t *testing.T) {
 	}
 }
 
-// measured retries Measure until it transfers at least one buffer. On a busy machine, a measurement
-// may end before anything is sent, or the record exchange may time out.
-func (n *node) measured(t *testing.T, to *node, kind transfer.Kind) Throughput {
-	t.Helper()
-	for range 20 {
-		m, err := n.Measure(t.Context(), to.id, kind, 200*time.Millisecond)
-		if err != nil && !errors.Is(err, &wire.Refusal{Code: wire.Busy}) {
-			t.Fatal(err)
-		}
-		t.Logf("%+v: %d MB/s, %v", m, m.PerSecond()/1e6, err)
-		if m.Bytes >= sinkBuffer {
-			return m
-		}
+// On a busy machine, the time can be up before the first write.
+func TestWriteRandom_WritesAtLeastOnce(t *testing.T) {
+	if sent, err := writeRandom(t.Context(), io.Discard, nil, 0); err != nil || sent != sinkBuffer {
+		t.Errorf("sent %d bytes (%v), want %d", sent, err, sinkBuffer)
 	}
-	t.Fatal("no measurement transferred any data")
-	return Throughput{}
 }
 
 // noLeaks fails the test if any of its goroutines is still running a minute after it ends.

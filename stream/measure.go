@@ -68,16 +68,18 @@ func (e *Endpoint) measure(
 	return Throughput{Line: c.Line(), Kind: kind, Bytes: sent, Took: time.Since(begun)}, nil
 }
 
-// writeRandom writes random data to w for d.
+// writeRandom writes random data to w for d, and at least once.
 func writeRandom(ctx context.Context, w io.Writer, limits []*rate.Limiter, d time.Duration) (sent int64, err error) {
 	data := make([]byte, sinkBuffer)
 	_, _ = rand.Read(data) // never fails
-	for begun := time.Now(); err == nil && time.Since(begun) < d; {
-		var n int
-		n, err = transfer.Paced(ctx, w, limits, data)
+	begun := time.Now()
+	for {
+		n, err := transfer.Paced(ctx, w, limits, data)
 		sent += int64(n)
+		if err != nil || time.Since(begun) >= d {
+			return sent, err
+		}
 	}
-	return sent, err
 }
 
 // dialSink opens a sink on the peer of l. It returns the connection, a function that closes its
