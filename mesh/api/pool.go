@@ -193,6 +193,9 @@ func (a *API) adoptionFacts(pool pools.View, adoption storage.Adoption) []contro
 		}
 		facts = append(facts, control.Fact{Name: "task", Text: text})
 	}
+	for _, t := range adoption.Inbound {
+		facts = append(facts, control.Fact{Name: "task", Text: t.Name + " would send all data to it again"})
+	}
 	for _, g := range adoption.Grants {
 		text := a.Peers.NameOf(g.Peer) + " keeps its access and will send all data again"
 		if g.IsForAll() {

@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -83,5 +84,43 @@ func TestLocalTarget_SlowDiskIsPrunedAfterEachRun(t *testing.T) {
 		if got := len(replica.Snapshots); got != 1 {
 			f.T.Errorf("the disk has %d snapshots, want 1", got)
 		}
+	})
+}
+
+func TestLocalTarget_CopiesToReplacementDiskOnceAdopted(t *testing.T) {
+	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		t := f.T
+		task := a.AddWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
+		time.Sleep(10 * time.Second)
+		a.Halt()
+		a.USB = meshtest.NewVolume(f.NewFake("usb"))
+		a.Start()
+
+		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb", Dry: control.Dry{DryRun: true}})
+		announced := control.Fact{Name: "task", Text: task + " would send all data to it again"}
+		if err != nil || plan.Plan == nil || !slices.Contains(plan.Plan.Facts, announced) {
+			t.Errorf("plan is %+v, %v", plan.Plan, err)
+		}
+		time.Sleep(3 * time.Minute)
+		a.WantHistory(task, "1 full ok") // the old disk may come back
+
+		for _, unchanged := range []bool{false, true} {
+			done, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb"})
+			if err != nil || done.Unchanged != unchanged {
+				t.Errorf("adopted: %+v, %v", done, err)
+			}
+		}
+		time.Sleep(10 * time.Second)
+		replica, found, err := a.USB.Fake.Find(a.Ctx(), a.Identity.ID().String(), "photos")
+		if err != nil || !found {
+			t.Fatalf("the new disk has no replica: %v", err)
+		}
+		files, err := a.USB.Fake.Files(replica.Path + "/" + replica.Snapshots[0].Dir + "/data")
+		if err != nil || files["one"] != "1" {
+			t.Errorf("the replica holds %v, %v", files, err)
+		}
+		meshtest.WantProtection("safe", a)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/source"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -30,6 +31,7 @@ type Deps struct {
 	Now   func() time.Time // the wall clock
 
 	Inventory *inventory.Service
+	Source    *source.Service
 }
 
 // Service changes grants and adopts pools.
