@@ -28,6 +28,7 @@ type Local struct {
 type subvolume struct {
 	uuid      btrfs.UUID
 	firstStub uint64
+	stubs     []string // the paths of placeholders, if firstStub does not identify them
 }
 
 // Add makes a subvolume available as the snapshot s.
@@ -35,7 +36,13 @@ func (l *Local) Add(s Snapshot, uuid btrfs.UUID) { l.add(s, subvolume{uuid: uuid
 
 // AddReceived makes a snapshot of a replica available.
 func (l *Local) AddReceived(r receive.Received, record model.Snapshot) {
-	l.add(SnapshotOf(record), subvolume{r.UUID, r.Stubs})
+	v := subvolume{uuid: r.UUID, firstStub: r.Stubs}
+	if r.Stubs == 0 { // a relay sends its placeholders as ordinary directories
+		for _, p := range record.Provenance.Parts {
+			v.stubs = append(v.stubs, p.Path)
+		}
+	}
+	l.add(SnapshotOf(record), v)
 }
 
 func (l *Local) add(s Snapshot, v subvolume) {
@@ -80,6 +87,7 @@ func (l *Local) open(origin btrfs.UUID) (*openSnapshot, error) {
 		s.close()
 		return nil, err
 	}
+	s.MarkStubs(v.stubs)
 	return s, nil
 }
 

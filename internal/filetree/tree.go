@@ -20,6 +20,7 @@ type Tree struct {
 	root      *os.File
 	device    uint64
 	firstStub uint64
+	marked    map[uint64]bool // the inodes of further placeholders
 }
 
 // New returns the tree below root. The caller closes root after the last use. In a replica, the
@@ -27,6 +28,26 @@ type Tree struct {
 func New(root *os.File, firstStub uint64) (*Tree, error) {
 	st, err := node{root, "."}.stat()
 	return &Tree{root: root, device: st.Dev, firstStub: firstStub}, err
+}
+
+// MarkStubs declares the empty directories among paths to be placeholders. It needs btrfs, where their size is 0.
+// It must be called before any other method. A path that cannot be examined is left to fail when it is read.
+func (t *Tree) MarkStubs(paths []string) {
+	t.marked = map[uint64]bool{}
+	for _, name := range paths {
+		if st, err := t.lstat(name); err == nil {
+			t.marked[st.Ino] = isDir(st) && st.Size == 0
+		}
+	}
+}
+
+func (t *Tree) lstat(name string) (unix.Stat_t, error) {
+	n, err := t.find(name)
+	if err != nil {
+		return unix.Stat_t{}, err
+	}
+	defer release(n.dir)
+	return n.stat()
 }
 
 // find opens the directory that contains name. The caller must release it.
@@ -61,7 +82,8 @@ func (t *Tree) excludes(n node) bool {
 }
 
 func (t *Tree) isStub(st unix.Stat_t) bool {
-	return st.Ino == btrfs.StubInode || t.firstStub != 0 && st.Ino >= t.firstStub
+	wasReceived := t.firstStub != 0 && st.Ino >= t.firstStub
+	return st.Ino == btrfs.StubInode || wasReceived || t.marked[st.Ino]
 }
 
 // Stat describes one path. The error wraps fs.ErrNotExist if the tree does not contain it.

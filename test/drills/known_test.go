@@ -18,6 +18,7 @@ var knownFailures = []knownFailure{
 			{relay, plain, failoverUndone},
 			{relay, excluded, failoverUndone},
 			{relay, clientSaves, failoverUndone},
+			{relay, earlierDrill, failoverUndone},
 			{relay, killed, failoverUndone},
 		},
 	},
@@ -62,16 +63,6 @@ var knownFailures = []knownFailure{
 		},
 	},
 	{
-		fault:    "pool adopt leaves the tasks that send to a local pool bound to its dead disk.",
-		check:    hintsLeadHome,
-		fragment: "is not a local pool",
-		drills: []combination{
-			{btrfsDisk, plain, backupDiskDead},
-			{btrfsDisk, clientSaves, backupDiskDead},
-			{btrfsDisk, killed, backupDiskDead},
-		},
-	},
-	{
 		fault:    "A recovery from a btrfs disk does not restore the policy, and status does not warn of new shares.",
 		check:    hintsLeadHome,
 		fragment: "does not restore the current new-share",
@@ -104,17 +95,6 @@ var knownFailures = []knownFailure{
 		fragment: "left out newer work",
 		drills: []combination{
 			{threeTwoOne, placeHangs, sourceDiskDead},
-		},
-	},
-	{
-		fault:    "replica restore --from-disk cannot restore a relayed share with a nested part onto btrfs.",
-		check:    hintsLeadHome,
-		fragment: "is now a separate subvolume or mount",
-		drills: []combination{
-			{relay, earlierDrill, sourceDiskDead},
-			{relay, earlierDrill, targetLost},
-			{relay, earlierDrill, relayEndLost},
-			{relay, earlierDrill, failoverUndone},
 		},
 	},
 }

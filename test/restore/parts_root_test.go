@@ -148,3 +148,19 @@ func TestUpgrade_RestoresNamedSnapshotWithSeparatelyCopiedPart(t *testing.T) {
 		b.InPool(`cd ` + name + `; test "$(cat f disk/* | xargs)" = "` + want.files + `"`)
 	}
 }
+
+func TestRestore_FromDiskOfARelayedShareRebuildsItsParts(t *testing.T) {
+	t.Parallel()
+	l := lab.NewMesh(t, 3)
+	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
+	a.InPool(`btrfs subvolume create vm; mkdir -m 750 vm/empty vm/disks; btrfs subvolume create vm/disks/one
+		echo outer >vm/f; echo inner >vm/disks/one/f`)
+	a.Must("policy", "add", "all", "--all", "--to", "nas-b", "--every", "1h", "--yes")
+	a.Must("sync")
+	for _, replica := range []string{"vm@nas-a", "vm/disks/one@nas-a"} {
+		b.Must("task", "add", replica, "--to", "nas-c", "--every", "1h")
+	}
+	b.Must("sync")
+	c.Must("replica", "restore", "vm@nas-a@nas-b", "--from-disk", c.Pool.Path(), "--as", c.Pool.Path()+"/copy")
+	c.InPool(`cd copy; test "$(cat f disks/one/f | xargs)" = "outer inner"; btrfs subvolume show disks/one; test $(stat -c %a empty) = 750`)
+}
