@@ -68,7 +68,6 @@ func TestWeb_VaultIsNoPool(t *testing.T) {
 		time.Sleep(time.Minute)
 		user := a.Browse()
 		needsBtrfs := regexp.MustCompile(`do=(promote|reverse|handover$|(allow|deny).*vault|failover&from)`)
-		poolName := regexp.MustCompile(`.{0,80}vault/usb.{0,80}`)
 		refusal := regexp.MustCompile(`<p class="problem">.*?</p>`) // the daemon words these for the command line too
 		seen := map[string]bool{"/": true}
 		for todo := []string{"/"}; len(todo) > 0; todo = todo[1:] {
@@ -78,8 +77,8 @@ func TestWeb_VaultIsNoPool(t *testing.T) {
 			if answer.Code != http.StatusOK && (answer.Code != http.StatusConflict || !strings.Contains(path, "do=")) {
 				a.T.Errorf("%s: %d %s", path, answer.Code, meshtest.Text(a.T, page))
 			}
-			if line := poolName.FindString(meshtest.Text(a.T, refusal.ReplaceAllString(page, ""))); line != "" {
-				a.T.Errorf("%s shows the pool name of the vault: %s", path, line)
+			if text := meshtest.Text(a.T, refusal.ReplaceAllString(page, "")); strings.Contains(text, "vault/usb") {
+				a.T.Errorf("%s shows the pool name of the vault: %s", path, text)
 			}
 			if strings.Contains(page, v.Key) != (path == "/vaults/usb/sheet") {
 				a.T.Errorf("%s: only the sheet must show the key", path)

@@ -2,11 +2,13 @@ package lab
 
 import (
 	cryptorand "crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -85,19 +87,14 @@ func Mutate(t *testing.T, dir string, seed uint64, ops int) {
 // Fill writes an incompressible file. It rounds size down to whole MiB, but writes at least 1 MiB.
 func Fill(tb testing.TB, dir, name string, size int) {
 	tb.Helper()
-	random, err := os.Open("/dev/urandom")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	defer func() { _ = random.Close() }() // opened for reading
 	f, err := os.Create(filepath.Join(dir, name))
 	if err != nil {
 		tb.Fatal(err)
 	}
 	block := make([]byte, 1<<20)
 	for range max(1, size>>20) {
-		if _, err := random.Read(block); err != nil {
-			tb.Fatal(err)
+		for word := range slices.Chunk(block, 8) { // several times faster than the kernel's generator
+			binary.LittleEndian.PutUint64(word, rand.Uint64())
 		}
 		if _, err := f.Write(block); err != nil {
 			tb.Fatal(err)
