@@ -25,6 +25,7 @@ import (
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/services"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/traffic"
 	"btrmesh/mesh/member"
 	"btrmesh/mesh/metrics"
@@ -146,6 +147,9 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		WakeUp:     n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	})
 	n.services.Inventory.Load()
+	if err := shares.Migrate(n.store, n.services.Inventory.PromotedFrom()); err != nil {
+		n.log.Error("share records not stored; they are derived from the tasks until the next start", "err", err)
+	}
 	if err := n.services.Vaults.Load(); err != nil {
 		return nil, err
 	}
@@ -278,6 +282,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.services.Operations.Run, n.services.Offsite.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL, n.gateways.Run,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
+		n.periodic(10*time.Second, "failovers", n.services.Tasks.ResumeSuperseded),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),
 		n.periodic(hosting.ExpireInterval, "guests", n.services.Hosting.Expire),

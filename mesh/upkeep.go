@@ -35,13 +35,7 @@ func (n *Node) flushLoop(ctx context.Context) error {
 
 // flushTimestamps stores each freshness and last-seen time that is newer in memory.
 func (n *Node) flushTimestamps(tx *state.Tx) error {
-	tasks, err := tx.Tasks()
-	for _, t := range tasks {
-		if at := n.fresh.Task(t); at.After(t.FreshAt) {
-			t.FreshAt = at
-			err = errors.Join(err, tx.PutTask(t))
-		}
-	}
+	err := n.services.Source.StoreFreshness(tx)
 	replicas, more := tx.Replicas()
 	err = errors.Join(err, more)
 	for _, r := range replicas {

@@ -46,6 +46,9 @@ func formatOf(key []byte) format {
 	if bytes.HasPrefix(key, channelPrefix()) {
 		return format{"alert channel", func() any { return &AlertChannel{} }, true}
 	}
+	if bytes.HasPrefix(key, shareKey(nil)) {
+		return format{"share", func() any { return &Share{} }, true}
+	}
 	if bytes.HasPrefix(key, spacePrefix()) {
 		return format{"space history", func() any { return &SpaceHistory{} }, false}
 	}

@@ -139,7 +139,7 @@ var fixtures = []string{"internal/meshtest", "test/internal/lab"}
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
-	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "traffic", "usage", "contact", "clock", "catalog", "inventory", "health",
+	"seq", "lifecycle", "protocol", "shares", "operation", "turns", "traffic", "usage", "contact", "clock", "catalog", "inventory", "health",
 	"gateways", "hosting", "guard", "vaults", "offsite", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
 	"recovery", "roster", "files", "space",
 	"view", // the packages from here on produce text

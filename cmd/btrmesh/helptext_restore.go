@@ -16,7 +16,7 @@ var restoreDocs = map[string]commandDoc{
 		summary: "Make the copies of another appliance's shares live here",
 		details: "Run it on the appliance that has the copies. The shares are then replicated back. If the other appliance " +
 			"still works, run handover there first.",
-		examples: []string{"sudo btrmesh failover --all --from nas-a"},
+		examples: []string{"sudo btrmesh failover --all --from nas-a", "sudo btrmesh failover --all --from nas-a --undo"},
 	},
 	"handover": {
 		group:   groupGetBack,

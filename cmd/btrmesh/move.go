@@ -38,15 +38,19 @@ func runRollback(s *session) error {
 	return confirmAndChangeShares(s, control.RouteRollback, req)
 }
 
-func takeOverCommand(name string, route control.Route[control.TakeOver, control.ShareOperation], all string) *cli.Command {
+func takeOverCommand(name string, route control.Route[control.TakeOver, control.ShareOperation], all string, more ...cli.Flag) *cli.Command {
 	return leaf{
 		name: name, args: []string{"[SHARE...]"}, dry: true, slow: true,
-		flags: []cli.Flag{
+		flags: append([]cli.Flag{
 			flagAll.define(all),
 			flagFrom.define("the appliance `NAME` that has the shares now"),
 			allowMissingFlag(), skipDamagedFlag(),
-		},
+		}, more...),
 		run: func(s *session) error {
+			route := route
+			if s.has(flagUndo) {
+				route = control.RouteUndoFailover
+			}
 			return confirmAndChangeShares(s, route, func(dry control.Dry) control.TakeOver {
 				return control.TakeOver{Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), Tolerance: s.tolerance(), Dry: dry}
 			})
@@ -55,7 +59,8 @@ func takeOverCommand(name string, route control.Route[control.TakeOver, control.
 }
 
 func failoverCommand() *cli.Command {
-	return takeOverCommand("failover", control.RouteFailover, "all shares of that appliance that have a copy here")
+	return takeOverCommand("failover", control.RouteFailover, "all shares of that appliance that have a copy here",
+		flagUndo.define("end the failover without sending anything back; the shares stay here, read-only"))
 }
 
 func failbackCommand() *cli.Command {

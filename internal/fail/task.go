@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -100,4 +101,11 @@ func OfRun(r control.Run) *control.Error {
 // PoolWithSpace describes a pool in the list of alternatives that an error offers.
 func PoolWithSpace(name string, freeBytes uint64) string {
 	return name + ", " + control.Size(freeBytes) + " free"
+}
+
+// ShareUndecided reports a subvolume that two shares could claim.
+func ShareUndecided(share, task string) *control.Error {
+	return control.Errorf(control.CodeNoCommonSnapshot, "two shares have been called %s, and its new subvolume could continue either.", share).
+		Fact("nothing is copied or pruned until you decide").
+		Hint(shell.Command("sudo btrmesh task run %s --full  # if it continues the share of this task", task))
 }

@@ -80,10 +80,11 @@ func (m *Member) Disks() []*btrfstest.Fake {
 	return []*btrfstest.Fake{m.Fake, m.USB.Fake}
 }
 
-// Record is a copy of a node's stored tasks and open runs.
+// Record is a copy of a node's stored tasks, share records and open runs.
 type Record struct {
-	Tasks []state.Task
-	open  []state.Run
+	Tasks  []state.Task
+	Shares []state.Share
+	open   []state.Run
 }
 
 func (m *Member) Recorded() Record {
@@ -91,6 +92,9 @@ func (m *Member) Recorded() Record {
 	var r Record
 	m.View(func(tx *state.Tx) (err error) {
 		if r.Tasks, err = tx.Tasks(); err != nil {
+			return err
+		}
+		if r.Shares, err = tx.Shares(); err != nil {
 			return err
 		}
 		r.open, err = tx.OpenRuns()
@@ -104,6 +108,11 @@ func (m *Member) put(r Record) {
 	m.Update(func(tx *state.Tx) error {
 		for _, t := range r.Tasks {
 			if err := tx.PutTask(t); err != nil {
+				return err
+			}
+		}
+		for _, s := range r.Shares {
+			if err := tx.PutShare(s); err != nil {
 				return err
 			}
 		}

@@ -145,3 +145,10 @@ func (m *Member) HandOverAll(to *Member) (last control.ShareOperation) {
 	m.Check(m.HandOverShares(m.Ctx(), control.HandOverShares{All: true, To: to.Name}, LastOf(&last)))
 	return m.Succeeds(last)
 }
+
+// TryUndoFailover undoes the failover of all shares, and returns the last item of the operation.
+func (m *Member) TryUndoFailover(home *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.UndoFailover(m.Ctx(), control.TakeOver{All: true, From: home.Name}, LastOf(&last)))
+	return last
+}

@@ -85,6 +85,7 @@ func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
 
 // Restoration describes a share that btrmesh made from a snapshot. It is stored as JSON.
 type Restoration struct {
+	ID       btrfs.UUID `json:"id,omitzero"`      // see ShareID
 	Of       btrfs.UUID `json:"of"`               // the subvolume that the snapshot was taken of
 	Lineage  btrfs.UUID `json:"lineage,omitzero"` // of that snapshot
 	Forks    Forks      `json:"forks,omitempty"`

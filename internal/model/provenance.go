@@ -22,6 +22,8 @@ const MaxProvenanceBytes = 40 << 10
 // travel with every copy. A snapshot that an older release took or forwarded has the zero value.
 type Provenance struct {
 	Version int `json:"version"`
+	// ID is that of the share; see state.Share. Snapshots of earlier releases lack it.
+	ID btrfs.UUID `json:"id,omitzero"`
 
 	// Sequence orders the snapshots of one subvolume. Zero is unknown. Equal values mean equal content, unless
 	// Version is zero: the value is then the kernel's ctransid, which misses writes replayed after a power failure.

@@ -121,6 +121,7 @@ type RevertedPart struct {
 	Rollback Rollback   `json:"rollback,omitzero"`
 	Forks    Forks      `json:"forks,omitempty"`
 	Lineage  btrfs.UUID `json:"lineage,omitzero"`
+	ID       btrfs.UUID `json:"id,omitzero"`
 
 	Replica string    `json:"replica,omitempty"` // of a takeover: the key of the local replica that is promoted
 	Ends    Promotion `json:"ends,omitzero"`     // of a takeover: on the other appliance

@@ -139,6 +139,7 @@ func (a *API) Routes(s *control.Server) {
 	control.HandleStream(s, control.RouteRollback, a.Rollback)
 	control.HandleStream(s, control.RouteHandOverShares, a.HandOverShares)
 	control.HandleStream(s, control.RouteFailover, a.Failover)
+	control.HandleStream(s, control.RouteUndoFailover, a.UndoFailover)
 	control.HandleStream(s, control.RouteFailback, a.Failback)
 	control.Handle(s, control.RouteProtect, a.Protect)
 	control.HandleStream(s, control.RouteSync, a.Sync)

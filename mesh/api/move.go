@@ -143,6 +143,11 @@ func (a *API) Failback(ctx context.Context, req control.TakeOver, send func(cont
 	return a.takeOver(ctx, control.KindFailback, req, send)
 }
 
+// UndoFailover ends a failover without a failback. The shares stay here, read-only, and their home resumes its replication.
+func (a *API) UndoFailover(ctx context.Context, req control.TakeOver, send func(control.ShareOperation) error) error {
+	return a.takeOver(ctx, control.KindUndo, req, send)
+}
+
 func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, send func(control.ShareOperation) error) error {
 	if err := checkSelection(req.Shares, req.All); err != nil {
 		return err
@@ -154,6 +159,10 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 	source, err := a.findSource(ctx, req.From, shares)
 	if err != nil {
 		return err
+	}
+	if kind == control.KindUndo {
+		undo := a.svc.Recovery.UndoFailover(source, shares)
+		return a.doShareWork(ctx, undo, kind, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) { o.Peer = source.Name })
 	}
 	work := a.svc.Recovery.Takeover(recovery.TakeoverRequest{
 		Source: source, Shares: shares, Back: kind == control.KindFailback, Accept: toleranceOf(req.Tolerance),

@@ -50,6 +50,18 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 	case recovery.UnsentWork:
 		return fmt.Sprintf("%s had changes in %s that never reached %s; only the pinned previous state has them",
 			subject, control.Count(int64(n.Count), "file"), n.Appliance), true
+	case recovery.WorkLeft:
+		if n.Count == 0 {
+			return "whatever was written here since the failover stays only in " + n.Names[0], true
+		}
+		return fmt.Sprintf("the changes to %s since the failover stay only in %s", control.Count(int64(n.Count), "file"), n.Names[0]), true
+	case recovery.RemnantLeft:
+		return n.Names[0] + " was deleted here; to get its last snapshot back: " + shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s",
+			n.Task, n.Snapshot, path.Base(n.Names[0])+"-restored"), true
+	case recovery.HomeHandedOver:
+		return shell.Command("it stays read-only there too until you run, on %s: sudo btrmesh task takeback %s", n.Appliance, n.Task), true
+	case recovery.HomeStopped:
+		return shell.Command("to resume its replication, on %s: sudo btrmesh task enable %s", n.Appliance, n.Task), true
 	case recovery.SourceOffline:
 		return n.Appliance + " cannot be reached; whatever was written there after the last snapshots stays there", true
 	case recovery.SourceTooOld:

@@ -69,9 +69,10 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.NoCommonSnapshot:
 		return n.Task + " has no snapshot in common with its target, so its first run is full"
 	case recovery.LeftOutPromoted:
-		return subject + " is left out: it was promoted on another appliance"
+		return subject + " is left out: it was promoted on another appliance. To fail back, first " +
+			shell.Command("on %s: sudo btrmesh handover --all --to %s", n.Appliance, n.Successor)
 	case recovery.LeftOutArchived:
-		return subject + " is left out: its tasks were archived. replica restore can still make a share of its copy"
+		return subject + " is left out: it was deleted on purpose, or its tasks were archived. replica restore can still make a share of its copy"
 	case recovery.LeftOutNameTaken:
 		return subject + " is left out: only a relayed copy of it was found, and a share has its name already"
 	case recovery.PlannedAfterMassChange:

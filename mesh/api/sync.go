@@ -24,6 +24,11 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	if err != nil {
 		return err
 	}
+	if !req.DryRun {
+		if err := a.svc.Tasks.ResumeSupersededNow(ctx); err != nil {
+			return err
+		}
+	}
 	planned, err := a.applyPolicies(ctx, scope, req.DryRun)
 	if err != nil {
 		return err

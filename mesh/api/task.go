@@ -121,7 +121,7 @@ func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control
 	if req.Release {
 		return a.releaseTask(ctx, t, req.Dry)
 	}
-	change, err := a.svc.Tasks.Disable(t.Name, req.Now, req.DryRun)
+	change, err := a.svc.Tasks.Disable(ctx, t.Name, req.Now, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -161,12 +161,12 @@ func (a *API) RenameTask(ctx context.Context, req control.RenameTask) (control.T
 }
 
 // ArchiveTask stops a task and hides it from lists.
-func (a *API) ArchiveTask(_ context.Context, req control.TaskRequest) (control.TaskChange, error) {
+func (a *API) ArchiveTask(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
 	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	change, err := a.svc.Tasks.Archive(t.Name, req.DryRun)
+	change, err := a.svc.Tasks.Archive(ctx, t.Name, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err
 	}

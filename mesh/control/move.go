@@ -40,6 +40,7 @@ const (
 	KindHandover = "handover"
 	KindFailover = "failover"
 	KindFailback = "failback"
+	KindUndo     = "undo" // of a failover
 )
 
 // ShareOperation is the progress of a rollback, handover, failover or failback. The last item of its stream has

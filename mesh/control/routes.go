@@ -79,6 +79,7 @@ var (
 
 	RouteRollback       = Route[Rollback, ShareOperation]{"POST", "/v1/rollback", Change, "rollback"}
 	RouteHandOverShares = Route[HandOverShares, ShareOperation]{"POST", "/v1/handover", Change, "handover"}
+	RouteUndoFailover   = Route[TakeOver, ShareOperation]{"POST", "/v1/failover/undo", Change, "failover"}
 	RouteFailover       = Route[TakeOver, ShareOperation]{"POST", "/v1/failover", Change, "failover"}
 	RouteFailback       = Route[TakeOver, ShareOperation]{"POST", "/v1/failback", Change, "failback"}
 	RouteProtect        = Route[Protect, Protected]{"POST", "/v1/protect", Change, "protect"}

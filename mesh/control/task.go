@@ -48,6 +48,7 @@ type Task struct {
 	Enabled        bool       `json:"enabled"`
 	Phase          task.Phase `json:"phase,omitempty"`
 	HandedOverAt   time.Time  `json:"handed_over_at,omitzero"` // to the target; the share is read-only
+	StandIn        bool       `json:"stand_in,omitempty"`      // since a failover, its share stands in for one on its target
 	ChangedAt      time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
 	LagSeconds     *float64   `json:"lag_seconds,omitempty"`
 	State          State      `json:"state"`

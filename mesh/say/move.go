@@ -60,6 +60,8 @@ func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string
 	switch {
 	case o.Kind == control.KindHandover:
 		return " was already handed over to " + o.Peer + "."
+	case o.Kind == control.KindUndo:
+		return " no longer stands in for " + o.Peer + "."
 	case o.Kind != control.KindRollback:
 		return " is already live here."
 	case len(c.Warnings) > 0:
@@ -75,6 +77,9 @@ func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string
 func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, share string) (planned, done string) {
 	state := "its state of " + s.Moment(c.TakenAt)
 	switch {
+	case o.Kind == control.KindUndo:
+		left := Prefixed(", and stays here, read-only, at ", c.Path)
+		return "leave " + share + " to " + o.Peer + Prefixed(", and keep it here, read-only, at ", c.Path), share + " belongs to " + o.Peer + " again" + left
 	case o.Kind == control.KindHandover && c.Snapshot == "":
 		return "make " + share + " read-only and hand it over to " + o.Peer, share + " is read-only here now"
 	case o.Kind == control.KindHandover:

@@ -117,6 +117,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"recover":         (*Server).recoverShares,
 	"rollback":        (*Server).rollBack,
 	"failover":        (*Server).failOver,
+	"undo-failover":   (*Server).undoFailover,
 	"failback":        (*Server).failBack,
 	"handover-shares": (*Server).handOverShares,
 }

@@ -200,6 +200,9 @@ func (s *Server) takeOverForm(r *http.Request, f *form, m move, call takeOverMet
 	for _, tolerance := range f.Fields[1:] {
 		tolerance.Advanced = true
 	}
+	if m.isUndo { // it restores nothing
+		f.Fields = f.Fields[:1]
+	}
 	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
 		asked := req
 		asked.Shares = shares
@@ -215,6 +218,13 @@ func (s *Server) failOver(r *http.Request) (*form, error) {
 		Title: "Fail over to " + s.API.Name() + "?", Button: "Fail over",
 		Intro: []string{"The copies of another appliance's shares become live shares here."},
 	}, move{title: "Failing over", notice: "The failover is complete."}, s.API.Failover)
+}
+
+func (s *Server) undoFailover(r *http.Request) (*form, error) {
+	return s.takeOverForm(r, &form{
+		Title: "Undo the failover?", Button: "Undo failover",
+		Intro: []string{"The shares on the other appliance stay in use. To keep the work that was done here, hand over instead."},
+	}, move{title: "Undoing the failover", notice: "The failover was undone.", isUndo: true}, s.API.UndoFailover)
 }
 
 func (s *Server) failBack(r *http.Request) (*form, error) {

@@ -102,6 +102,11 @@ func (p movePlan) changes() []string {
 			"The shares become read-only on " + p.self + ", and their last changes go to " + p.Peer + ".",
 			"Nobody can write to them until you take them over on " + p.Peer + ".",
 		}
+	case control.KindUndo:
+		return []string{
+			"The shares become read-only on " + p.self + ", and " + p.Peer + " copies its own shares here again.",
+			"Nothing that was written here goes to " + p.Peer + ".",
+		}
 	case control.KindRollback:
 		return append(p.fileChanges(), "Every edit since that time is undone too. Close any files that are open in these shares.")
 	}
@@ -171,7 +176,7 @@ func (p movePlan) kept() (list []string) {
 	if p.Kind == control.KindFailover || p.Kind == control.KindFailback {
 		list = append(list, "Whatever is on "+p.Peer+".")
 	}
-	if p.Kind == control.KindHandover {
+	if p.Kind == control.KindHandover || p.Kind == control.KindUndo {
 		return append(list, "All files and restore points.")
 	}
 	return append(list, "All other restore points.")
@@ -183,6 +188,8 @@ func (p movePlan) undo() string {
 		return "Choose Take back on the overview, as long as " + p.Peer + " has not taken the shares over."
 	case control.KindFailover:
 		return "Hand the shares over to " + p.Peer + " once it works, and fail back there."
+	case control.KindUndo:
+		return "Fail over again. That pins the shares as they are here, and gives them the newest state from " + p.Peer + "."
 	case control.KindFailback:
 		return "Hand the shares over to " + p.Peer + " again, and fail over there."
 	}
@@ -214,6 +221,8 @@ func (p movePlan) result(c control.ShareChange) string {
 		return c.Share + ": " + c.Error.Msg
 	case c.Unchanged:
 		return c.Share + " needed no change."
+	case p.Kind == control.KindUndo:
+		return c.Share + " belongs to " + p.Peer + " again."
 	case p.Kind == control.KindHandover:
 		return c.Share + " is read-only here."
 	case p.Kind == control.KindRollback:

@@ -143,7 +143,11 @@ func movesOf(all []subject, of subject) []shareMove {
 	case of.Replica == nil && len(moved) > 0 && moved[0].Phase != task.HandingOver:
 		return takeOver("Fail back", "failback", moved[0].Target)
 	case of.Path != "" && slices.ContainsFunc(of.tasksIn(task.Active), isSent):
-		return []shareMove{{"Hand over", of.URL("do", "handover-shares", "shares", of.Address)}}
+		moves := []shareMove{{"Hand over", of.URL("do", "handover-shares", "shares", of.Address)}}
+		if i := slices.IndexFunc(of.Tasks, func(t control.Task) bool { return t.StandIn }); i >= 0 {
+			moves = append(moves, takeOver("Undo failover", "undo-failover", of.Tasks[i].Target)...)
+		}
+		return moves
 	case slices.ContainsFunc(all, isWaiting):
 		return takeOver("Fail back", "failback", of.SourceID.String())
 	case of.canTakeOver() && !slices.ContainsFunc(all, isOwn):

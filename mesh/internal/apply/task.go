@@ -136,7 +136,7 @@ func (p *planner) editTask(ctx context.Context, t manifest.Task, old state.Task,
 	case *t.Enabled:
 		_, err = p.Tasks.Enable(ctx, old.Name, dry)
 	default:
-		_, err = p.Tasks.Disable(old.Name, false, dry)
+		_, err = p.Tasks.Disable(ctx, old.Name, false, dry)
 	}
 	if err != nil {
 		return TaskChange{}, err

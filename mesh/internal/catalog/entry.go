@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
 )
 
@@ -124,7 +125,7 @@ func (r reading) history(t state.Task, all []btrfs.Snapshot) []Entry {
 	entries := r.sourceEntries(HeldBy(all, t.Name))
 	for i, e := range entries {
 		if !e.isCopy() {
-			entries[i].Lineage = cmp.Or(t.Lineage, t.ShareUUID)
+			entries[i].Lineage = shares.Lineage(t)
 		}
 	}
 	r.markAbandonedOnSource(t, entries)

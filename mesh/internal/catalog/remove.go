@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -81,17 +82,17 @@ func (p *Pool) PlanRelease(ctx context.Context, t state.Task, elsewhere Evidence
 	if err != nil {
 		return Plan{}, err
 	}
-	shares, err := p.disk.Shares.Shares(ctx)
+	live, err := p.disk.Shares.Shares(ctx)
 	if err != nil {
 		return Plan{}, err
 	}
 	candidates := make([]candidate, len(h.entries))
 	for i, e := range h.entries {
 		share := e.Share
-		if e.isCopy() || share == t.Lineage {
+		if e.isCopy() || share == shares.Lineage(t) {
 			share = t.ShareUUID
 		}
-		isLive := slices.ContainsFunc(shares, func(s btrfs.Share) bool { return s.UUID == share || s.MadeFrom == e.Local })
+		isLive := slices.ContainsFunc(live, func(s btrfs.Share) bool { return s.UUID == share || s.MadeFrom == e.Local })
 		isCopied := elsewhere(share) && !InBacklog(e.Source, t.Name)
 		candidates[i] = candidate{share: share, selected: true, redundant: isLive || isCopied}
 	}

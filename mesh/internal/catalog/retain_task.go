@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -224,7 +225,7 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 		if waits && !onTarget[e.Origin] && len(wanted[e.Origin]) > 0 && e.Taken.After(s.CopiedUntil) {
 			rules[i] = append(rules[i], "not sent")
 		}
-		livesOn := e.Share == t.ShareUUID || e.Share == t.Lineage
+		livesOn := e.Share == t.ShareUUID || e.Share == shares.Lineage(t)
 		isOnlyHistory := t.LocalOnly || waits || slices.Contains(s.DamagedShares, e.Share)
 		candidates[i] = candidate{
 			share:     e.Share,

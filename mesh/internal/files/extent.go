@@ -4,6 +4,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
 )
 
@@ -32,7 +33,7 @@ func extentOfTarget(t state.Task, reported inventory.Copy, isReported bool) brow
 	}
 	extent := extentOfCopy(reported)
 	extent.Pending = t.Begun
-	mayBeInherited := t.Recovering || !t.Restored.IsZero() || t.Unconfirmed
+	mayBeInherited := t.Recovering || shares.Lineage(t) != t.ShareUUID || t.Unconfirmed
 	extent.Empty = !isReported && !mayBeInherited && t.Begun.IsZero() && t.LastCommitted == ""
 	return extent
 }

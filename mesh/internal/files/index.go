@@ -11,11 +11,11 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/model"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -62,8 +62,8 @@ func (c *shareIndex) load(ctx context.Context) error {
 			c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(p.UUID, p.Name), rollback: last.Rollback})
 		}
 		for _, t := range seq.Filter(tasks, func(t state.Task) bool { return t.Pool == p.UUID }) {
-			if found, lost := binding.Resolve(ctx, p, c.Store, c.Catalog.In(p), t); lost == nil {
-				bound[t.Name] = found.Share
+			if found, lost := c.Catalog.In(p).Find(ctx, t); lost == nil {
+				bound[t.Name] = found.Subvolume
 			}
 		}
 		return cmp.Or(err, reversionsErr)
@@ -167,7 +167,7 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 		Family:    s.pool.UUID.String(), Path: s.Name, Subvolumes: []btrfs.UUID{s.UUID}, Rollback: s.rollback,
 	}
 	for _, t := range s.tasks {
-		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, t.Lineage)
+		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, shares.Lineage(t))
 		share.LostFlags = cmp.Or(share.LostFlags, btrfs.InodeFlags(t.InodeFlags).Warning())
 	}
 	if slices.ContainsFunc(c.own, func(other *ownShare) bool { return other != s && other.Name == s.Name }) {

@@ -39,6 +39,7 @@ const (
 	Split         Status = "split"          // several replicas of one share were promoted
 	SourceOffline Status = "source_offline" // the source pool cannot be read
 	SourceDamaged Status = "source_damaged" // verification could not read the share
+	Undecided     Status = "undecided"      // it is not known which subvolume continues the share
 	Deleted       Status = "deleted"        // the share is gone
 	Orphaned      Status = "orphaned"       // the source left the mesh, and at most one copy remains
 )
@@ -238,6 +239,8 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 	switch {
 	case drifts(inventory.Deleted), drifts(inventory.Replaced):
 		return Deleted, Critical
+	case drifts(inventory.Undecided):
+		return Undecided, Critical
 	case slices.ContainsFunc(p.Copies, func(c Copy) bool { return c.SourceDamaged }):
 		return SourceDamaged, Critical
 	case len(p.Rivals) > 0:

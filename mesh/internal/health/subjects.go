@@ -7,6 +7,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 )
 
 // subjectKey identifies a share. Names serve only where a legacy report has no UUID.
@@ -50,7 +51,7 @@ func subjects(inv *inventory.Inventory) []Protection {
 	}
 	for _, t := range tasks {
 		needsAttention := t.Drift == inventory.Diverged || t.Drift == inventory.Reverting
-		if t.Phase.Runs() || (needsAttention && !hasRunningTask[t.Share.Subvolume]) {
+		if t.Phase.Runs() || (needsAttention && (!hasRunningTask[t.Share.Subvolume] || shares.HasMoved(t.Role))) {
 			p := set.add(t.Share, t.PoolName, t.ShareName)
 			p.Tasks = append(p.Tasks, t)
 		}
@@ -76,7 +77,26 @@ func subjects(inv *inventory.Inventory) []Protection {
 			set.add(inventory.ShareID{Appliance: c.ID.Source, Subvolume: c.Share}, "", string(c.ID.Key))
 		}
 	}
-	return set.list
+	return withoutReplaced(inv, set.list)
+}
+
+// withoutReplaced drops the shares for which another in the list stands in, so that no share counts twice. One that may be
+// in use, or has work of its own, stays.
+func withoutReplaced(inv *inventory.Inventory, list []Protection) []Protection {
+	replaced := map[btrfs.UUID]bool{}
+	for _, p := range list {
+		if p.PromotedFrom != nil {
+			replaced[p.PromotedFrom.Share] = true
+		}
+	}
+	return slices.DeleteFunc(list, func(p Protection) bool {
+		if !replaced[p.Share.Subvolume] || p.PromotedFrom != nil || len(p.Tasks) == 0 {
+			return false
+		}
+		source, _ := inv.Member(p.Share.Appliance)
+		hasDrifted := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Drift != "" })
+		return !hasDrifted && (shares.HasMoved(p.Tasks[0].Role) || !source.Online)
+	})
 }
 
 // promotedShare identifies the share that c became and reports whether it has a task, or had one that

@@ -127,6 +127,8 @@ type Deps struct {
 	Expected  *target.Expected
 	Catalog   *catalog.Catalog
 	Vaults    *vaults.Set
+	// StartReturn stores and starts the task that sends a snapshot back.
+	StartReturn func(context.Context, state.Task) (state.Task, error)
 }
 
 // Service opens holders and answers the requests of members. It is safe for concurrent use.

@@ -6,19 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/setting"
-	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/protocol"
-	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
-	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -45,72 +38,14 @@ func (svc *Service) Return(ctx context.Context, requester certs.ID, q wire.Query
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	if err := svc.stopAbandoned(ctx, t); err != nil {
+	if t, err = svc.StartReturn(ctx, t); err != nil {
 		return wire.Answer{}, err
 	}
-	if err := svc.Store.Update(func(tx *state.Tx) error { return svc.storeReturn(tx, &t) }); err != nil {
-		return wire.Answer{}, fmt.Errorf("store the task that returns %s: %w", r.Share, err)
-	}
-	event.RestoreRequested(t.Name, t.Returns).Publish(svc.Log)
-	svc.WakeUp()
 	body, err := wire.BodyOf(wire.Returned{Snapshot: t.Returns, Share: t.Replica(), Task: t.Name})
 	if err != nil {
 		return wire.Answer{}, err
 	}
 	return wire.Answer{Body: body}, nil
-}
-
-// abandonedBy returns the name of the task that an earlier request for the same destination left, or "".
-// Such a request cannot be waiting any more.
-func abandonedBy(t state.Task, all []state.Task) string {
-	for _, other := range all {
-		sameDestination := other.Target == t.Target && other.TargetPool == t.TargetPool && other.Replica() == t.Replica()
-		if sameDestination && lifecycle.KindOf(other) == lifecycle.Restore {
-			return other.Name
-		}
-	}
-	return ""
-}
-
-// stopAbandoned ends the run of an abandoned restore, which would end the new task when it finishes.
-func (svc *Service) stopAbandoned(ctx context.Context, t state.Task) error {
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	if err != nil {
-		return fmt.Errorf("read tasks: %w", err)
-	}
-	name := abandonedBy(t, all)
-	if name == "" {
-		return nil
-	}
-	return operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
-		live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name})
-		if running {
-			live.Cancel(runs.ErrCancelled)
-		}
-		return !running, nil
-	})
-}
-
-// storeReturn gives t a name that no other task uses, and stores it.
-func (svc *Service) storeReturn(tx *state.Tx, t *state.Task) error {
-	all, err := tx.Tasks()
-	if err != nil {
-		return err
-	}
-	isTaken := func(name string) bool {
-		_, isRunning := svc.Runs.Get(runs.Key{Side: state.Send, Task: name})
-		return isRunning || slices.ContainsFunc(all, func(other state.Task) bool { return other.Name == name })
-	}
-	t.Name = abandonedBy(*t, all)
-	if t.Name == "" {
-		t.Name = plan.TaskName(protocol.RestoreTaskPrefix+t.Received(), svc.Peers.NameOf(t.Target), isTaken)
-	}
-	last, _, err := tx.LastRun(t.Name) // continue the numbering of earlier restores
-	if err != nil {
-		return err
-	}
-	t.NextRun = last.Number + 1
-	return tx.PutTask(*t)
 }
 
 // maxListedSnapshots limits the snapshot names in a refusal, which lists the newest.

@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -86,7 +87,7 @@ func legacyTask(t control.Task, now time.Time) Task {
 	}
 	return Task{
 		Name: t.Name, Kind: lifecycle.Replicate, Settings: t.TaskSettings,
-		Phase:     lifecycle.PhaseOf(state.Task{Enabled: t.Enabled, HandedOver: t.HandedOverAt}),
+		Phase:     shares.ReleasedPhase(t.Enabled, t.HandedOverAt),
 		ShareName: t.Share, PoolName: t.Pool, TargetPool: t.TargetPool,
 		Key:  ReplicaKey(t.Replica[:max(strings.LastIndexByte(t.Replica, '@'), 0)]),
 		AsOf: asOf, CommittedAt: asOf, Failing: t.Code != "", Failure: failure,

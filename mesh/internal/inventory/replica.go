@@ -185,7 +185,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	taken := svc.takenAt(r.ID.Source, newest, at)
 	sender := newest.Received.Source
 	c := Copy{
-		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.Share, Snapshot: newest.Origin,
+		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.Share, ShareID: newest.ShareID(), Snapshot: newest.Origin,
 		Sequence: newest.Provenance.Sequence, TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: model.Alarms(r.History()), MassChange: r.MassChange, Repairable: r.Record.Repairable,
@@ -235,16 +235,16 @@ func (c *Copy) discount(lacking pools.VaultEvidence) {
 	}
 }
 
-// wasArchived reports whether the last report of the appliance that sent c has only archived tasks for it.
+// wasArchived reports whether the last report of the appliance that sent c has given it up.
 func (svc *Service) wasArchived(c Copy, sender string) bool {
 	id, err := certs.ParseID(sender)
 	if err != nil {
 		return false
 	}
-	writers := seq.Filter(svc.ReportOf(id).Tasks, func(t Task) bool {
+	writers := seq.Filter(slices.Concat(svc.ReportOf(id).Tasks, svc.InheritedTasks(c.PoolName)), func(t Task) bool {
 		return t.Target == c.ID.Holder && t.TargetPool == c.PoolName && t.Key == c.ID.Key
 	})
-	return len(writers) > 0 && !slices.ContainsFunc(writers, func(t Task) bool { return t.Phase != task.Archived })
+	return len(writers) > 0 && !slices.ContainsFunc(writers, func(t Task) bool { return !t.IsGivenUp() })
 }
 
 // takenAt returns when a snapshot was taken, by the local clock. Whatever the source's clock said, that was

@@ -7,6 +7,7 @@
 package inventory
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -102,6 +104,7 @@ type Copy struct {
 	PoolName string     `json:"pool_name"`
 	State    CopyState  `json:"state"`
 	Share    btrfs.UUID `json:"share,omitzero"`    // the subvolume that the newest snapshot was taken of
+	ShareID  btrfs.UUID `json:"share_id,omitzero"` // of that share; zero if an earlier release reports it
 	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // the newest; zero in a legacy report
 	Sequence uint64     `json:"sequence,omitzero"` // of that snapshot, as in model.Provenance
 
@@ -161,6 +164,7 @@ const (
 	Unreadable Drift = "unreadable"  // the source pool cannot be read
 	Deleted    Drift = "deleted"     // the share is gone
 	Replaced   Drift = "replaced"    // the share is gone, and an unrelated one has its name
+	Undecided  Drift = "undecided"   // the subvolume that has its name may continue it or another share
 	RolledBack Drift = "rolled_back" // the next run binds the task to a new subvolume
 	Displaced  Drift = "displaced"   // a share without a task has its former name or is mounted instead
 	Diverged   Drift = "diverged"    // the share has changes that its promoted replica lacks
@@ -174,13 +178,15 @@ type Task struct {
 	Phase    task.Phase     `json:"phase"`
 	Settings task.Settings  `json:"settings"`
 	Policy   string         `json:"policy,omitempty"`
-	StandIn  bool           `json:"stand_in,omitempty"` // a failover added it
+	StandIn  bool           `json:"stand_in,omitempty"` // its share stands in for its target
 
 	Share     ShareID    `json:"share"`
 	ShareName string     `json:"share_name"`
 	Pool      btrfs.UUID `json:"pool,omitzero"`
 	PoolName  string     `json:"pool_name"`
 
+	ID       btrfs.UUID   `json:"id,omitzero"` // of the share; zero for an earlier release
+	Role     state.Role   `json:"role,omitempty"`
 	Former   []btrfs.UUID `json:"former,omitempty"`   // the subvolumes that the share has replaced
 	TookOver btrfs.UUID   `json:"took_over,omitzero"` // the target's subvolume whose state it last took over in place
 
@@ -224,6 +230,22 @@ type Route struct {
 
 // Route returns the route of the replica that t writes.
 func (t Task) Route() Route { return Route{t.Share.Appliance, t.Target, t.TargetPool, t.Key} }
+
+// IsGone reports whether the share of t no longer exists.
+func (t Task) IsGone() bool { return t.Drift == Deleted || t.Drift == Replaced }
+
+// IsGivenUp reports whether the owner does not want the share of t back through this task after a loss.
+func (t Task) IsGivenUp() bool {
+	return t.Phase == task.Archived || t.Role == shares.Deleted || (t.Role == shares.Copy && t.StandIn)
+}
+
+// Continues reports whether c is the replica beside the share of t from which a failover made that share.
+func (t Task) Continues(c Copy) bool {
+	if c.ID.Holder != t.Share.Appliance || c.ID.Pool != t.Pool || t.Role != shares.Live {
+		return false
+	}
+	return c.Promotion.Subvolume == t.Share.Subvolume || (t.StandIn && c.ID.Source == t.Target && c.ShareID == t.ID)
+}
 
 // IsExcused reports whether the owner expects the target of t to be unavailable at times.
 func (t Task) IsExcused() bool { return t.Settings.MayBeAway() || t.Phase == task.Archived }
@@ -291,6 +313,7 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 	for i := range r.Tasks {
 		t := &r.Tasks[i]
 		t.Share.Appliance = from
+		t.Role = cmp.Or(t.Role, shares.ReleasedRole(t.Phase))
 		toLocal(&t.CommittedAt, &t.AsOf, &t.CreatedAt)
 	}
 	for i := range r.Goals {
@@ -343,7 +366,7 @@ func (r Report) writes(route Route) bool {
 // Such a change is not worth waking the disk that holds the state.
 func sameShape(a, b Report) bool {
 	sameTask := func(a, b Task) bool {
-		return a.Share == b.Share && a.Phase == b.Phase && a.Settings == b.Settings && a.InodeFlags == b.InodeFlags
+		return a.Share == b.Share && a.Phase == b.Phase && a.Role == b.Role && a.Settings == b.Settings && a.InodeFlags == b.InodeFlags
 	}
 	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopyShape) &&
 		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Skipped, b.Skipped)

@@ -11,6 +11,8 @@ import (
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -20,14 +22,15 @@ import (
 // scan makes the report of this appliance.
 func (svc *Service) scan(ctx context.Context) (Report, error) {
 	report := Report{At: svc.Now()}
-	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
 		return Report{}, err
 	}
 	// A share counts as lost until its recovery is complete.
-	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
+	table.Tasks = slices.DeleteFunc(table.Tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
+	tasks := table.Tasks
 	intent := svc.currentIntent()
-	report.Goals = withoutMoved(followRollbacks(intent.Goals, tasks), tasks)
+	report.Goals = currentGoals(intent.Goals, table)
 	report.Skipped = intent.Skipped[:min(len(intent.Skipped), maxEntries)]
 	if report.ServiceOn, err = svc.Store.ServiceOn(); err != nil {
 		return Report{}, err
@@ -49,7 +52,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		report.Copies = append(report.Copies, svc.Describe(r, report.At))
 	}
 	for _, t := range tasks {
-		entry := svc.Task(t)
+		entry := svc.Task(t).Of(table.Of(t))
 		if entry.Failing {
 			entry.Failure, entry.TargetOff = svc.failure(t)
 		}
@@ -62,7 +65,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	svc.markFirstCopies(report.Tasks, tasks)
 	inspected := map[btrfs.UUID]bool{}
 	svc.Pools.Each(ctx, func(p *pools.Pool) error {
-		svc.inspectShares(ctx, p, tasks, &report)
+		svc.inspectShares(ctx, p, table, &report)
 		if err := svc.addAlarms(ctx, p, tasks, &report); err != nil {
 			svc.Log.Warn("local snapshots not read", "pool", p.Name, "err", err)
 			return err
@@ -103,19 +106,21 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 	return nil
 }
 
-// followRollbacks moves a goal to the subvolume that its tasks have adopted since the last reconciliation.
-func followRollbacks(goals []Goal, tasks []state.Task) []Goal {
-	type name struct{ pool, share string }
-	hasTask, byName := map[btrfs.UUID]bool{}, map[name]btrfs.UUID{}
-	for _, t := range tasks {
-		if lifecycle.PhaseOf(t).Runs() {
-			hasTask[t.ShareUUID], byName[name{t.PoolName, t.Share}] = true, t.ShareUUID
+// currentGoals updates the goals of the shares that have changed their subvolume, or have moved to another appliance,
+// since the policies were last applied.
+func currentGoals(goals []Goal, table shares.Table) []Goal {
+	records := map[btrfs.UUID]state.Share{}
+	for _, t := range seq.Filter(table.Tasks, func(t state.Task) bool { return t.Phase != task.Archived }) {
+		s := table.Of(t)
+		records[s.Subvolume] = s
+		if len(s.Former) > 0 && records[s.Former[0]].Role == "" {
+			records[s.Former[0]] = s
 		}
 	}
-	goals = slices.Clone(goals)
+	goals = seq.Filter(goals, func(g Goal) bool { return !shares.HasMoved(records[g.Share.Subvolume].Role) })
 	for i, g := range goals {
-		if adopted, ok := byName[name{g.PoolName, g.Name}]; ok && g.Shortage == "" && !hasTask[g.Share.Subvolume] {
-			goals[i].Share.Subvolume = adopted
+		if s := records[g.Share.Subvolume]; s.Name == g.Name {
+			goals[i].Share.Subvolume = s.Subvolume
 		}
 	}
 	return goals
@@ -127,18 +132,24 @@ func (svc *Service) Task(t state.Task) Task {
 		Name: t.Name, Kind: lifecycle.KindOf(t), Phase: lifecycle.PhaseOf(t), Settings: t.Settings, Policy: t.Policy,
 		Share: ShareID{svc.Me, t.ShareUUID}, ShareName: t.Share, Pool: t.Pool, PoolName: t.PoolName,
 		Target: t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()), InodeFlags: btrfs.InodeFlags(t.InodeFlags),
-		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0, StandIn: t.StandIn,
-		TookOver: t.TookOverShare,
-	}
-	for _, former := range t.Former {
-		if !former.IsZero() {
-			entry.Former = append(entry.Former, former)
-		}
+		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0,
 	}
 	if entry.CommittedAt.IsZero() { // a record from before the field existed
 		entry.CommittedAt = t.FreshAt
 	}
 	return entry
+}
+
+// Of returns t with the facts from the record of its share.
+func (t Task) Of(s state.Share) Task {
+	t.ID = s.ID
+	t.Role = s.Role
+	t.Former = s.Former
+	t.StandIn = !s.Home.IsZero() && s.Home == t.Target
+	if s.TookOver.From == t.Target {
+		t.TookOver = s.TookOver.Subvolume
+	}
+	return t
 }
 
 // failure returns the reason why the last run of t failed, unless it lost its connection.
@@ -156,15 +167,4 @@ func (svc *Service) failure(t state.Task) (reason string, targetOff bool) {
 		return "", false
 	}
 	return runs.ReasonOf(last), last.Code == control.CodeServiceOff
-}
-
-// withoutMoved removes the goals of the shares that have moved to another appliance since the last reconciliation.
-func withoutMoved(goals []Goal, tasks []state.Task) []Goal {
-	moved := map[btrfs.UUID]bool{}
-	for _, t := range tasks {
-		if phase := lifecycle.PhaseOf(t); phase == task.HandedOver || phase == task.Retired {
-			moved[t.ShareUUID] = true
-		}
-	}
-	return slices.DeleteFunc(goals, func(g Goal) bool { return moved[g.Share.Subvolume] })
 }

@@ -50,6 +50,9 @@ type Deps struct {
 	Log     *slog.Logger
 	Now     func() time.Time // the wall clock
 
+	// InheritedTasks returns the tasks of the former writer of a vault, by the name of its pool.
+	InheritedTasks func(pool string) []Task
+
 	// These read the status lists of a member that cannot send a report.
 	LegacyTasks    func(context.Context, certs.ID) (model.Listing[control.Task], error)
 	LegacyReplicas func(context.Context, certs.ID) (model.Listing[control.Replica], error)
@@ -348,4 +351,15 @@ func (svc *Service) save(id certs.ID) error {
 		return err
 	}
 	return svc.Store.SaveReport(state.Report{Appliance: id, Data: data})
+}
+
+// PromotedFrom returns the source of each subvolume that was made from a local replica, as of the last report.
+func (svc *Service) PromotedFrom() map[btrfs.UUID]certs.ID {
+	sources := map[btrfs.UUID]certs.ID{}
+	for _, c := range svc.ReportOf(svc.Me).Copies {
+		if c.State == Promoted {
+			sources[c.Promotion.Subvolume] = c.ID.Source
+		}
+	}
+	return sources
 }

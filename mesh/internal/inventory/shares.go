@@ -11,11 +11,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
-	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -24,8 +23,9 @@ import (
 const maxOmits = 100
 
 // inspectShares adds to a report the state of the shares in one pool. The
-// entries of report.Tasks correspond to tasks.
-func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks []state.Task, report *Report) {
+// entries of report.Tasks correspond to table.Tasks.
+func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table shares.Table, report *Report) {
+	tasks := table.Tasks
 	list := sync.OnceValue(func() map[string]btrfs.Share {
 		all, err := pool.Shares.Shares(ctx)
 		if err != nil { // the shares of tasks are then resolved one by one
@@ -56,10 +56,10 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 			entry.ShareExists = ok && share.UUID == t.ShareUUID && !isReverting && reversionsErr == nil
 			continue
 		}
-		if !ok || share.UUID != t.ShareUUID || t.PreviousName != "" {
+		if !ok || share.UUID != t.ShareUUID || table.Of(t).Renamed.From != "" {
 			share, entry.Drift = svc.resolve(ctx, pool, t)
 		}
-		if entry.Phase.Runs() && (entry.Drift == Deleted || entry.Drift == Replaced) {
+		if entry.Phase.Runs() && entry.IsGone() {
 			entry.Remnant = svc.remnant(ctx, pool, t)
 		}
 		if _, isPending := reversions.Pending(share.UUID); isPending {
@@ -88,7 +88,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 		others := maps.Clone(list())
 		maps.DeleteFunc(others, func(_ string, share btrfs.Share) bool { return hasTask[share.UUID] })
 		for i, share := range resolved {
-			svc.inspect(ctx, pool, tasks[i], share, others, &report.Tasks[i])
+			svc.inspect(ctx, pool, tasks[i], table.Of(tasks[i]), share, others, &report.Tasks[i])
 			svc.inspectNested(ctx, pool, share, list(), isCopied, &report.Tasks[i])
 		}
 	}
@@ -111,18 +111,20 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 }
 
 func (svc *Service) resolve(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Share, Drift) {
-	found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
+	found, err := svc.Catalog.In(pool).Find(ctx, t)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, runs.ErrNamesake), errors.Is(err, btrfs.ErrNotSubvolume):
+	case shares.IsGone(err):
 		return btrfs.Share{}, Deleted
 	case err != nil:
 		return btrfs.Share{}, Unreadable
-	case found.Relation == binding.Same:
-		return found.Share, ""
-	case found.Relation == binding.Unrelated:
-		return found.Share, Replaced
+	case found.Subvolume.UUID == t.ShareUUID:
+		return found.Subvolume, ""
+	case found.IsFollowedBy(t):
+		return found.Subvolume, RolledBack
+	case found.Relation == shares.Undecided:
+		return found.Subvolume, Undecided
 	default:
-		return found.Share, RolledBack
+		return found.Subvolume, Replaced
 	}
 }
 
@@ -144,11 +146,11 @@ func (svc *Service) remnant(ctx context.Context, pool *pools.Pool, t state.Task)
 // inspect looks for data that the owner may expect t to replicate and that it
 // does not. others are the writable shares without a task, by name.
 func (svc *Service) inspect(
-	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, others map[string]btrfs.Share, entry *Task,
+	ctx context.Context, pool *pools.Pool, t state.Task, record state.Share, share btrfs.Share, others map[string]btrfs.Share, entry *Task,
 ) {
 	if entry.Phase == task.Retired || entry.Phase == task.HandedOver {
 		entry.Drift = svc.divergence(ctx, pool, t, share)
-	} else if name := displacer(pool, t, share, others); name != "" {
+	} else if name := displacer(pool, []string{record.Name, record.Renamed.From, t.Replica()}, share, others); name != "" {
 		entry.Drift, entry.DisplacedBy = Displaced, name
 	}
 }
@@ -156,8 +158,8 @@ func (svc *Service) inspect(
 // displacer returns the name of a share that appears to be in use instead of the
 // task's: it has a former name of that share, or it is a relative that is mounted
 // while the task's share is not.
-func displacer(pool *pools.Pool, t state.Task, share btrfs.Share, others map[string]btrfs.Share) (name string) {
-	for _, former := range []string{t.Share, t.PreviousName, t.Replica()} {
+func displacer(pool *pools.Pool, names []string, share btrfs.Share, others map[string]btrfs.Share) (name string) {
+	for _, former := range names {
 		if _, reused := others[former]; reused {
 			return former
 		}
@@ -166,11 +168,25 @@ func displacer(pool *pools.Pool, t state.Task, share btrfs.Share, others map[str
 		return ""
 	}
 	for _, other := range others {
-		if other.Mounted && binding.Related(pool, share, other) {
+		if other.Mounted && oldestAncestor(pool, share) == oldestAncestor(pool, other) {
 			name = max(name, other.Name)
 		}
 	}
 	return name
+}
+
+// oldestAncestor follows the parents of a share as far as they still exist.
+func oldestAncestor(pool *pools.Pool, share btrfs.Share) btrfs.UUID {
+	oldest := share.UUID
+	for parent := share.MadeFrom; !parent.IsZero(); {
+		oldest = parent
+		subvolume, err := pool.Subvolume(parent)
+		if err != nil {
+			break
+		}
+		parent = subvolume.ParentUUID
+	}
+	return oldest
 }
 
 // changeCheck caches the comparison of a share with a snapshot.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -138,17 +137,11 @@ func KindOf(t state.Task) Kind {
 	}
 }
 
-// PhaseOf returns the phase of t. For a record written without one, it derives
-// the phase from the flags.
+// PhaseOf returns the phase of t. A task that has had no transition has only the flag Enabled.
 func PhaseOf(t state.Task) task.Phase {
-	handover := !t.HandedOver.IsZero()
 	switch {
-	case t.Phase != "" && t.Phase.Runs() == t.Enabled && t.Phase.InHandover() == handover:
+	case t.Phase != "" && t.Phase.Runs() == t.Enabled:
 		return t.Phase
-	case handover && t.Enabled:
-		return task.HandingOver
-	case handover:
-		return task.HandedOver
 	case t.Enabled:
 		return task.Active
 	default:
@@ -166,14 +159,7 @@ func Apply(t *state.Task, event Event, now time.Time) (changed bool, err error) 
 	if to.Runs() != from.Runs() {
 		t.Changed = now
 	}
-	if !to.InHandover() {
-		t.HandedOver = time.Time{}
-	} else if !from.InHandover() {
-		t.HandedOver = now
-	}
-	if from.InHandover() && !to.InHandover() && event != TakeBack {
-		t.Handover = btrfs.UUID{} // the share stays read-only
-	}
+
 	if to == task.Archived {
 		t.Replaces = certs.ID{} // enabling it later is no part of a drain
 	}
@@ -182,7 +168,7 @@ func Apply(t *state.Task, event Event, now time.Time) (changed bool, err error) 
 	return true, nil
 }
 
-// Record applies the result of a run to t.
+// Record applies an event that cannot fail or change the role of the share; see shares.Apply for the others.
 func Record(t *state.Task, result Event, now time.Time) {
 	_, _ = Apply(t, result, now) // only commands can fail
 }

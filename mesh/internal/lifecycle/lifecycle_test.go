@@ -38,7 +38,7 @@ func TestApply_Sequences(t *testing.T) {
 			if got := PhaseOf(record); got != c.want || !errors.Is(err, c.err) {
 				t.Errorf("got %s, %v; want %s, %v", got, err, c.want, c.err)
 			}
-			if record.Enabled != c.want.Runs() || record.HandedOver.IsZero() == c.want.InHandover() {
+			if record.Enabled != c.want.Runs() {
 				t.Errorf("the flags disagree with %s: %+v", c.want, record)
 			}
 		})

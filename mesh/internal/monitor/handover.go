@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
@@ -19,7 +20,7 @@ const CodeHandedOver = "share.handed_over"
 func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Condition) {
 	moving := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
 		involved := t.Share.Appliance == svc.Me || t.Target == svc.Me
-		return involved && t.Phase.InHandover() && t.Drift == "" && awaitsTakeover(inv, t)
+		return involved && t.Phase.InHandover() && t.Drift == "" && (awaitsTakeover(inv, t) || health.FailoverHasEnded(inv, t))
 	})
 	roots := seq.Filter(outermost(moving), func(t inventory.Task) bool { return !wasLeftOut(inv, t) })
 	isComplete := func(t inventory.Task) bool {
@@ -115,7 +116,11 @@ func (svc *Service) handoverNote(inv *inventory.Inventory, t inventory.Task, com
 		return view.Condition(CodeHandedOver, subject, control.Note, []string{finish, undo},
 			"the handover of %s from %s to %s is not complete.", t.ShareName, from, to)
 	}
-	replica, _ := inv.Copy(t.Route())
+	replica, exists := inv.Copy(t.Route())
+	if !exists {
+		return view.Condition(CodeHandedOver, subject, control.Degraded, []string{undo},
+			"%s is read-only on %s: it was handed over to %s, which no longer has it.", t.ShareName, from, to)
+	}
 	takeOver := svc.View.On(t.Target, shell.Command("sudo btrmesh replica promote %s", replica.Address))
 	if canMoveShares(inv, t) {
 		takeOver = svc.takeOverHint(t, shell.Operand(t.ShareName))

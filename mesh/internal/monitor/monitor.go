@@ -65,7 +65,9 @@ type Deps struct {
 	Space *space.Service
 
 	Gateways *gateways.Service
-	Offsite  *offsite.Service
+	// RequestRun requests a run of a task, unless one has committed since base.
+	RequestRun func(task string, base btrfs.UUID) error
+	Offsite    *offsite.Service
 }
 
 // Service watches one appliance. It is safe for concurrent use.
@@ -160,7 +162,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	for _, p := range r.Shares {
 		safe[p.Share.Subvolume] = p.Status == health.Safe
 	}
-	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv))
+	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv), svc.twinWarnings(inv))
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(inv), moves), r.Tasks, safe)
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
@@ -202,15 +204,7 @@ func (svc *Service) requestRun(t inventory.Task) {
 	if repeated {
 		return
 	}
-	err := svc.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(t.Name, func(stored *state.Task) {
-			if stored.Base == t.Base { // no run has ended since the report
-				stored.RunRequested = svc.Now()
-			}
-		})
-	})
-	if err != nil {
+	if err := svc.RequestRun(t.Name, t.Base); err != nil {
 		svc.Log.Warn("run not requested", "task", t.Name, "err", err)
 	}
-	svc.WakeUp()
 }

@@ -168,6 +168,7 @@ var shareSummaries = map[health.Status]string{
 	health.Split:         "were promoted in several places, so that two live versions exist",
 	health.SourceOffline: "cannot be read in their pool",
 	health.SourceDamaged: "have files that verification could not read",
+	health.Undecided:     "were replaced by subvolumes that may belong to other shares",
 	health.Deleted:       "were deleted or replaced by unrelated subvolumes",
 	health.Orphaned:      "were lost with their appliance",
 }

@@ -5,8 +5,10 @@ import (
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/state/task"
 )
@@ -17,8 +19,9 @@ func (svc *Service) takeoverNotes(inv *inventory.Inventory) (notes []control.Con
 	left := outermost(seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
 		replica, _ := inv.Copy(t.Route())
 		isPromoted := replica.State == inventory.Promoted && replica.Share == t.Share.Subvolume
+		isAway := isPromoted || (t.Role == shares.Superseded && svc.Members.Has(t.Target))
 		hasShare := t.Drift == "" || t.Drift == inventory.Diverged
-		return t.Share.Appliance == svc.Me && t.Target != svc.Me && t.Phase == task.Retired && hasShare && isPromoted
+		return t.Share.Appliance == svc.Me && t.Target != svc.Me && t.Phase == task.Retired && hasShare && isAway
 	}))
 	for _, t := range left {
 		note := view.Condition("share.taken_over", t.PoolName+":"+t.ShareName, control.Note, svc.failbackHints(inv, []inventory.Task{t}),
@@ -31,6 +34,27 @@ func (svc *Service) takeoverNotes(inv *inventory.Inventory) (notes []control.Con
 	return notes
 }
 
+// twinWarnings reports the shares that are live both at home and on their stand-in, although no replica is promoted.
+func (svc *Service) twinWarnings(inv *inventory.Inventory) (list []control.Condition) {
+	standIns := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
+		_, hasTwin := health.LiveTwin(inv, t)
+		return hasTwin && (t.Share.Appliance == svc.Me || t.Target == svc.Me)
+	})
+	for _, t := range outermost(standIns) {
+		standIn := svc.Peers.NameOf(t.Share.Appliance)
+		home := svc.Peers.NameOf(t.Target)
+		hints := []string{
+			svc.View.On(t.Share.Appliance, shell.Command("sudo btrmesh failover %s --from %s --undo  # keeps the version on %[2]s", t.ShareName, home)),
+			svc.View.On(t.Share.Appliance, shell.Command("sudo btrmesh handover %s --to %s  # keeps the version on %s", t.ShareName, home, standIn)),
+		}
+		split := view.Condition("share."+string(health.Split), standIn+":"+t.PoolName+":"+t.ShareName, control.Degraded, hints,
+			"%s is live on both %s and %s.", t.ShareName, home, standIn)
+		split.Scope = noteScope(split.Code, t.ShareName, "shares are live on two appliances")
+		list = append(list, split)
+	}
+	return list
+}
+
 // failbackHints returns the remaining steps that bring back the shares of retired tasks, which have the same target.
 func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.Task) []string {
 	standIn := retired[0].Target
@@ -39,8 +63,9 @@ func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.
 	if !slices.ContainsFunc(retired, func(t inventory.Task) bool { return !isHandedBack(inv, t) }) {
 		return []string{failback}
 	}
+	undo := "sudo btrmesh failover " + shares + shell.Command(" --from %s --undo", svc.Name())
 	handover := "sudo btrmesh handover " + shares + shell.Command(" --to %s", svc.Name())
-	return []string{"to fail back, first " + svc.View.On(standIn, handover), "then: " + failback}
+	return []string{"to fail back, first " + svc.View.On(standIn, handover), "then: " + failback, "or, to keep using the shares here, " + svc.View.On(standIn, undo)}
 }
 
 // isHandedBack reports whether the share that was promoted from the replica of t is in a handover to the source of t.

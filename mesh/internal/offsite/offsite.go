@@ -19,6 +19,7 @@ import (
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -43,6 +44,8 @@ type Deps struct {
 	Guard      *guard.Service
 	Inventory  *inventory.Service
 	Operations *operation.Set
+	// Retry ends the backoff of a task.
+	Retry func(task string) error
 	// IsAppliance reports whether a member of the mesh has a name.
 	IsAppliance func(name string) bool
 }
@@ -75,21 +78,21 @@ func (svc *Service) runningTasks(v *vaults.Vault) ([]state.Task, error) {
 // setupFor returns what a recovery from a vault needs to know. It omits all that changes with a run, so that the
 // manifest is rewritten only after a change of settings.
 func (svc *Service) setupFor(v *vaults.Vault) (vaults.Setup, error) {
-	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
-		return vaults.Setup{}, fmt.Errorf("read tasks: %w", err)
+		return vaults.Setup{}, err
 	}
 	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
 	if err != nil {
 		return vaults.Setup{}, fmt.Errorf("read policies: %w", err)
 	}
 	own := vaults.Setup{Policies: policies}
-	for _, t := range tasks {
+	for _, t := range table.Tasks {
 		isIrrelevant := t.Phase == task.Archived && !svc.writesTo(t, v)
 		if t.Recovering || isIrrelevant || !lifecycle.KindOf(t).OfShare() {
 			continue
 		}
-		entry := svc.Inventory.Task(t)
+		entry := svc.Inventory.Task(t).Of(table.Of(t))
 		entry.Base = btrfs.UUID{}
 		entry.CommittedAt = time.Time{}
 		entry.AsOf = time.Time{}

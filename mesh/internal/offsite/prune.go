@@ -9,7 +9,6 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/vaults"
-	"btrmesh/state"
 )
 
 // StartPrune starts to reclaim the space of deleted snapshots. It waits for the runs that are in progress.
@@ -43,18 +42,12 @@ func (svc *Service) retryAfterPrune(v *vaults.Vault) error {
 	if err != nil {
 		return err
 	}
-	defer svc.WakeUp()
-	return svc.Store.Update(func(tx *state.Tx) error {
-		for _, t := range tasks {
-			if t.Failures == 0 {
-				continue
-			}
-			if err := tx.ChangeTask(t.Name, func(t *state.Task) { t.NextTry = svc.Now() }); err != nil {
-				return err
-			}
+	for _, t := range tasks {
+		if err := svc.Retry(t.Name); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // Cancel stops the check or the prune of a vault.

@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -130,7 +131,7 @@ func (s *Session) subjectOf(u Upload) receive.Subject {
 	subject := receive.Subject{
 		Source: s.svc.Me.String(), SourceName: s.svc.Name(), Share: t.Replica(), ShareUUID: t.ShareUUID, Task: t.Name, Run: u.Run,
 		Snapshot: u.Snapshot.Origin, CTransID: u.Snapshot.CTransID, Parent: u.Parent.Origin, Taken: u.Snapshot.Time,
-		Lineage: t.Lineage, Guarded: true, Provenance: u.Provenance, Arrived: s.svc.Now(),
+		Lineage: shares.Lineage(t), Guarded: true, Provenance: u.Provenance, Arrived: s.svc.Now(),
 	}
 	if !t.Set.IsZero() {
 		subject.Set = t.Set
@@ -146,7 +147,7 @@ func (s *Session) makeRoom(ctx context.Context) error {
 		return nil
 	}
 	newest := s.entries[len(s.entries)-1]
-	if newest.Lineage != cmp.Or(s.task.Lineage, s.task.ShareUUID) { // the policy is that of an unrelated share
+	if newest.Lineage != shares.Lineage(s.task) { // the policy is that of an unrelated share
 		return nil
 	}
 	return s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)

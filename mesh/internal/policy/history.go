@@ -20,22 +20,20 @@ type history struct {
 	names    map[btrfs.UUID]string       // the current name of the share that it is or was
 }
 
-func newHistory(bound []state.Task, inv *inventory.Inventory) history {
+func newHistory(bound []boundTask, inv *inventory.Inventory) history {
 	h := history{
 		inv: inv, left: map[btrfs.UUID]bool{},
 		archived: map[btrfs.UUID][]state.Task{}, names: map[btrfs.UUID]string{},
 	}
 	for _, t := range bound {
 		if t.Phase == task.Archived {
-			h.archived[t.ShareUUID] = append(h.archived[t.ShareUUID], t)
+			h.archived[t.ShareUUID] = append(h.archived[t.ShareUUID], t.Task)
 		} else {
 			h.names[t.ShareUUID] = t.Share
 		}
-		for _, former := range t.Former {
-			if !former.IsZero() {
-				h.left[former] = true
-				h.names[former] = cmp.Or(h.names[former], t.Share)
-			}
+		for _, former := range t.former {
+			h.left[former] = true
+			h.names[former] = cmp.Or(h.names[former], t.Share)
 		}
 	}
 	return h

@@ -59,7 +59,7 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		}
 		for _, t := range contents.tasks {
 			if t.Phase != task.Archived {
-				o.tasks = append(o.tasks, svc.observeTask(t, inv))
+				o.tasks = append(o.tasks, svc.observeTask(t.Task, inv))
 			}
 		}
 		return nil

@@ -12,11 +12,10 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/placement"
-	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -31,18 +30,30 @@ type poolContents struct {
 	shares   []localShare
 	readOnly []btrfs.Share // nested in shares
 	byName   map[string]btrfs.UUID
-	tasks    []state.Task        // that replicate shares, bound as their next runs will bind them
-	deleted  map[btrfs.UUID]bool // shares that were handed over and no longer exist
+	tasks    []boundTask
+	deleted  map[btrfs.UUID]bool // shares that have moved to another appliance and no longer exist
+}
+
+// boundTask is a task that replicates a share, as its next run will leave it.
+type boundTask struct {
+	state.Task
+	role   state.Role
+	former []btrfs.UUID // see state.Share
 }
 
 // readPool reads a pool until no subvolume moves meanwhile. Half of a rollback would look like lost shares.
 func (svc *Service) readPool(ctx context.Context, pool *pools.Pool, all []state.Task) (poolContents, error) {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return poolContents{}, err
+	}
+	table.Tasks = all // a dry run has changed them
 	before, err := pool.Shares.Shares(ctx)
 	if err != nil {
 		return poolContents{}, err
 	}
 	for range maxPoolReads {
-		bound, resolved := svc.bindTasks(ctx, pool, all, before)
+		bound, resolved := svc.bindTasks(ctx, pool, table, before)
 		if !resolved {
 			return svc.contentsOf(ctx, pool, before, bound)
 		}
@@ -58,35 +69,49 @@ func (svc *Service) readPool(ctx context.Context, pool *pools.Pool, all []state.
 	return poolContents{}, errors.New("its subvolumes keep changing")
 }
 
-// bindTasks returns the tasks of the pool's shares as their next runs will bind them. resolved reports
-// whether it had to read the pool for that.
+// bindTasks returns the tasks of the pool's shares. resolved reports whether it had to read the pool for that.
 func (svc *Service) bindTasks(
-	ctx context.Context, pool *pools.Pool, all []state.Task, shares []btrfs.Share,
-) (bound []state.Task, resolved bool) {
-	byName := make(map[string]btrfs.UUID, len(shares))
-	for _, s := range shares {
+	ctx context.Context, pool *pools.Pool, table shares.Table, listed []btrfs.Share,
+) (bound []boundTask, resolved bool) {
+	byName := make(map[string]btrfs.UUID, len(listed))
+	for _, s := range listed {
 		byName[s.Name] = s.UUID
 	}
-	bound = seq.Filter(all, func(t state.Task) bool { return t.Pool == pool.UUID && lifecycle.KindOf(t) == lifecycle.Replicate })
-	for i, t := range bound {
-		mayRun := t.Enabled || (lifecycle.PhaseOf(t) == task.Disabled && !t.Recovering)
-		mayHaveMoved := byName[t.Share] != t.ShareUUID || t.PreviousName != ""
-		if !mayRun || !mayHaveMoved {
+	for _, t := range table.Tasks {
+		if t.Pool != pool.UUID || lifecycle.KindOf(t) != lifecycle.Replicate {
 			continue
 		}
-		resolved = true
-		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
-		if err == nil && (t.Enabled || found.Relation != binding.Unrelated) { // its runs report an error
-			found.Apply(&bound[i])
+		record := table.Of(t)
+		b := boundTask{Task: t, role: record.Role, former: record.Former}
+		mayRun := t.Enabled || (lifecycle.PhaseOf(t) == task.Disabled && !t.Recovering)
+		mayHaveMoved := byName[t.Share] != t.ShareUUID || record.Renamed.From != ""
+		if mayRun && mayHaveMoved {
+			resolved = true
+			found, err := svc.Catalog.In(pool).Find(ctx, t)
+			if err == nil && (t.Enabled || found.Relation.Continues()) { // its runs report an error
+				b = b.following(found.Subvolume)
+			}
 		}
+		bound = append(bound, b)
 	}
 	return bound, resolved
 }
 
-func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []btrfs.Share, bound []state.Task) (poolContents, error) {
+func (b boundTask) following(subvolume btrfs.Share) boundTask {
+	if b.ShareUUID != subvolume.UUID {
+		b.former = append([]btrfs.UUID{b.ShareUUID}, b.former...)
+		b.role = shares.Live
+	}
+	b.ReplicaName = b.Replica()
+	b.Share = subvolume.Name
+	b.ShareUUID = subvolume.UUID
+	return b
+}
+
+func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []btrfs.Share, bound []boundTask) (poolContents, error) {
 	recovering := map[string]bool{} // shares that are about to get their old tasks back
 	for _, t := range bound {
-		recovering[t.Share] = recovering[t.Share] || (t.Recovering && lifecycle.PhaseOf(t) == task.Disabled)
+		recovering[t.Share] = recovering[t.Share] || (t.Recovering && lifecycle.PhaseOf(t.Task) == task.Disabled)
 	}
 	replicas, err := pool.Replicas.Replicas(ctx)
 	if err != nil {
@@ -98,8 +123,8 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 			promoted[r.Promoted.UUID] = true
 		}
 	}
-	c := poolContents{pool: pool, tasks: bound, deleted: map[btrfs.UUID]bool{}, byName: make(map[string]btrfs.UUID, len(shares))}
-	for _, s := range shares {
+	c := poolContents{pool: pool, tasks: bound, deleted: map[btrfs.UUID]bool{}, byName: make(map[string]btrfs.UUID, len(listed))}
+	for _, s := range listed {
 		if recovering[s.Name] {
 			continue
 		}
@@ -113,7 +138,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 		})
 	}
 	for _, t := range bound {
-		if lifecycle.PhaseOf(t) == task.HandedOver {
+		if shares.HasMoved(t.role) {
 			_, err := pool.Subvolume(t.ShareUUID)
 			c.deleted[t.ShareUUID] = errors.Is(err, fs.ErrNotExist)
 		}

@@ -110,7 +110,7 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 			Settings: r.settingsFor(c), Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})
 	case placement.Archive:
-		_, err := svc.Tasks.Archive(c.Task.Name, false)
+		_, err := svc.Tasks.Archive(ctx, c.Task.Name, false)
 		return err
 	case placement.Regroup:
 		return svc.Tasks.Regroup(c.Task.Name, c.Task.Set)

@@ -2,16 +2,13 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
-	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -19,8 +16,8 @@ import (
 // boundShare is a live subvolume with the tasks that keep its history.
 type boundShare struct {
 	btrfs.Share
-	tasks    []state.Task // as stored, enabled ones first
-	bindings []binding.Result
+	tasks []state.Task   // as stored, enabled ones first
+	found []shares.Found // corresponds to tasks
 	// namesake means that it has only the name of the share of those tasks, which is gone.
 	namesake bool
 }
@@ -32,31 +29,31 @@ func (svc *Service) boundShares(ctx context.Context, pool *pools.Pool) (map[stri
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
 	slices.SortStableFunc(all, func(a, b state.Task) int { return trueFirst(a.Enabled, b.Enabled) })
-	shares := map[string]boundShare{}
+	byName := map[string]boundShare{}
 	for _, t := range all {
 		if t.Pool != pool.UUID || t.Phase == task.Archived || !lifecycle.KindOf(t).OfShare() {
 			continue
 		}
-		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) || errors.Is(err, runs.ErrNamesake) {
+		found, err := svc.Catalog.In(pool).Find(ctx, t)
+		if shares.IsGone(err) {
 			continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("find the share of %s: %w", t.Name, err)
 		}
-		namesake := found.Relation == binding.Unrelated
-		s, known := shares[found.Share.Name]
+		namesake := !found.Relation.Continues()
+		s, known := byName[found.Subvolume.Name]
 		if known && namesake && !s.namesake {
 			continue
 		}
 		if !known || s.namesake != namesake {
-			s = boundShare{Share: found.Share, namesake: namesake}
+			s = boundShare{Share: found.Subvolume, namesake: namesake}
 		}
 		s.tasks = append(s.tasks, t)
-		s.bindings = append(s.bindings, found)
-		shares[s.Name] = s
+		s.found = append(s.found, found)
+		byName[s.Name] = s
 	}
-	return shares, nil
+	return byName, nil
 }
 
 // bind stores that the tasks of s refer to it, and returns them. It must be about to equal, or already equal, a
@@ -64,15 +61,12 @@ func (svc *Service) boundShares(ctx context.Context, pool *pools.Pool) (map[stri
 func (svc *Service) bind(s boundShare) ([]state.Task, error) {
 	bound := make([]state.Task, len(s.tasks))
 	err := svc.Store.Update(func(tx *state.Tx) error {
-		for i, found := range s.bindings {
-			if found.Relation != binding.Same {
-				found.Relation = binding.Descendant
+		for i, found := range s.found {
+			if found.Relation != shares.Same {
+				found.Relation = shares.Descendant
 			}
-			err := tx.ChangeTask(s.tasks[i].Name, func(t *state.Task) {
-				found.Apply(t)
-				bound[i] = *t
-			})
-			if err != nil {
+			var err error
+			if bound[i], err = shares.Bind(tx, s.tasks[i].Name, found); err != nil {
 				return fmt.Errorf("update task %s: %w", s.tasks[i].Name, err)
 			}
 		}

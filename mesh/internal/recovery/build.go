@@ -403,7 +403,7 @@ func (a *assembling) noteRestorations() error {
 			declined = a.finder.history(one.snapshot.Share, a.finder.tasksOf(one.snapshot))
 		}
 		restoration := model.Restoration{
-			Of: one.snapshot.Share, Lineage: one.snapshot.Lineage,
+			ID: one.snapshot.ShareID(), Of: one.snapshot.Share, Lineage: one.snapshot.Lineage,
 			Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.isLive,
 		}
 		if err := a.Catalog.In(a.pool).NoteRestore(one.uuid, restoration); err != nil {

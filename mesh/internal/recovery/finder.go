@@ -70,7 +70,7 @@ func (f *finder) history(share btrfs.UUID, tasks []state.Task) []model.Snapshot 
 	var histories [][]model.Snapshot
 	var others []*shelf
 	for _, s := range f.shelves {
-		if !slices.ContainsFunc(tasks, s.isWrittenBy) {
+		if !slices.ContainsFunc(tasks, s.isHistoryOf) {
 			others = append(others, s)
 			continue
 		}

@@ -9,7 +9,6 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/nesting"
@@ -19,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -55,16 +55,16 @@ type handingOver struct {
 	progress progress
 	dry      bool
 
-	replicas []inventory.Replica // local ones
-	result   Changes
+	table  shares.Table // at the start
+	result Changes
 }
 
 func (h *handingOver) run(ctx context.Context) error {
-	replicas, err := h.Inventory.ListInPools(ctx)
+	table, err := state.Read(h.Store, shares.Read)
 	if err != nil {
-		return fmt.Errorf("list replicas: %w", err)
+		return err
 	}
-	h.replicas = replicas.Items
+	h.table = table
 	roots, err := h.selectTasks(ctx)
 	if err != nil {
 		return err
@@ -111,11 +111,7 @@ func allows(remote []wire.PoolInfo, t state.Task) bool {
 }
 
 // standsIn reports whether the share of t came from its target in a failover.
-func (h *handingOver) standsIn(t state.Task) bool {
-	return t.StandIn || slices.ContainsFunc(h.replicas, func(r inventory.Replica) bool {
-		return r.ID.Source == t.Target && r.Promoted != nil && r.Promoted.UUID == t.ShareUUID && !t.Created.Before(r.Promoted.At)
-	})
-}
+func (h *handingOver) standsIn(t state.Task) bool { return h.table.Of(t).Home == t.Target }
 
 // selectTasks returns the task to the target of each outermost share.
 func (h *handingOver) selectTasks(ctx context.Context) ([]state.Task, error) {
@@ -258,7 +254,7 @@ func (h *handingOver) addPart(ctx context.Context, outer state.Task, rel string,
 	}
 	ends := tasks.Ends{
 		Pool: pool, Share: share, Origin: share.UUID, Target: h.req.Target, Settings: outer.Settings, Offline: unsent,
-		Adjust: func(t *state.Task) { t.StandIn = h.standsIn(outer) },
+		Home: h.table.Of(outer).Home,
 	}
 	_, err = h.Tasks.Add(ctx, tasks.Request{Pool: outer.TargetPool}, ends, false)
 	return err
@@ -281,7 +277,7 @@ func (h *handingOver) await(ctx context.Context, begun tasks.Handover, unsent bo
 		}
 		change.Snapshot = done.Task.LastCommitted
 	}
-	return h.endStandIns(append([]state.Task{begun.Task}, begun.Nested...))
+	return h.endStandIns(ctx, append([]state.Task{begun.Task}, begun.Nested...))
 }
 
 // waitingFor says why a task has not finished its handover.
@@ -296,22 +292,21 @@ func (h *handingOver) waitingFor(t state.Task) string {
 	return "waiting, because " + Reason(runs.ToldOf(last))
 }
 
-// endStandIns archives the tasks with which a failover protected some shares while their appliance was away.
-func (h *handingOver) endStandIns(handedOver []state.Task) error {
-	shares := map[btrfs.UUID]bool{}
-	for _, t := range handedOver {
-		shares[t.ShareUUID] = h.standsIn(t)
-	}
-	all, err := state.Read(h.Store, (*state.Tx).Tasks)
-	if err != nil {
-		return fmt.Errorf("read tasks: %w", err)
-	}
-	for _, t := range all {
-		if !t.StandIn || !shares[t.ShareUUID] || t.Target == h.req.Target.ID || t.Phase == task.Archived {
-			continue
-		}
-		if _, err := h.Tasks.Archive(t.Name, false); err != nil {
-			return err
+// endStandIns archives the tasks with which a failover protected some shares in the other places of their home.
+func (h *handingOver) endStandIns(ctx context.Context, handedOver []state.Task) error {
+	home := h.req.Target.ID
+	for _, returned := range seq.Filter(handedOver, h.standsIn) {
+		for _, t := range shares.TasksOf(h.table.Tasks, returned.ShareUUID) {
+			isPlaceOfHome := slices.ContainsFunc(h.Inventory.ReportOf(home).Tasks, func(own inventory.Task) bool {
+				return own.Target == t.Target && own.TargetPool == t.TargetPool
+			})
+			isThirdMember := !t.LocalOnly && t.Target != home && t.Target != h.Me
+			if !isPlaceOfHome || !isThirdMember || t.Policy != "" {
+				continue
+			}
+			if _, err := h.Tasks.Archive(ctx, t.Name, false); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

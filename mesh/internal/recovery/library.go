@@ -90,7 +90,7 @@ func (f *finder) tasksOf(s model.Snapshot) []state.Task {
 	bound := map[btrfs.UUID]bool{s.Share: true}
 	for _, c := range f.copiesOf(s.Origin) {
 		for _, t := range f.tasks {
-			if (c.shelf == nil && holds(t, c.source)) || (c.shelf != nil && c.shelf.isWrittenBy(t)) {
+			if (c.shelf == nil && holds(t, c.source)) || (c.shelf != nil && c.shelf.isHistoryOf(t)) {
 				bound[t.ShareUUID] = true
 			}
 		}

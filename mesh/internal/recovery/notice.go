@@ -57,6 +57,11 @@ const (
 	ChangedSinceRollback // Count files differ from Snapshot, which is too few for a mass change
 	PinOutOfReach        // the place Appliance cannot be searched, and has pinned the newer Snapshot of Share
 	InterimPins          // the snapshots Names have the files that programs saved while a reversion from Snapshot was unfinished
+
+	WorkLeft       // Count new or changed files, or an unknown number if 0, stay in the read-only subvolume at Names[0]
+	RemnantLeft    // Task keeps Snapshot of the deleted subvolume Names[0]
+	HomeHandedOver // Task on Appliance has to be taken back
+	HomeStopped    // Task on Appliance has to be enabled
 )
 
 // Notice is a fact that the owner should know about a restore.

@@ -93,10 +93,5 @@ func (b *builder) continueReplica(ctx context.Context, t state.Task, p progress)
 	if err != nil || hasParent {
 		return false, err
 	}
-	return true, b.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(t.Name, func(t *state.Task) {
-			t.FullRequested = t.Enabled
-			t.FullByRestore = true
-		})
-	})
+	return true, b.Tasks.RequestFull(t.Name)
 }

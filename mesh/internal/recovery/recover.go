@@ -9,12 +9,15 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -246,9 +249,8 @@ func (r *recovering) bind(members []*lostShare, subvolumes []placed) error {
 				if !t.Recovering {
 					continue
 				}
-				t.ShareUUID = one.uuid
-				t.Restored = one.madeFrom
-				if err := tx.PutTask(t.Task); err != nil {
+				var err error
+				if t.Task, err = shares.Bind(tx, t.Name, shares.Successor(btrfs.Share{UUID: one.uuid, Name: member.name})); err != nil {
 					return fmt.Errorf("update task %s: %w", t.Name, err)
 				}
 			}
@@ -271,6 +273,9 @@ func makeParents(pool *pools.Pool, name string) error {
 
 // provideParent makes t hold a snapshot that its target has. Without one, the first run of t has to be full.
 func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *lostShare, t *recoveredTask) error {
+	if t.shelf.Copy.State == inventory.Promoted { // the run builds on the snapshots of the stand-in
+		return nil
+	}
 	if !s.salvaged {
 		hasParent, err := r.holdParent(ctx, pool, r.plan.finder, t.shelf, t.Name, progress{r.operation})
 		if err != nil || hasParent {

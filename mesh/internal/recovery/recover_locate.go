@@ -12,7 +12,9 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 )
 
@@ -22,6 +24,12 @@ var errNameTaken = errors.New("another share has its name")
 func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, fallback string) error {
 	if s.outer = p.restorerOf(s); s.outer != nil {
 		s.pool = s.outer.pool
+		return nil
+	}
+	if returned, found := svc.returnedCopy(s); found {
+		s.pool = svc.Pools.Of(returned.ID.Pool, returned.PoolName)
+		s.name = returned.Promotion.Name
+		s.present = returned.Promotion.Subvolume
 		return nil
 	}
 	candidates := seq.Filter(svc.Pools.List(), func(v pools.View) bool {
@@ -49,6 +57,16 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, f
 	return control.Usage("choose a pool for it with --pool")
 }
 
+// returnedCopy returns the local replica through which a failback has brought s here.
+func (svc *Service) returnedCopy(s *lostShare) (inventory.Copy, bool) {
+	for _, c := range svc.Inventory.ReportOf(svc.Me).Copies {
+		if c.State == inventory.Promoted && c.ID.Source != svc.Me && c.ShareID == s.chosen.ShareID() {
+			return c, true
+		}
+	}
+	return inventory.Copy{}, false
+}
+
 // restorerOf returns the planned share that has s as a part, or nil.
 func (p *recoveryPlan) restorerOf(s *lostShare) *lostShare {
 	for _, outer := range p.shares {
@@ -69,10 +87,19 @@ func (svc *Service) findPresent(ctx context.Context, s *lostShare) error {
 	}
 	defer leave()
 	named, nameErr := pool.Share(ctx, s.name)
+	if nameErr == nil && len(s.tasks) > 0 {
+		id, err := svc.Catalog.In(pool).ShareID(ctx, named.UUID)
+		if err != nil {
+			return fmt.Errorf("identify %s: %w", s.name, err)
+		}
+		if id == s.chosen.ShareID() {
+			s.present = named.UUID
+		}
+	}
 	for _, t := range s.tasks {
 		if _, err := pool.ShareByUUID(ctx, t.ShareUUID); err == nil {
 			s.present = t.ShareUUID
-		} else if nameErr == nil && !t.Restored.IsZero() && named.MadeFrom == t.Restored {
+		} else if nameErr == nil && shares.WasRestoredFor(t.Task, named) {
 			s.present = named.UUID
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // askAll lists the replicas of this appliance on all members.
@@ -95,22 +95,20 @@ func addToShare(shares []*lostShare, added *shelf) []*lostShare {
 	return append(others, joined)
 }
 
-// copiesSameShare reports whether two replicas with loaded snapshots are of one share. Their lineages differ if a
-// task was added after the share had been replaced with a restore.
+// copiesSameShare reports whether two replicas with loaded snapshots are of one share. Without IDs, their lineages
+// differ if a task was added after the share had been replaced with a restore.
 func (s *shelf) copiesSameShare(other *shelf) bool {
 	newest := func(at *shelf) model.Snapshot { return at.snapshots[len(at.snapshots)-1].Snapshot }
-	if isSameShare(newest(s), newest(other)) {
+	if newest(s).IsOfSameShare(newest(other)) {
 		return true
 	}
-	hasEnded := func(at *shelf) bool { return at.Copy.State == inventory.Promoted || at.Task.Phase == task.Archived }
+	hasEnded := func(at *shelf) bool { return at.Copy.State == inventory.Promoted || at.Task.IsGivenUp() }
 	isNamesake := s.ShareName() == other.ShareName() && s.Task.PoolName == other.Task.PoolName
 	if !isNamesake || hasEnded(s) || hasEnded(other) {
 		return false
 	}
 	return descendsFrom(newest(s), newest(other).Share) || descendsFrom(newest(other), newest(s).Share)
 }
-
-func isSameShare(a, b model.Snapshot) bool { return a.Lineage == b.Lineage || a.Share == b.Share }
 
 // historyOf merges the snapshots of the lineage of s in some of its replicas.
 func (p *recoveryPlan) historyOf(shelves []*shelf) []model.Snapshot {
@@ -147,7 +145,7 @@ func (p *recoveryPlan) rank(s *lostShare) {
 // needsRecovery reports whether s has work left and is meant to come back.
 func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.Task) bool {
 	hasTask := slices.ContainsFunc(known, func(t state.Task) bool {
-		return slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Lineage == cmp.Or(t.Lineage, t.ShareUUID) })
+		return slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Lineage == shares.Lineage(t) })
 	})
 	isUnfinished := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering })
 	if !isUnfinished && (hasTask || len(s.tasks) > 0) {
@@ -157,11 +155,13 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 	if len(direct) == 0 {
 		direct = s.shelves
 	}
+	promoted := seq.Filter(s.shelves, func(at *shelf) bool { return at.Copy.State == inventory.Promoted })
+	_, hasReturned := svc.returnedCopy(s)
 	switch {
-	case slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.State == inventory.Promoted }):
-		p.note(Notice{Kind: LeftOutPromoted, Share: s.name})
+	case len(promoted) > 0 && !hasReturned:
+		p.note(Notice{Kind: LeftOutPromoted, Share: s.name, Appliance: svc.Peers.NameOf(promoted[0].Copy.ID.Holder), Successor: svc.Name()})
 		return false
-	case !slices.ContainsFunc(direct, func(at *shelf) bool { return at.Task.Phase != task.Archived }):
+	case !slices.ContainsFunc(direct, func(at *shelf) bool { return !at.Task.IsGivenUp() }):
 		p.note(Notice{Kind: LeftOutArchived, Share: s.name})
 		return false
 	}

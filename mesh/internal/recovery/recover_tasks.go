@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -41,7 +42,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			t.Settings = recoveredSettings(old.Settings)
 			t.Policy = old.Policy
 			t.ShareUUID = best.Copy.Share
-			t.Lineage = cmp.Or(at, best).Lineage // the target prunes only within its replica's lineage
+			shares.SetLineage(&t, cmp.Or(at, best).Lineage)
 			t.Recovering = true
 			t.InodeFlags = uint64(old.InodeFlags)
 			if tasks.CheckName(t.Name) != nil || taken(t.Name) {
@@ -127,7 +128,9 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 			t.PoolName = pool.Name
 			t.Created = svc.Now()
 			t.NextRun = max(t.NextRun, 1)
-			if err := tx.PutTask(*t); err != nil {
+			t.Share = s.name
+			t.ShareUUID = cmp.Or(s.present, t.ShareUUID)
+			if err := tasks.StoreRecovered(tx, t, s.chosen.ShareID()); err != nil {
 				return fmt.Errorf("store task %s: %w", t.Name, err)
 			}
 		}
@@ -135,8 +138,7 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 	})
 }
 
-// start stores the policies, binds the tasks to the recovered shares, and enables those that were enabled.
-// An unconfirmed task waits for the owner's trust instead.
+// start stores the policies, and starts the tasks of the recovered shares.
 func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
 		for _, p := range policies {
@@ -157,22 +159,11 @@ func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 				if !planned.Recovering {
 					continue
 				}
-				if err := tx.ChangeTask(planned.Name, func(t *state.Task) { svc.startTask(t, planned, s) }); err != nil {
+				if err := svc.Tasks.StartRecovered(tx, planned.Name, planned.enable, planned.FullRequested); err != nil {
 					return fmt.Errorf("start task %s: %w", planned.Name, err)
 				}
 			}
 		}
 		return nil
 	})
-}
-
-func (svc *Service) startTask(t *state.Task, planned recoveredTask, s *lostShare) {
-	t.ShareUUID = s.present
-	t.Recovering = false
-	t.FullRequested = planned.FullRequested
-	t.FullByRestore = planned.FullRequested
-	t.ResumeOnTrust = planned.enable && t.Unconfirmed
-	if planned.enable && !t.Unconfirmed {
-		lifecycle.Record(t, lifecycle.Enable, svc.Now())
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/tasks"
 	"btrmesh/state"
 )
 
@@ -69,7 +70,7 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 			return nil, err
 		}
 	}
-	return names, nil
+	return names, svc.Tasks.PassStandIns(ctx, lost.ID, successor)
 }
 
 // IsRelayedFrom reports whether r is a relayed copy of a share of the given appliance, or passed to it.
@@ -107,7 +108,7 @@ func (svc *Service) reassign(ctx context.Context, r inventory.Replica, successor
 	err = svc.Store.Update(func(tx *state.Tx) error {
 		record := r.Record
 		record.Source, record.Pool, record.PoolName, record.Share = successor, r.ID.Pool, r.Pool.Name, r.Share
-		return errors.Join(tx.PutReplica(record), svc.passGrant(tx, r, successor), passRelays(tx, r, successor))
+		return errors.Join(tx.PutReplica(record), svc.passGrant(tx, r, successor), tasks.PassRelays(tx, r, successor))
 	})
 	if err != nil {
 		return err
@@ -141,15 +142,4 @@ func (svc *Service) passGrant(tx *state.Tx, r inventory.Replica, successor certs
 		grant.MinKeep = max(present.MinKeep, former.MinKeep)
 	}
 	return errors.Join(tx.PutGrant(grant), tx.DeleteGrant(r.ID.Source, r.ID.Pool))
-}
-
-func passRelays(tx *state.Tx, r inventory.Replica, successor certs.ID) error {
-	tasks, err := tx.Tasks()
-	for _, t := range tasks {
-		if t.ReceivedFrom == r.ID.Source && t.Pool == r.ID.Pool && t.Received() == r.Share {
-			t.ReceivedFrom = successor
-			err = errors.Join(err, tx.PutTask(t))
-		}
-	}
-	return err
 }

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/state"
 )
@@ -98,17 +99,19 @@ func (svc *Service) planReversal(ctx context.Context, r inventory.Replica, sourc
 	if err != nil {
 		return Reversal{}, err
 	}
-	existing, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
-		return Reversal{}, fmt.Errorf("read tasks: %w", err)
+		return Reversal{}, err
 	}
 	ends.Target = source
+	ends.Home = source.ID
 	ends.Settings = r.Settings()
 	ends.Adjust = func(t *state.Task) { t.Set = set }
 	reversal := Reversal{Replica: r, Ends: ends}
-	for _, t := range existing {
+	for _, t := range table.Tasks {
 		sendsBack := t.Enabled && t.ShareUUID == ends.Origin && t.Target == source.ID
-		isOriginal := t.Created.Before(r.Promoted.At)
+		record := table.Of(t)
+		isOriginal := len(record.Former) > 0 || record.TookOver.From == source.ID
 		if sendsBack && (t.Policy != "" || isOriginal) {
 			reversal.Existing = &t
 		}

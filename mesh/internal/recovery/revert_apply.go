@@ -71,6 +71,7 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (attempt, error) {
 			if step.changes() {
 				r.Parts[i].Rollback, r.Parts[i].Forks = p.positionAfter(step, left)
 				r.Parts[i].Lineage = step.snapshot.Lineage
+				r.Parts[i].ID = step.snapshot.ShareID()
 			}
 		}
 		if p.replaces != nil {
@@ -220,40 +221,18 @@ func (svc *Service) createPart(ctx context.Context, pool *pools.Pool, r model.Re
 		return err
 	}
 	restoration := model.Restoration{
-		Of: part.Rollback.Share, Lineage: part.Lineage, Forks: part.Forks, Promoted: r.Kind.IsTakeover(), InPlace: !r.Kind.IsTakeover(),
+		ID: part.ID, Of: part.Rollback.Share, Lineage: part.Lineage, Forks: part.Forks,
+		Promoted: r.Kind.IsTakeover(), InPlace: !r.Kind.IsTakeover(),
 	}
 	if err := svc.Catalog.In(pool).NoteRestore(created, restoration); err != nil {
 		return err
 	}
 	if r.Kind.IsTakeover() {
-		err = markReplica(ctx, pool, r, part, created, name)
-	} else {
-		err = svc.noteAncestor(pool, name, part.To)
-	}
-	if err != nil {
-		return err
+		if err := markReplica(ctx, pool, r, part, created, name); err != nil {
+			return err
+		}
 	}
 	return assembly.Publish(ctx, name)
-}
-
-// noteAncestor lets the tasks of a deleted subvolume recognise the one that is made in its place.
-func (svc *Service) noteAncestor(pool *pools.Pool, name string, madeFrom btrfs.UUID) error {
-	return svc.Store.Update(func(tx *state.Tx) error {
-		all, err := tx.Tasks()
-		if err != nil {
-			return fmt.Errorf("read tasks: %w", err)
-		}
-		for _, t := range all {
-			if t.Pool != pool.UUID || t.Share != name {
-				continue
-			}
-			t.Restored = madeFrom
-			if err := tx.PutTask(t); err != nil {
-				return fmt.Errorf("update task %s: %w", t.Name, err)
-			}
-		}
-		return nil
-	})
 }
 
 // sendResult takes a snapshot of the reverted share and has its tasks send it. Until then, the newest snapshot

@@ -84,8 +84,7 @@ func (p *revertPlan) explain(step *revertStep, err error) error {
 	beside := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s",
 		root.live.tasks[0].Name, root.snapshot.Name, strings.ReplaceAll(root.live.Name, "/", "-")+"-restored")
 	if busy, ok := errors.AsType[*btrfs.InUseError](err); ok {
-		e := control.Errorf(control.CodeShareInUse, "files of %s are open for writing by %s.", step.live.Name, strings.Join(busy.By, ", "))
-		return e.Fact("stop those programs, then repeat the command")
+		return errInUse(step.live.Name, busy)
 	}
 	if errors.As(err, new(*btrfs.RootFileSystemError)) {
 		return control.Errorf(control.CodeShareInUse, "%s is the root file system of the running system.", step.live.Name).
@@ -96,6 +95,11 @@ func (p *revertPlan) explain(step *revertStep, err error) error {
 			step.snapshot.Name, path.Join(step.live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
 	}
 	return err
+}
+
+func errInUse(share string, busy *btrfs.InUseError) error {
+	e := control.Errorf(control.CodeShareInUse, "files of %s are open for writing by %s.", share, strings.Join(busy.By, ", "))
+	return e.Fact("stop those programs, then repeat the command")
 }
 
 func checkSpace(pool *pools.Pool, need int64) error {

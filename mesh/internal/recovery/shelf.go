@@ -22,7 +22,8 @@ const snapshotLayout = "20060102T150405Z"
 // shelf is one replica.
 type shelf struct {
 	holder.Replica
-	stored *inventory.Replica // nil unless it is in the destination pool
+	stored      *inventory.Replica // nil unless it is in the destination pool
+	continuedBy btrfs.UUID         // the local subvolume that a failover made from it, or zero
 
 	loaded    bool
 	snapshots []holder.Snapshot // oldest first
@@ -106,6 +107,11 @@ func (s *shelf) isWrittenBy(t state.Task) bool {
 	id := s.Copy.ID
 	samePool := t.TargetPool == s.Copy.PoolName || (!id.Pool.IsZero() && t.TargetDisk == id.Pool)
 	return !t.LocalOnly && t.Target == id.Holder && samePool && t.Replica() == string(id.Key)
+}
+
+// isHistoryOf reports whether s has the history of the share of t.
+func (s *shelf) isHistoryOf(t state.Task) bool {
+	return s.isWrittenBy(t) || s.continuedBy == t.ShareUUID
 }
 
 // records returns the snapshots of a replica with the damage that this command has found.

@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -64,6 +65,7 @@ type takingOver struct {
 	progress progress
 	dry      bool
 
+	table     shares.Table        // before any share is changed
 	reachable bool                // the source has just reported
 	included  map[btrfs.UUID]bool // the source's subvolumes that are parts of a share that was dealt with
 	result    Changes
@@ -83,6 +85,9 @@ func (t *takingOver) run(ctx context.Context) error {
 		return err
 	}
 	defer done()
+	if t.table, err = state.Read(t.Store, shares.Read); err != nil {
+		return err
+	}
 	replicas, err := t.selectReplicas(ctx)
 	if err != nil {
 		return err
@@ -98,6 +103,9 @@ func (t *takingOver) run(ctx context.Context) error {
 		change.Err = err
 		t.result.Shares = append(t.result.Shares, change)
 		taken = append(taken, r)
+	}
+	if err := t.inheritTasks(ctx); err != nil {
+		return err
 	}
 	t.protectAll(ctx, taken) // afterwards, so that no share stays unavailable meanwhile
 	return t.result.failure()
@@ -188,14 +196,21 @@ func (t *takingOver) continues(r inventory.Replica, own state.Task) bool {
 		return false
 	}
 	newest := r.NewestEntry()
-	promoted := t.promotionOf(own).Subvolume
-	isReported := !promoted.IsZero() && (promoted == newest.Share || promoted == newest.Lineage)
-	// The fork also covers a replica that the source has deleted since. A running task contradicts it, because
-	// a share that was merely restored from the replica has it too.
-	isFork := func(fork model.Fork) bool { return fork.Share == own.ShareUUID }
+	record := t.table.Of(own)
+	if r.Promoted != nil && r.Promoted.UUID == own.ShareUUID { // by an earlier attempt
+		return true
+	}
+	if shares.HasMoved(record.Role) && newest.ShareID() == record.ID {
+		return true
+	}
+	// The share may not have noticed the failover, and the snapshots of an earlier release have no ID.
+	if promoted := t.promotionOf(own).Subvolume; promoted == newest.Share || promoted == newest.Lineage {
+		return !promoted.IsZero()
+	}
+	// A share that was merely restored from the replica has the same fork.
+	writer, _ := t.Inventory.Current().Writer(r.Route())
 	hasStopped := lifecycle.PhaseOf(own) != task.Active && lifecycle.PhaseOf(own) != task.Disabled
-	isMarked := r.Promoted != nil && r.Promoted.UUID == own.ShareUUID
-	return isReported || isMarked || (hasStopped && slices.ContainsFunc(newest.Provenance.Forks, isFork))
+	return descendsFrom(newest.Snapshot, own.ShareUUID) && (hasStopped || writer.StandIn)
 }
 
 // promotionOf returns what the target of a local task has last reported about the promotion of its replica.
@@ -275,6 +290,9 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 		if !step.changes() || writesElsewhere {
 			continue
 		}
+		role := t.table.Of(own).Role
+		wasUsedMeanwhile := role == shares.Copy || (role == shares.Live && promotion.Name == "")
+		p.keepSaved = p.keepSaved || wasUsedMeanwhile
 		conflicts, err := t.Tasks.Conflicts(ctx, own)
 		switch {
 		case ctx.Err() != nil:
@@ -298,7 +316,10 @@ func (svc *Service) reclaim(ctx context.Context, pool *pools.Pool, r model.Rever
 	if err != nil {
 		return fmt.Errorf("read the source of the %s: %w", r.Kind, err)
 	}
-	reclaimed := tasks.Reclaimed{Share: live.UUID, From: source, Ends: part.Ends, StandIn: r.Kind == model.FailedOver}
+	reclaimed := tasks.Reclaimed{Share: live.UUID, From: source, Ends: part.Ends}
+	if r.Kind == model.FailedOver {
+		reclaimed.Home = source
+	}
 	if err := svc.Tasks.Reclaim(ctx, reclaimed); err != nil {
 		return err
 	}

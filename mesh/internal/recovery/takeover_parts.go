@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/state"
 )
 
 // includeHandedOver makes b choose every subvolume that the source has handed over inside the share of r. The last
@@ -69,8 +70,9 @@ func (t *takingOver) spareUnsentParts(
 		if err != nil {
 			return choice{}, fmt.Errorf("inspect %s: %w", name, err)
 		}
+		isSame := slices.ContainsFunc(shares[name].tasks, func(own state.Task) bool { return t.table.Of(own).ID == part.Snapshot.ShareID() })
 		// If it was sent, the owner has replaced it there on purpose.
-		if descendsFrom(part.Snapshot, live.UUID) || t.wasSent(own, shares, name) {
+		if isSame || descendsFrom(part.Snapshot, live.UUID) || t.wasSent(own, shares, name) {
 			continue
 		}
 		c.parts[i].State = nesting.Excluded

@@ -37,6 +37,37 @@ func (t *takingOver) protectAll(ctx context.Context, replicas []inventory.Replic
 	}
 }
 
+// inheritTasks gives the shares that have failed back to the successor of their home the tasks and policies that they had there.
+func (t *takingOver) inheritTasks(ctx context.Context) error {
+	if t.dry || !slices.ContainsFunc(t.Inventory.ReportOf(t.req.Source.ID).Copies, t.isInherited) {
+		return nil
+	}
+	if _, err := t.Inventory.Ask(ctx, t.Me); err != nil {
+		return err
+	}
+	p, err := t.plan(ctx, Options{})
+	if err != nil {
+		return err
+	}
+	p.gaps = nil // the shares are complete, and recover can add the tasks to other places later
+	p.shares = seq.Filter(p.shares, func(s *lostShare) bool { return !s.present.IsZero() })
+	for _, s := range p.shares {
+		returned, _ := t.returnedCopy(s)
+		for i := range s.tasks { // the owner has just taken the share from there
+			s.tasks[i].Unconfirmed = s.tasks[i].Unconfirmed && s.tasks[i].Target != returned.ID.Source
+		}
+	}
+	r := &recovering{Service: t.Service, plan: p, operation: t.progress.o}
+	err = r.run(ctx)
+	t.result.Notices = append(t.result.Notices, r.notices...)
+	return err
+}
+
+// isInherited reports whether a failback takes over the promotion of a replica that the predecessor of this appliance wrote.
+func (t *takingOver) isInherited(c inventory.Copy) bool {
+	return t.req.Back && c.ID.Source == t.Me && c.Inherited && c.State == inventory.Promoted
+}
+
 func (t *takingOver) explainFirstRun(err error, started []state.Task) Notice {
 	notice := Notice{Kind: FirstRunFailed, Appliance: t.req.Source.Name, Problem: Reason(err)}
 	if failed, isRun := asRunError(err); isRun {
@@ -141,11 +172,9 @@ func (t *takingOver) sendTo(ctx context.Context, r inventory.Replica, sibling in
 }
 
 func (t *takingOver) asStandIn(ends tasks.Ends) tasks.Ends {
-	adjust := ends.Adjust
 	ends.Settings.EverySeconds = cmp.Or(ends.Settings.EverySeconds, DefaultEverySeconds)
-	ends.Adjust = func(added *state.Task) {
-		adjust(added)
-		added.StandIn = !t.req.Back
+	if t.req.Back {
+		ends.Home = certs.ID{}
 	}
 	return ends
 }

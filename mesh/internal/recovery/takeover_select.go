@@ -42,12 +42,12 @@ func (t *takingOver) isReturning(share btrfs.UUID) bool {
 func (t *takingOver) senders() []inventory.Task {
 	return seq.Filter(t.Inventory.ReportOf(t.req.Source.ID).Tasks, func(sender inventory.Task) bool {
 		switch {
-		case sender.Target != t.Me || sender.Kind != lifecycle.Replicate || sender.Phase == task.Archived:
+		case sender.Target != t.Me || sender.Kind != lifecycle.Replicate || sender.IsGivenUp():
 			return false
 		case len(t.req.Shares) > 0:
 			return t.isRequested(sender.ShareName)
 		default:
-			return !t.req.Back || sender.Phase == task.HandingOver || t.isReturning(sender.Share.Subvolume)
+			return !t.req.Back || sender.Phase == task.HandingOver || sender.StandIn || t.isReturning(sender.Share.Subvolume)
 		}
 	})
 }
@@ -171,17 +171,25 @@ func (t *takingOver) grantReturn(senders []inventory.Task) error {
 	return nil
 }
 
-// wasSentFrom reports whether the share of sender, or one of all around it, was promoted from a replica that a local
-// task has written from the pool that sender writes to.
+// wasSentFrom reports whether the share of sender, or one of all around it, stands in for one that this appliance or its
+// predecessor has sent from the pool that sender writes to.
 func (t *takingOver) wasSentFrom(sender inventory.Task, all []inventory.Task) bool {
 	inv := t.Inventory.Current()
-	return slices.ContainsFunc(t.Inventory.ReportOf(t.Me).Tasks, func(own inventory.Task) bool {
-		replica, _ := inv.Copy(own.Route())
-		isPromotedFromOwn := func(outer inventory.Task) bool {
-			return nesting.Contains(outer.ShareName, sender.ShareName) && outer.Share.Subvolume == replica.Promotion.Subvolume
+	for _, outer := range seq.Filter(all, func(outer inventory.Task) bool { return nesting.Contains(outer.ShareName, sender.ShareName) }) {
+		for _, own := range t.Inventory.ReportOf(t.Me).Tasks {
+			replica, _ := inv.Copy(own.Route())
+			isSame := outer.Share.Subvolume == replica.Promotion.Subvolume || (outer.StandIn && outer.ID == own.ID)
+			if isSame && own.Target == t.req.Source.ID && own.PoolName == sender.TargetPool {
+				return true
+			}
 		}
-		return own.Target == t.req.Source.ID && own.PoolName == sender.TargetPool && slices.ContainsFunc(all, isPromotedFromOwn)
-	})
+		for _, c := range t.Inventory.ReportOf(t.req.Source.ID).Copies {
+			if t.isInherited(c) && c.ShareID == outer.ID {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // awaitHandovers waits until the source has sent the last changes of the requested shares.
@@ -235,16 +243,12 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 	for _, gap := range all.Gaps {
 		t.result.Notices = append(t.result.Notices, Notice{Kind: PoolUnread, Pool: gap.Pool, Problem: gap.Reason})
 	}
-	own, err := state.Read(t.Store, (*state.Tx).Tasks)
-	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
-	}
-	selected := seq.Filter(all.Items, func(r inventory.Replica) bool { return t.selects(r, own) })
+	selected := seq.Filter(all.Items, func(r inventory.Replica) bool { return t.selects(r, t.table.Tasks) })
 	slices.SortStableFunc(selected, func(a, b inventory.Replica) int {
 		return cmp.Or(cmp.Compare(t.shareName(a), t.shareName(b)), t.comparePreference(a, b))
 	})
 	selected = slices.CompactFunc(selected, func(a, b inventory.Replica) bool {
-		return t.shareName(a) == t.shareName(b) && isSameShare(a.NewestEntry().Snapshot, b.NewestEntry().Snapshot)
+		return t.shareName(a) == t.shareName(b) && a.NewestEntry().IsOfSameShare(b.NewestEntry().Snapshot)
 	})
 	for _, name := range t.req.Shares {
 		if !slices.ContainsFunc(selected, func(r inventory.Replica) bool { return t.shareName(r) == name }) {
@@ -274,7 +278,7 @@ func (t *takingOver) selects(r inventory.Replica, own []state.Task) bool {
 		return slices.Contains(t.req.Shares, t.shareName(r))
 	}
 	writer, _ := t.Inventory.Current().Writer(r.Route())
-	if writer.Phase == task.Archived || (!t.req.Back && writer.Drift == inventory.Deleted && !writer.Phase.Runs()) {
+	if writer.IsGivenUp() || (!t.req.Back && writer.Drift == inventory.Deleted && !writer.Phase.Runs()) {
 		return false
 	}
 	return !t.req.Back || t.isReturning(r.Newest().ShareUUID) || writer.Phase == task.HandedOver ||

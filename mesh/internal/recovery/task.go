@@ -16,8 +16,11 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -116,7 +119,6 @@ func (svc *Service) builderOfTask(pool *pools.Pool, f *finder, t state.Task, req
 			}
 			return svc.keepAsBase(ctx, pool, f, t, s, got)
 		},
-		beforePublish: func(_ context.Context, subvolumes []placed) error { return svc.noteAncestors(f, subvolumes) },
 		progress: func(at string, bytes func() int64) {
 			if at != "." {
 				p.step("%s", path.Join(t.Share, at))
@@ -129,13 +131,13 @@ func (svc *Service) builderOfTask(pool *pools.Pool, f *finder, t state.Task, req
 // findCopiesOf asks the places that should have copies of the shares of some tasks, or of the subvolumes in them,
 // and all others that are online.
 func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, asked ...state.Task) (*finder, error) {
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
+		return nil, err
 	}
 	f := svc.newFinder(ctx)
 	f.tasks = slices.Clone(asked)
-	for _, other := range all {
+	for _, other := range table.Tasks {
 		isAsked := slices.ContainsFunc(asked, func(t state.Task) bool { return t.Name == other.Name })
 		if !isAsked && other.Pool == asked[0].Pool && lifecycle.KindOf(other).OfShare() {
 			f.tasks = append(f.tasks, other)
@@ -161,10 +163,29 @@ func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, asked ..
 		}
 	}
 	svc.ask(ctx, f, appliances)
+	if err := svc.addPromoted(ctx, f, table); err != nil {
+		return nil, err
+	}
 	// The tasks' own replicas are tried first.
 	isOwn := func(s *shelf) bool { return slices.ContainsFunc(asked, s.isWrittenBy) }
 	slices.SortStableFunc(f.shelves, func(a, b *shelf) int { return trueFirst(isOwn(a), isOwn(b)) })
 	return f, nil
+}
+
+// addPromoted adds the local replicas that have the history of the shares of f from before their failover.
+func (svc *Service) addPromoted(ctx context.Context, f *finder, table shares.Table) error {
+	replicas, err := svc.Inventory.ListInPools(ctx)
+	if err != nil {
+		return fmt.Errorf("list replicas: %w", err)
+	}
+	for _, r := range seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.ID.Source != svc.Me }) {
+		c := svc.Inventory.Describe(r, svc.Now())
+		i := slices.IndexFunc(f.tasks, func(t state.Task) bool { return svc.Inventory.Task(t).Of(table.Of(t)).Continues(c) })
+		if i >= 0 {
+			svc.addLocal(f, r, r).continuedBy = f.tasks[i].ShareUUID
+		}
+	}
+	return nil
 }
 
 func trueFirst(a, b bool) int {
@@ -301,24 +322,6 @@ func taskNotices(f *finder, result built) []Notice {
 		}
 	}
 	return notices
-}
-
-// noteAncestors records with the tasks of each original which snapshot it was restored from, so that they
-// recognise the new subvolume if it replaces the original.
-func (svc *Service) noteAncestors(f *finder, subvolumes []placed) error {
-	return svc.Store.Update(func(tx *state.Tx) error {
-		for _, one := range subvolumes {
-			if one.madeFrom.IsZero() {
-				continue
-			}
-			for _, t := range f.tasksOf(one.snapshot) {
-				if err := tx.ChangeTask(t.Name, func(t *state.Task) { t.Restored = one.madeFrom }); err != nil {
-					return fmt.Errorf("update task %s: %w", t.Name, err)
-				}
-			}
-		}
-		return nil
-	})
 }
 
 // needsBase reports whether the tasks of a fetched snapshot have no usable parent for their next runs.

@@ -135,6 +135,7 @@ func New(a Appliance) *Set {
 		Catalog: s.Catalog, Clock: s.Clock, Runs: a.Runs, Steps: a.Steps,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now,
+		InheritedTasks: func(pool string) []inventory.Task { return s.Vaults.InheritedTasks(pool) }, // it is built later
 		LegacyTasks:    holder.Reader[control.Task](s.Contact, holder.Tasks),
 		LegacyReplicas: holder.Reader[control.Replica](s.Contact, holder.Replicas),
 	})
@@ -148,6 +149,7 @@ func New(a Appliance) *Set {
 	s.Offsite = offsite.New(offsite.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,
 		WakeUp: a.WakeUp, Vaults: s.Vaults, Guard: s.Guard, Inventory: s.Inventory, Operations: s.Operations,
+		Retry: func(task string) error { return s.Source.Retry(task) }, // it is built later
 		IsAppliance: func(name string) bool {
 			return name == a.Name() || slices.ContainsFunc(a.Peers.Others(), func(m certs.Member) bool { return m.Name == name })
 		},
@@ -169,8 +171,8 @@ func New(a Appliance) *Set {
 		Relieve: func(ctx context.Context, pool *pools.Pool) (target.Relief, bool) { return s.Space.Relieve(ctx, pool) },
 	})
 	s.Holders = holder.New(holder.Deps{
-		Limits: a.Limits,
-		Me:     a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
+		Limits: a.Limits, StartReturn: s.Source.StartReturn,
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
 	})
 	s.View = view.New(view.Deps{
@@ -201,7 +203,7 @@ func New(a Appliance) *Set {
 	s.Monitor = monitor.New(monitor.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, Offsite: s.Offsite,
-		Gateways: a.Gateways,
+		Gateways: a.Gateways, RequestRun: s.Source.RequestRun,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Limits: a.Limits,

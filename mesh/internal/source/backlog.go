@@ -12,7 +12,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/seq"
@@ -151,17 +150,17 @@ func (svc *Service) Send(ctx context.Context, pool *pools.Pool, snap btrfs.Snaps
 }
 
 func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task, since time.Time) (btrfs.Snapshot, error) {
-	found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
+	found, err := svc.Catalog.In(pool).Find(ctx, t)
 	if err != nil {
 		return btrfs.Snapshot{}, err
 	}
-	if found.Relation == binding.Unrelated {
+	if !found.IsFollowedBy(t) {
 		return btrfs.Snapshot{}, &runs.ShareGoneError{Share: t.Share, Err: fs.ErrNotExist}
 	}
-	if err := svc.checkNotReverting(pool, found.Share); err != nil { // its newest snapshot may equal it
+	if err := svc.checkNotReverting(pool, found.Subvolume); err != nil { // its newest snapshot may equal it
 		return btrfs.Snapshot{}, err
 	}
-	if t, err = svc.bind(t, found); err != nil {
+	if t, err = svc.Bind(t, found); err != nil {
 		return btrfs.Snapshot{}, err
 	}
 	done, err := svc.holdTurn(ctx, t.Name)
@@ -169,7 +168,7 @@ func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task,
 		return btrfs.Snapshot{}, err
 	}
 	defer done()
-	snap, err := svc.snapshotSince(ctx, pool, t, found.Share, since)
+	snap, err := svc.snapshotSince(ctx, pool, t, found.Subvolume, since)
 	if err != nil {
 		return snap, err
 	}

@@ -19,13 +19,9 @@ func (svc *Service) NoticeGrants(peer certs.ID, pools []wire.PoolInfo) {
 		return
 	}
 	for _, name := range granted {
-		err := svc.Store.Update(func(tx *state.Tx) error {
-			return tx.ChangeTask(name, func(t *state.Task) { t.NextTry = svc.Now() })
-		})
-		if err != nil {
+		if err := svc.Retry(name); err != nil {
 			svc.Log.Warn("retry not scheduled", "task", name, "err", err)
 		}
-		svc.WakeUp()
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -22,14 +23,22 @@ func (s *sending) freeze(ctx context.Context) error {
 
 // handOver completes a handover if the target has all of the frozen share. Otherwise
 // it requests another run, as after a resumed run or one that began before the handover.
-func (s *sending) handOver(t *state.Task, all bool) {
-	switch now := s.svc.Now(); {
-	case lifecycle.PhaseOf(*t) != task.HandingOver:
+func (s *sending) handOver(tx *state.Tx, all bool) error {
+	switch {
+	case lifecycle.PhaseOf(s.task) != task.HandingOver:
+		return nil
 	case s.frozen && all:
-		lifecycle.Record(t, lifecycle.CommittedFinal, now)
-	default:
-		t.RunRequested = now
+		return s.apply(tx, lifecycle.CommittedFinal)
 	}
+	return s.change(tx, func(t *state.Task) { t.RunRequested = s.svc.Now() })
+}
+
+// apply records a result of the run that may change the role of its share. s.task must be as tx has it.
+func (s *sending) apply(tx *state.Tx, result lifecycle.Event) error {
+	if _, err := shares.Apply(tx, &s.task, result, s.svc.Now()); err != nil {
+		return err
+	}
+	return tx.PutTask(s.task)
 }
 
 // MayTakeBack asks the target whether it still accepts runs of a task. It does not once the

@@ -12,11 +12,11 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -29,18 +29,24 @@ func (s *sending) locate(ctx context.Context) error {
 	if !lifecycle.KindOf(s.task).OfShare() {
 		return s.locateReplica(ctx)
 	}
-	found, err := binding.Resolve(ctx, s.pool, s.svc.Store, s.svc.Catalog.In(s.pool), s.task)
+	found, err := s.svc.Catalog.In(s.pool).Find(ctx, s.task)
 	if err != nil {
 		return err
 	}
-	s.share = found.Share
+	s.share = found.Subvolume
 	if err := s.svc.checkNotReverting(s.pool, s.share); err != nil {
 		return err
 	}
-	if found.Relation == binding.Unrelated && !acceptsUnrelatedShare(s.task) {
+	switch {
+	case found.IsFollowedBy(s.task):
+	case found.Relation == shares.Undecided && s.task.FullRequested && !s.task.FullByRestore:
+		found.Relation = shares.Untraceable
+	case found.Relation == shares.Undecided:
+		return fail.ShareUndecided(s.task.Share, s.task.Name)
+	case !acceptsUnrelatedShare(s.task):
 		return fail.ShareReplaced(s.task.Share, s.task.Name, s.share.Path)
 	}
-	s.task, err = s.svc.bind(s.task, found)
+	s.task, err = s.svc.Bind(s.task, found)
 	return err
 }
 
@@ -52,24 +58,31 @@ func acceptsUnrelatedShare(t state.Task) bool {
 	return t.LastCommitted == "" || t.LocalOnly
 }
 
-// bind stores that t refers to the share that was found, and returns the updated task.
-func (svc *Service) bind(t state.Task, found binding.Result) (state.Task, error) {
-	switch {
-	case found.Share.UUID != t.ShareUUID:
-		event.TaskRebound(t.Name, t.ShareUUID, found.Share.UUID).Publish(svc.Log)
-	case found.Share.Name != t.Share:
-		event.ShareRenamed(t.Name, t.Share, found.Share.Name).Publish(svc.Log)
-	default:
+// Bind stores that the share of t has the subvolume that was found, and returns the updated task.
+func (svc *Service) Bind(t state.Task, found shares.Found) (state.Task, error) {
+	if found.IsBoundTo(t) {
 		return t, nil
 	}
+	hasMoved := found.Subvolume.UUID != t.ShareUUID
+	if hasMoved {
+		event.TaskRebound(t.Name, t.ShareUUID, found.Subvolume.UUID).Publish(svc.Log)
+	} else {
+		event.ShareRenamed(t.Name, t.Share, found.Subvolume.Name).Publish(svc.Log)
+	}
 	err := svc.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(t.Name, func(stored *state.Task) {
-			if stored.ShareUUID != found.Share.UUID && stored.Failures > 0 { // the share may have been missing
-				stored.NextTry = svc.Now()
-			}
-			found.Apply(stored)
-			t = *stored
-		})
+		bound, err := shares.Bind(tx, t.Name, found)
+		if err != nil {
+			return err
+		}
+		if hasMoved && bound.Failures > 0 { // the share may have been missing
+			bound.NextTry = svc.Now()
+		}
+		if found.Relation == shares.Rebuilt && !bound.FullRequested { // it has no snapshot in common with the replica
+			bound.FullRequested = true
+			bound.FullByRestore = true
+		}
+		t = bound
+		return tx.PutTask(bound)
 	})
 	return t, err
 }

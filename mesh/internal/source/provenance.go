@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -51,7 +52,11 @@ func (svc *Service) provenanceOf(
 	}
 	last, _ := reversions.Last(share.UUID)
 	_, isPending := reversions.Pending(share.UUID)
-	provenance := model.Provenance{Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
+	record, err := shares.Get(svc.Store, t)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	provenance := model.Provenance{ID: record.ID, Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
 	for _, part := range parts {
 		part.Snapshot = taken[part.Share]
 		if part.Snapshot.IsZero() && !part.Excluded {

@@ -183,7 +183,7 @@ func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
 		rec.Kind = state.Unchanged
 		countTraffic(rec)
 		return errors.Join(s.markFresh(tx, d.Snapshot, s.known(d.Snapshot).Name, s.asOf),
-			s.change(tx, func(t *state.Task) { s.handOver(t, true) }))
+			s.handOver(tx, true))
 	})
 	if err != nil {
 		return err

@@ -118,8 +118,7 @@ func (s *sending) committed(ctx context.Context, sent *multicast) error {
 			if t.FullRequested { // during this run
 				t.RunRequested = s.svc.Now()
 			}
-			s.handOver(t, s.snap.OTransID >= s.changed)
-		}))
+		}), s.handOver(tx, s.snap.OTransID >= s.changed))
 	})
 	if err != nil {
 		return err
@@ -140,7 +139,9 @@ func (s *sending) committed(ctx context.Context, sent *multicast) error {
 func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.Time) error {
 	return s.change(tx, func(t *state.Task) {
 		t.Base, t.LastCommitted, t.CommittedAt = base, name, s.svc.Now()
-		t.ShareUUID, t.Elsewhere = s.shareUUID(), s.share.Elsewhere
+		if s.isForwarding() {
+			t.ShareUUID = s.received.Share
+		}
 		if at.After(t.FreshAt) || t.FreshAt.After(s.svc.Now()) { // a clock that was ahead
 			t.FreshAt = at
 		}
@@ -220,7 +221,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	}
 	end := func(tx *state.Tx, rec *state.Run) error {
 		rec.Code, rec.Args = failure.Code, failure.Args
-		return s.change(tx, func(t *state.Task) {
+		stored := s.change(tx, func(t *state.Task) {
 			t.Stalled, t.DeltaFailed = resumes, t.DeltaFailed || deltaFailed
 			if s.task.FullRequested && s.hasParent && next == state.Failed && !protocol.Lost(*rec) {
 				t.FullRequested = false // retrying it would block incremental runs
@@ -228,12 +229,14 @@ func (s *sending) finish(ctx context.Context, err error) error {
 			s.svc.reschedule(t, next)
 			s.failBacklog(t, next == state.Failed && mayDependOnContent(err, resumes))
 			rec.Skipped = t.SkipBacklog
-			if isOver {
-				lifecycle.Record(t, lifecycle.Superseded, s.svc.Now())
-			} else if runs.Refused(err, wire.ReplicaPromoted) {
+			if runs.Refused(err, wire.ReplicaPromoted) {
 				lifecycle.Record(t, lifecycle.Promoted, s.svc.Now())
 			}
 		})
+		if stored != nil || !isOver {
+			return stored
+		}
+		return s.apply(tx, lifecycle.Superseded)
 	}
 	switch {
 	case runs.Refused(err, wire.Busy) && rec.State == state.Planned:

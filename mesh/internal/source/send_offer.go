@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -16,7 +17,7 @@ func (s toPool) ask(ctx context.Context, open []state.Run) (have wire.Have, err 
 	offer := wire.Offer{
 		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
 		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
-		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Received.Lineage, s.task.Lineage),
+		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Lineage, shares.Lineage(s.task)),
 	}
 	if keep, err := plan.ParseKeep(offer.Keep); err == nil && keep.Yearly > 0 {
 		offer.Keep, offer.FullKeep = keep.WithoutYearly().String(), offer.Keep
@@ -32,7 +33,13 @@ func (s toPool) ask(ctx context.Context, open []state.Run) (have wire.Have, err 
 	}
 	offer.Known = s.offered
 	offer.Relatives = s.relatives.origins()
-	offer.Ends = wire.Promotion{Share: s.task.TookOverShare, Snapshot: s.task.TookOverSnapshot}
+	record, err := shares.Get(s.svc.Store, s.task)
+	if err != nil {
+		return wire.Have{}, err
+	}
+	if record.TookOver.From == s.task.Target {
+		offer.Ends = wire.Promotion{Share: record.TookOver.Subvolume, Snapshot: record.TookOver.Snapshot}
+	}
 	// The conversation outlives ctx, so that the target can be told about a cancellation.
 	s.out, have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
 	return have, err

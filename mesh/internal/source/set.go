@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/pools"
@@ -75,21 +74,21 @@ func (svc *Service) setOf(ctx context.Context, pool *pools.Pool, t state.Task) (
 		if other.Name != t.Name && !takesTogether(t, t.Share, other) {
 			continue
 		}
-		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), other)
-		if err != nil || found.Relation == binding.Unrelated {
+		found, err := svc.Catalog.In(pool).Find(ctx, other)
+		if err != nil || !found.IsFollowedBy(other) {
 			continue
 		}
-		isInside := strings.HasPrefix(found.Share.Name, t.Share+"/")
+		isInside := strings.HasPrefix(found.Subvolume.Name, t.Share+"/")
 		if other.Name != t.Name && !isInside && (t.Set.IsZero() || other.Set != t.Set) {
 			continue // it was moved out
 		}
-		if other, err = svc.bind(other, found); err != nil {
+		if other, err = svc.Bind(other, found); err != nil {
 			return nil, err
 		}
-		i := slices.IndexFunc(members, func(m setMember) bool { return m.share.UUID == found.Share.UUID })
+		i := slices.IndexFunc(members, func(m setMember) bool { return m.share.UUID == found.Subvolume.UUID })
 		if i < 0 {
 			i = len(members)
-			members = append(members, setMember{share: found.Share})
+			members = append(members, setMember{share: found.Subvolume})
 		}
 		members[i].tasks = append(members[i].tasks, other)
 	}

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -45,20 +44,8 @@ func (svc *Service) Purge(ctx context.Context, dry bool) (Purge, error) {
 
 // stopReplication archives all tasks and deletes all grants, so that nothing writes to a pool again.
 func (svc *Service) stopReplication(tx *state.Tx) error {
-	tasks, err := tx.Tasks()
-	if err != nil {
+	if err := tasks.ArchiveAll(tx, svc.Now()); err != nil {
 		return err
-	}
-	for _, t := range tasks {
-		lifecycle.Record(&t, lifecycle.Superseded, svc.Now()) // ends an unfinished handover
-		if _, err := lifecycle.Apply(&t, lifecycle.Archive, svc.Now()); err != nil {
-			return fmt.Errorf("archive %s: %w", t.Name, err)
-		}
-		t.ResumeOnTrust = false
-		t.Base = btrfs.UUID{}
-		if err := tx.PutTask(t); err != nil {
-			return err
-		}
 	}
 	grants, err := tx.Grants()
 	if err != nil {

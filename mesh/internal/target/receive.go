@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -169,7 +170,7 @@ func (r *receiving) promotedTasks() (reverseTask string, hasTask bool) {
 		if t.Enabled && t.Target == r.in.Peer() && t.ShareUUID == r.replica.Promoted.UUID {
 			return t.Name, true
 		}
-		hasTask = hasTask || t.ShareUUID == r.replica.Promoted.UUID || t.Lineage == r.replica.Promoted.UUID
+		hasTask = hasTask || t.ShareUUID == r.replica.Promoted.UUID || shares.Lineage(t) == r.replica.Promoted.UUID
 	}
 	return "", hasTask
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,8 +19,10 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -60,6 +63,7 @@ type Ends struct {
 	Target   state.Peer
 	Settings task.Settings // defaults for those that the request omits
 
+	Home    certs.ID          // if set, the share stands in for that appliance, unless the task resumes
 	Offline bool              // do not ask the target; the request must name the pool
 	Adjust  func(*state.Task) // if set, completes the task before it is stored
 	Batch   *Batch            // nil for a single task
@@ -73,10 +77,12 @@ type newTask struct {
 	target   state.Peer
 	remote   wire.PoolInfo
 	given    Request
-	replicas []inventory.Copy // of this appliance in the target pool
-	madeFrom receive.Received // the received snapshot that the share was made from, if any
-	resumed  bool             // it takes over an earlier task
-	bound    map[string]bool  // the existing tasks that resolve to the same share
+	replicas []inventory.Copy        // of this appliance in the target pool
+	madeFrom receive.Received        // the received snapshot that the share was made from, if any
+	id       btrfs.UUID              // that the pool has for the share, or zero
+	resumes  *state.Task             // the earlier task that it takes over, or nil
+	bound    map[string]bool         // the existing tasks that resolve to the same share
+	moved    map[string]shares.Found // the existing tasks that had its subvolume or name, if their share has moved
 }
 
 // Add adds a task after checking that the target answers and grants the pool.
@@ -123,7 +129,7 @@ func (svc *Service) addPrepared(ctx context.Context, nt newTask, of Ends, added 
 		return Added{}, err
 	}
 	added.Task = stored.Task
-	added.Resumed = stored.resumed
+	added.Resumed = stored.resumes != nil
 	event.TaskAdded(added.Task.Name, nt.share.Name, nt.target.Name, added.Task.TargetPool, added.Task.EverySeconds).Publish(svc.Log)
 	if of.Batch == nil {
 		added.Warnings = svc.shareWarnings(ctx, nt)
@@ -139,7 +145,7 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 		if err != nil {
 			return err
 		}
-		if err := svc.nameTask(all, &nt); err != nil {
+		if err := svc.nameTask(tx, all, &nt); err != nil {
 			return err
 		}
 		if receive.CheckShareName(nt.Task.Replica()) != nil {
@@ -159,6 +165,9 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 				return err
 			}
 		}
+		if err := nt.attach(tx, all, of.Home); err != nil {
+			return err
+		}
 		if err := tx.PutTask(nt.Task); err != nil {
 			return err
 		}
@@ -168,6 +177,33 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 		return newTask{}, err
 	}
 	return nt, nil
+}
+
+// attach gives a named task the record of its share. all are the stored tasks.
+func (nt *newTask) attach(tx *state.Tx, all []state.Task, home certs.ID) error {
+	if !lifecycle.KindOf(nt.Task).OfShare() {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(nt.moved)) {
+		if name == nt.Task.Name {
+			continue
+		}
+		bound, err := shares.Bind(tx, name, nt.moved[name])
+		if err != nil {
+			return err
+		}
+		all = append(slices.Clip(all), bound)
+	}
+	if err := shares.Attach(tx, &nt.Task, nt.share, nt.id, all); err != nil {
+		return err
+	}
+	if old := nt.resumes; old != nil {
+		return shares.Succeed(tx, &nt.Task, *old, lifecycle.PhaseOf(*old) != task.Disabled && nt.isFailbackOf(*old))
+	}
+	if home.IsZero() {
+		return nil
+	}
+	return shares.SetHome(tx, &nt.Task, home)
 }
 
 // checkAllowed fails if the grant does not cover the replica of a new task.
@@ -231,7 +267,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 		return newTask{}, err
 	}
 	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
-		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere,
+		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin,
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
 		ReceivedFrom: of.From, Enabled: true, Created: svc.Now(), NextRun: 1, LocalDays: true,
 	}}
@@ -247,7 +283,10 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	if nt.madeFrom, err = receivedParent(ctx, pool, nt.share); err != nil {
 		return nt, err
 	}
-	nt.bound, err = svc.boundTo(ctx, cmp.Or(of.Batch, new(Batch)), pool, nt.Task)
+	if nt.id, err = svc.Catalog.In(pool).ShareID(ctx, nt.share.UUID); err != nil {
+		return nt, err
+	}
+	err = svc.findRelated(ctx, cmp.Or(of.Batch, new(Batch)), &nt)
 	if err != nil || dry {
 		return nt, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/nesting"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -19,12 +20,12 @@ import (
 // FrozenShares returns the outermost shares of a pool that a handover made read-only and that a failback has
 // replaced. Lists of shares omit them, as they do any read-only subvolume.
 func (svc *Service) FrozenShares(ctx context.Context, pool *pools.Pool) ([]btrfs.Share, error) {
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
+		return nil, err
 	}
 	byName := map[string]btrfs.Share{}
-	for uuid := range formerShares(all, pool.UUID) {
+	for uuid := range formerShares(table, pool.UUID) {
 		share, err := pool.ShareByUUID(ctx, uuid)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -53,16 +54,16 @@ func (svc *Service) FrozenShares(ctx context.Context, pool *pools.Pool) ([]btrfs
 }
 
 // formerShares returns the subvolumes of a pool that a task has left and that none has now.
-func formerShares(all []state.Task, pool btrfs.UUID) map[btrfs.UUID]bool {
+func formerShares(table shares.Table, pool btrfs.UUID) map[btrfs.UUID]bool {
 	former := map[btrfs.UUID]bool{}
-	for _, t := range all {
-		for _, uuid := range t.Former {
-			if t.Pool == pool && !uuid.IsZero() {
+	for _, t := range table.Tasks {
+		for _, uuid := range table.Of(t).Former {
+			if t.Pool == pool {
 				former[uuid] = true
 			}
 		}
 	}
-	for _, t := range all {
+	for _, t := range table.Tasks {
 		if t.Enabled || t.Phase == task.HandedOver {
 			delete(former, t.ShareUUID)
 		}

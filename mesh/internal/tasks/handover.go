@@ -9,13 +9,14 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
 // A handover moves a share, with the subvolumes nested in it, to the target of its task. All their tasks
-// enter it in one transaction and carry the same state.Task.Handover. Each then makes its share read-only
+// enter it in one transaction and their records name the same root. Each then makes its share read-only
 // and sends the last changes. The handover is complete when all have.
 
 // Handover describes the tasks of one handover.
@@ -63,7 +64,7 @@ func (svc *Service) beginHandover(ctx context.Context, t state.Task, dry bool) (
 	if err != nil {
 		return Handover{}, err
 	}
-	err = svc.Store.View(func(tx *state.Tx) error {
+	err = svc.Store.Change(true, func(tx *state.Tx) error {
 		_, err := svc.command(tx, new(t), lifecycle.HandOver)
 		return err
 	})
@@ -75,8 +76,12 @@ func (svc *Service) beginHandover(ctx context.Context, t state.Task, dry bool) (
 		return Handover{}, svc.Contact.Explainer(t.Target, t).Explain(err)
 	}
 	id := cmp.Or(set.root.UUID, t.ShareUUID)
+	record, err := shares.Get(svc.Store, t)
+	if err != nil {
+		return Handover{}, err
+	}
 	if lifecycle.PhaseOf(t).InHandover() {
-		id = cmp.Or(t.Handover, id)
+		id = record.Handover.Root
 	}
 	var unchanged bool
 	members, err := svc.changeAll(set.tasks, dry, func(tx *state.Tx, all []state.Task) error {
@@ -106,7 +111,9 @@ func (svc *Service) enterHandover(tx *state.Tx, t *state.Task, id btrfs.UUID) (u
 	if err != nil {
 		return false, err
 	}
-	t.Handover = id
+	if err := shares.JoinHandover(tx, t, id); err != nil {
+		return false, err
+	}
 	if lifecycle.PhaseOf(*t) == task.HandingOver {
 		t.RunRequested = svc.Now()
 	}

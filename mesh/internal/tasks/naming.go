@@ -11,9 +11,9 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
 	"btrmesh/internal/setting"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -22,12 +22,15 @@ import (
 
 // nameTask chooses a name for the task, unless one was given, and an unused name for its
 // replica. It fails if the task name is taken or the share already has a task to that pool.
-func (svc *Service) nameTask(all []state.Task, nt *newTask) error {
+func (svc *Service) nameTask(tx *state.Tx, all []state.Task, nt *newTask) error {
 	taken := map[string]bool{}
 	for _, r := range nt.replicas {
 		taken[string(r.ID.Key)] = r.Share != nt.Task.ShareUUID
 	}
-	predecessor := nt.predecessorAmong(all)
+	predecessor, err := nt.predecessorAmong(tx, all)
+	if err != nil {
+		return err
+	}
 	for _, t := range all {
 		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
 		if there && t.Phase == task.Archived && t.ShareUUID == nt.Task.ShareUUID {
@@ -76,7 +79,7 @@ func (svc *Service) nameTask(all []state.Task, nt *newTask) error {
 
 // takeOver makes the new task the continuation of old, with its name, history and settings.
 func (nt *newTask) takeOver(old state.Task, now time.Time) {
-	nt.resumed = true
+	nt.resumes = &old
 	t := &nt.Task
 	t.Name = old.Name
 	t.ReplicaName = old.ReplicaName
@@ -85,33 +88,33 @@ func (nt *newTask) takeOver(old state.Task, now time.Time) {
 	t.Settings = withDefaults(nt.given, old.Settings)
 	t.Policy = old.Policy
 	t.LocalDays = old.LocalDays
-	t.Former = binding.Leaving(old, t.ShareUUID)
 	t.RunRequested = now // do not wait for the old task's schedule
-	if lifecycle.PhaseOf(old) != task.Disabled && nt.isFailbackOf(old) {
-		t.Lineage = cmp.Or(old.Lineage, old.ShareUUID) // the history is that of the same share
-	}
 }
 
-// boundTo returns the names of the tasks that send the same share or replica as added.
-func (svc *Service) boundTo(ctx context.Context, batch *Batch, pool *pools.Pool, added state.Task) (map[string]bool, error) {
+// findRelated sets nt.bound and nt.moved.
+func (svc *Service) findRelated(ctx context.Context, batch *Batch, nt *newTask) error {
 	all, err := svc.storedTasks(batch)
 	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
+		return fmt.Errorf("read tasks: %w", err)
 	}
-	bound := map[string]bool{}
+	added := nt.Task
+	nt.bound = map[string]bool{}
+	nt.moved = map[string]shares.Found{}
 	for _, t := range all {
 		switch {
 		case t.Pool != added.Pool || t.ReceivedFrom != added.ReceivedFrom:
 		case !lifecycle.KindOf(t).OfShare():
-			bound[t.Name] = t.Received() == added.Received()
-		case t.Enabled && t.Share == added.Share: // it may rebind to the share at its next run
-			found, resolveErr := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
-			bound[t.Name] = resolveErr == nil && found.Share.UUID == added.ShareUUID
-		case t.ShareUUID == added.ShareUUID:
-			bound[t.Name] = true
+			nt.bound[t.Name] = t.Received() == added.Received()
+		case t.Share == added.Share || t.ShareUUID == added.ShareUUID:
+			found, findErr := svc.Catalog.In(nt.pool).Find(ctx, t) // its runs report an error
+			follows := findErr == nil && (t.Enabled || found.Relation == shares.Same)
+			nt.bound[t.Name] = t.ShareUUID == added.ShareUUID || (follows && found.Subvolume.UUID == added.ShareUUID)
+			if follows && found.Relation.Continues() && !found.IsBoundTo(t) {
+				nt.moved[t.Name] = found
+			}
 		}
 	}
-	return bound, nil
+	return nil
 }
 
 // receivedParent returns the received snapshot that share was made from, or the zero value.
@@ -140,26 +143,35 @@ func (nt *newTask) isFailbackOf(old state.Task) bool {
 
 // predecessorAmong returns the name of the task that the new one takes over, or "". That is the task whose
 // share a failback has replaced, or else a stopped one under whose replica's name a copy has appeared.
-func (nt *newTask) predecessorAmong(all []state.Task) string {
+func (nt *newTask) predecessorAmong(tx *state.Tx, all []state.Task) (string, error) {
 	if nt.share.MadeFrom.IsZero() {
-		return ""
+		return "", nil
 	}
 	namesake := ""
 	for _, old := range all {
 		phase := lifecycle.PhaseOf(old)
 		sameRoute := old.Pool == nt.Task.Pool && old.Target == nt.Task.Target && old.TargetPool == nt.Task.TargetPool
-		isCopy := old.ShareUUID != nt.share.UUID
-		replaces := slices.Contains([]string{old.Replica(), old.Share, old.PreviousName}, nt.Task.Share)
+		if !sameRoute || phase == task.Archived || lifecycle.KindOf(old) != lifecycle.Replicate {
+			continue
+		}
+		record, err := shares.Of(tx, old)
+		if err != nil {
+			return "", err
+		}
 		hasStopped := !phase.Runs() || phase == task.TargetPromoted
+		isUnsent := slices.ContainsFunc(nt.replicas, func(c inventory.Copy) bool { // another task has taken old along
+			return string(c.ID.Key) == old.Replica() && slices.Contains(record.Former, c.Share)
+		})
+		replaces := slices.Contains([]string{old.Replica(), record.Name, record.Renamed.From}, nt.Task.Share)
 		switch {
-		case !sameRoute, !isCopy, phase == task.Archived, lifecycle.KindOf(old) != lifecycle.Replicate:
+		case old.ShareUUID == nt.share.UUID && !isUnsent:
 		case replaces && nt.isFailbackOf(old): // after a quick failback, it may not have noticed the promotion yet
-			return old.Name
+			return old.Name, nil
 		case hasStopped && old.Replica() == nt.Task.Share:
 			namesake = cmp.Or(namesake, old.Name)
 		}
 	}
-	return namesake
+	return namesake, nil
 }
 
 // mayMeetReplicaOf reports whether the disk of a new task is away, and may have the replica of an unrelated, archived task.

@@ -8,9 +8,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/setting"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -87,7 +87,9 @@ func (svc *Service) revive(ctx context.Context, archived state.Task, p Placement
 			return err
 		}
 		if t.ShareUUID != p.Share.UUID {
-			binding.Result{Share: p.Share, Relation: binding.Descendant}.Apply(&t)
+			if t, err = shares.Bind(tx, name, shares.Successor(p.Share)); err != nil {
+				return err
+			}
 		}
 		p.adopt(&t)
 		if err := svc.checkNotReplaced(tx, t); err != nil {

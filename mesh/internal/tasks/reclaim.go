@@ -9,16 +9,17 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
 // Reclaimed is a local subvolume that becomes the live one again, after its target has had that role.
 type Reclaimed struct {
-	Share   btrfs.UUID
-	From    certs.ID        // that target
-	Ends    model.Promotion // on From; zero if it is unknown
-	StandIn bool            // see state.Task
+	Share btrfs.UUID
+	From  certs.ID        // that target
+	Ends  model.Promotion // on From; zero if it is unknown
+	Home  certs.ID        // see state.Share
 }
 
 // Reclaim resumes the tasks that replicated a subvolume to the appliance that it is taken back from. The caller
@@ -70,10 +71,6 @@ func (svc *Service) resume(tx *state.Tx, t *state.Task, r Reclaimed) error {
 	if _, err := svc.command(tx, t, event); err != nil {
 		return err
 	}
-	t.Handover = btrfs.UUID{}
-	t.StandIn = r.StandIn
-	t.TookOverShare = r.Ends.Share
-	t.TookOverSnapshot = r.Ends.Snapshot
 	t.RunRequested = svc.Now()
-	return nil
+	return shares.Reclaim(tx, t, state.Takeover{From: r.From, Subvolume: r.Ends.Share, Snapshot: r.Ends.Snapshot}, r.Home)
 }

@@ -101,8 +101,7 @@ func (svc *Service) requestEnclosingRuns(tx *state.Tx, all []state.Task, added s
 		if !outer.Enabled || outer.Name == added.Name || !isNestedByName(outer, added) {
 			continue
 		}
-		outer.RunRequested = svc.Now()
-		if err := tx.PutTask(outer); err != nil {
+		if err := tx.ChangeTask(outer.Name, func(t *state.Task) { t.RunRequested = svc.Now() }); err != nil {
 			return fmt.Errorf("request a run of %s: %w", outer.Name, err)
 		}
 	}

@@ -10,11 +10,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/runs"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -23,7 +22,7 @@ import (
 func sendsAlong(t, other state.Task) bool {
 	samePlace := other.Pool == t.Pool && other.Target == t.Target && other.TargetPool == t.TargetPool
 	isCurrent := other.Phase != task.Archived && lifecycle.KindOf(other) == lifecycle.Replicate
-	return other.Name != t.Name && samePlace && isCurrent && other.Elsewhere == t.Elsewhere
+	return other.Name != t.Name && samePlace && isCurrent
 }
 
 // isNestedByName judges nesting by the names that the shares had at their last runs. It needs no pool.
@@ -45,7 +44,7 @@ func (svc *Service) treeOf(ctx context.Context, t state.Task) (tree, error) {
 		return tree{}, err
 	}
 	defer leave()
-	root, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
+	root, err := svc.Catalog.In(pool).Find(ctx, t)
 	if errors.Is(err, fs.ErrNotExist) && lifecycle.PhaseOf(t).InHandover() {
 		return tree{tasks: []state.Task{t}}, nil
 	}
@@ -56,22 +55,23 @@ func (svc *Service) treeOf(ctx context.Context, t state.Task) (tree, error) {
 	if err != nil {
 		return tree{}, fmt.Errorf("read tasks: %w", err)
 	}
-	byName := map[string]state.Task{root.Share.Name: t}
+	byName := map[string]state.Task{root.Subvolume.Name: t}
 	for _, other := range seq.Filter(all, func(other state.Task) bool { return sendsAlong(t, other) }) {
-		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), other)
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) || errors.Is(err, runs.ErrNamesake) {
+		found, err := svc.Catalog.In(pool).Find(ctx, other)
+		if shares.IsGone(err) {
 			continue
 		}
 		if err != nil {
 			return tree{}, err
 		}
-		_, hasTask := byName[found.Share.Name]
-		onlyNamesake := found.Relation == binding.Unrelated && (hasTask || !other.Enabled)
-		if strings.HasPrefix(found.Share.Name, root.Share.Name+"/") && !onlyNamesake {
-			byName[found.Share.Name] = other
+		_, hasTask := byName[found.Subvolume.Name]
+		onlyNamesake := !found.Relation.Continues() && (hasTask || !other.Enabled)
+		isInside := strings.HasPrefix(found.Subvolume.Name, root.Subvolume.Name+"/") && found.Subvolume.Elsewhere == root.Subvolume.Elsewhere
+		if isInside && !onlyNamesake {
+			byName[found.Subvolume.Name] = other
 		}
 	}
-	result := tree{root: root.Share, names: slices.Sorted(maps.Keys(byName))}
+	result := tree{root: root.Subvolume, names: slices.Sorted(maps.Keys(byName))}
 	for _, name := range result.names {
 		result.tasks = append(result.tasks, byName[name])
 	}

@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -41,7 +41,6 @@ func (svc *Service) TakeBack(ctx context.Context, t state.Task, dry bool) (Hando
 			if _, err := svc.command(tx, &all[i], lifecycle.TakeBack); err != nil {
 				return err
 			}
-			all[i].Handover = cmp.Or(all[i].Handover, members[0].ShareUUID) // an earlier release did not set it
 		}
 		return nil
 	})
@@ -63,13 +62,16 @@ func (svc *Service) handedOverWith(name string) ([]state.Task, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
+		return nil, err
+	}
+	isFrozen := func(t state.Task) bool {
+		return lifecycle.PhaseOf(t).InHandover() || table.Of(t).Role == shares.TakingBack
 	}
 	members := []state.Task{t}
-	for _, other := range all {
-		if lifecycle.InSameHandover(t, other) || (isNestedByName(t, other) && isFrozen(other)) {
+	for _, other := range table.Tasks {
+		if isFrozen(other) && (table.InSameHandover(t, other) || isNestedByName(t, other)) {
 			members = append(members, other)
 		}
 	}
@@ -78,12 +80,6 @@ func (svc *Service) handedOverWith(name string) ([]state.Task, error) {
 	}
 	return members, nil
 }
-
-// isFrozen reports whether a handover may have left the share of t read-only.
-func isFrozen(t state.Task) bool { return lifecycle.PhaseOf(t).InHandover() || !t.Handover.IsZero() }
-
-// awaitsThaw reports whether t was taken back, but its share may still be read-only.
-func awaitsThaw(t state.Task) bool { return !lifecycle.PhaseOf(t).InHandover() && !t.Handover.IsZero() }
 
 func (svc *Service) checkTakeBack(ctx context.Context, members []state.Task) error {
 	for _, t := range members {
@@ -114,8 +110,12 @@ func (svc *Service) FinishTakeBacks(ctx context.Context) error {
 
 // thawAll makes the shares of the tasks that were taken back writable. One that fails does not stop the others.
 func (svc *Service) thawAll(ctx context.Context, tasks []state.Task) error {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return err
+	}
 	var first error
-	for _, t := range seq.Filter(tasks, awaitsThaw) {
+	for _, t := range seq.Filter(tasks, func(t state.Task) bool { return table.Of(t).Role == shares.TakingBack }) {
 		if err := svc.thaw(ctx, t); err != nil && first == nil {
 			first = svc.Contact.Explainer(t.Target, t).Explain(err)
 		}
@@ -141,9 +141,7 @@ func (svc *Service) thaw(ctx context.Context, t state.Task) error {
 			return err
 		}
 	}
-	return svc.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(t.Name, func(t *state.Task) { t.Handover = btrfs.UUID{} })
-	})
+	return svc.note(t.Name, shares.Thaw)
 }
 
 // awaitFreeze waits until a run that began during the handover can no longer make the share read-only.

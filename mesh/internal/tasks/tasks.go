@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -19,6 +20,7 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/turns"
 	membership "btrmesh/mesh/member"
@@ -97,13 +99,19 @@ func (svc *Service) modify(name string, dry bool, change func(*state.Tx, *state.
 	return done, nil
 }
 
+// note applies an event to the share of a task.
+func (svc *Service) note(name string, event shares.Event) error {
+	_, err := svc.modify(name, false, func(tx *state.Tx, t *state.Task) (bool, error) { return false, shares.Note(tx, t, event) })
+	return err
+}
+
 // command applies an operator's command to t. A change ends any backoff.
 func (svc *Service) command(tx *state.Tx, t *state.Task, event lifecycle.Event) (unchanged bool, err error) {
 	if t.Unconfirmed && event == lifecycle.Enable {
 		return false, fail.TargetNotTrusted(t.Name, svc.Peers.NameOf(t.Target))
 	}
 	t.ResumeOnTrust = t.ResumeOnTrust && event != lifecycle.Disable && event != lifecycle.Archive
-	changed, err := lifecycle.Apply(t, event, svc.Now())
+	changed, err := shares.Apply(tx, t, event, svc.Now())
 	switch {
 	case errors.Is(err, lifecycle.ErrHandedOver), errors.Is(err, lifecycle.ErrDisabled):
 		return false, svc.notRunnable(tx, *t)
@@ -129,17 +137,17 @@ func (svc *Service) notRunnable(tx *state.Tx, t state.Task) error {
 	if !lifecycle.PhaseOf(t).InHandover() {
 		return fail.TaskDisabled(t.Name)
 	}
-	all, err := tx.Tasks()
+	table, err := shares.Read(tx)
 	if err != nil {
 		return err
 	}
 	target := svc.Peers.NameOf(t.Target)
-	if _, pending := lifecycle.PendingHandover(t, all); pending {
+	if _, pending := table.PendingHandover(t); pending {
 		return control.Errorf(control.CodeShareHandedOver, "%s is being handed over to %s.", t.Share, target).
 			Hint(shell.Command("to wait for it: sudo btrmesh task handover %s", t.Name)).
 			Hint(shell.Command("to undo it: sudo btrmesh task takeback %s", t.Name))
 	}
-	return fail.ShareHandedOver(t.Share, target, t.HandedOver, t.Name)
+	return fail.ShareHandedOver(t.Share, target, table.Of(t).Handover.Began, t.Name)
 }
 
 // Edited is the result of Edit.
@@ -191,7 +199,7 @@ func (svc *Service) Enable(ctx context.Context, name string, dry bool) (Change, 
 			return Change{}, err
 		}
 	}
-	return svc.setEnabled(name, dry, lifecycle.Enable)
+	return svc.setEnabled(ctx, name, dry, lifecycle.Enable)
 }
 
 // claimPool claims the pool of an archived task, which a purge may have given up. Once the task is active
@@ -208,8 +216,8 @@ func (svc *Service) claimPool(ctx context.Context, t state.Task) error {
 }
 
 // Disable disables a task. A running transfer continues unless cancel is set.
-func (svc *Service) Disable(name string, cancel, dry bool) (Change, error) {
-	change, err := svc.setEnabled(name, dry, lifecycle.Disable)
+func (svc *Service) Disable(ctx context.Context, name string, cancel, dry bool) (Change, error) {
+	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Disable)
 	if err != nil {
 		return Change{}, err
 	}
@@ -223,7 +231,7 @@ func (svc *Service) Disable(name string, cancel, dry bool) (Change, error) {
 	return change, nil
 }
 
-func (svc *Service) setEnabled(name string, dry bool, cmd lifecycle.Event) (Change, error) {
+func (svc *Service) setEnabled(ctx context.Context, name string, dry bool, cmd lifecycle.Event) (Change, error) {
 	change, err := svc.modify(name, dry, func(tx *state.Tx, t *state.Task) (bool, error) {
 		if cmd == lifecycle.Enable && t.Phase == task.Archived {
 			if err := svc.checkNotReplaced(tx, *t); err != nil {
@@ -238,5 +246,31 @@ func (svc *Service) setEnabled(name string, dry bool, cmd lifecycle.Event) (Chan
 	if !dry && !change.Unchanged {
 		event.TaskSwitched(name, change.Task.Enabled).Publish(svc.Log)
 	}
+	if !dry && !change.Task.Enabled {
+		return change, svc.noteDeletion(ctx, change.Task)
+	}
 	return change, nil
+}
+
+// noteDeletion records that the share of a stopped task was deleted on purpose, if it is gone and no other task runs.
+func (svc *Service) noteDeletion(ctx context.Context, t state.Task) error {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	view := svc.Pools.Of(t.Pool, t.PoolName)
+	isWanted := slices.ContainsFunc(shares.TasksOf(all, t.ShareUUID), func(other state.Task) bool { return other.Enabled })
+	if isWanted || !lifecycle.KindOf(t).OfShare() || !view.IsOpen() {
+		return nil
+	}
+	pool, leave, err := svc.Pools.Look(ctx, view)
+	if err != nil {
+		return nil //nolint:nilerr // a pool that cannot be read proves no deletion
+	}
+	defer leave()
+	found, err := svc.Catalog.In(pool).Find(ctx, t)
+	if shares.IsGone(err) || !found.Relation.Continues() {
+		return svc.note(t.Name, shares.Delete)
+	}
+	return nil
 }

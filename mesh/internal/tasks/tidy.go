@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -23,8 +24,8 @@ import (
 )
 
 // Archive stops a task and hides it. It cancels a running transfer.
-func (svc *Service) Archive(name string, dry bool) (Change, error) {
-	change, err := svc.setEnabled(name, dry, lifecycle.Archive)
+func (svc *Service) Archive(ctx context.Context, name string, dry bool) (Change, error) {
+	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Archive)
 	if err != nil {
 		return Change{}, err
 	}
@@ -168,4 +169,30 @@ func MovePool(tx *state.Tx, pool string, disk btrfs.UUID) ([]state.Task, error) 
 		}
 	}
 	return moved, nil
+}
+
+// ArchiveAll archives every task, even in a handover, before the snapshots are erased.
+func ArchiveAll(tx *state.Tx, now time.Time) error {
+	all, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	for _, t := range all {
+		t.ResumeOnTrust = false
+		t.Base = btrfs.UUID{}
+		if err := forceArchive(tx, &t, now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// forceArchive ends the unfinished handover of a task, if any, and stores it as archived.
+func forceArchive(tx *state.Tx, t *state.Task, now time.Time) error {
+	for _, event := range []lifecycle.Event{lifecycle.CommittedFinal, lifecycle.Archive} {
+		if _, err := shares.Apply(tx, t, event, now); err != nil {
+			return fmt.Errorf("archive %s: %w", t.Name, err)
+		}
+	}
+	return tx.PutTask(*t)
 }

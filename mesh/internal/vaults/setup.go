@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/state"
 )
@@ -73,4 +74,13 @@ func (v *Vault) WithInherited(own Setup) Setup {
 		}
 	}
 	return all
+}
+
+// InheritedTasks returns the tasks of the former writer of a vault, by the name of its pool.
+func (s *Set) InheritedTasks(pool string) []inventory.Task {
+	name, isVault := model.VaultOf(pool)
+	if v := s.Named(name); isVault && v != nil {
+		return v.State().Inherited.Tasks
+	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/state/task"
 
@@ -19,6 +20,8 @@ import (
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 )
 
 // Level returns the condition level of a severity; it is empty for health.OK.
@@ -194,6 +197,8 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		return "cannot be read in pool " + p.PoolName
 	case health.SourceDamaged:
 		return "has files that verification could not read"
+	case health.Undecided:
+		return "was replaced by a subvolume that may also belong to another share of that name"
 	case health.Deleted:
 		return "was deleted or replaced by an unrelated subvolume"
 	case health.Orphaned:
@@ -263,8 +268,10 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		return on(source,
 			shell.Command("sudo btrmesh task conflicts %s", t.Name),
 			shell.Command("sudo btrmesh task disable %s --release  # once you have saved the changes", t.Name))
+	case health.Undecided:
+		return on(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:
-		return []string{svc.restoreHint(p)}
+		return append(svc.undoHints(p.Tasks...), svc.restoreHint(p))
 	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
 		verify := shell.Command("sudo btrmesh replica verify %s --deep", verified.Address)
@@ -274,6 +281,33 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	default:
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
 	}
+}
+
+// undoHints returns the command that ends a failover, if one of the tasks belongs to a deleted stand-in whose home is online.
+// For a part, the share around it decides.
+func (svc *Service) undoHints(tasks ...inventory.Task) []string {
+	for _, t := range seq.Filter(tasks, func(t inventory.Task) bool { return t.StandIn && t.IsGone() }) {
+		root := t
+		isLast := true
+		for _, other := range svc.Inventory.ReportOf(t.Share.Appliance).Tasks {
+			if !other.StandIn || other.Target != t.Target || shares.HasMoved(other.Role) {
+				continue
+			}
+			isLast = isLast && other.IsGone()
+			if other.Pool == t.Pool && nesting.Contains(other.ShareName, root.ShareName) {
+				root = other
+			}
+		}
+		which := shell.Operand(root.ShareName)
+		if isLast {
+			which = "--all"
+		}
+		if root.IsGone() && (t.Target == svc.Me || svc.Peers.Get(t.Target).Online) {
+			undo := "sudo btrmesh failover " + which + shell.Command(" --from %s --undo", svc.Peers.NameOf(t.Target))
+			return []string{svc.On(t.Share.Appliance, undo+"  # if you deleted it to end the failover")}
+		}
+	}
+	return nil
 }
 
 // orphanHints returns the ways to bring back the shares of a lost appliance. They name no share, so that the

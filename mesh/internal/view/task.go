@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -59,14 +60,22 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	shown := control.Task{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
 		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t), Policy: t.Policy, BacklogProblem: t.BacklogProblem,
-		Enabled: t.Enabled, HandedOverAt: t.HandedOver, Replica: t.Replica() + "@" + svc.Name(),
+		Enabled: t.Enabled, Replica: t.Replica() + "@" + svc.Name(),
 		ChangedAt: t.Changed, ShareUUID: t.ShareUUID, Relay: !lifecycle.KindOf(t).OfShare(),
 	}
 	if t.LocalOnly {
 		shown.LocalOnly, shown.Target, shown.Replica, shown.KeepTarget = true, "", "", ""
 	}
+	record, err := shares.Get(svc.Store, t)
+	if err != nil {
+		svc.Log.Error("share record not read", "task", t.Name, "err", err)
+	}
+	shown.StandIn = !t.LocalOnly && record.Home == t.Target
+	if shown.Phase.InHandover() {
+		shown.HandedOverAt = record.Handover.Began
+	}
 	entry := svc.Inventory.Task(t)
-	if scanned, ok := inv.Writer(entry.Route()); ok && scanned.Share == entry.Share && scanned.ShareName != t.PreviousName {
+	if scanned, ok := inv.Writer(entry.Route()); ok && scanned.Share == entry.Share && scanned.ShareName != record.Renamed.From {
 		shown.Share = scanned.ShareName // the stored name changes only with the next run
 	}
 	missing := inv.Missing(entry)
@@ -114,6 +123,9 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if missing && scanned.Drift == inventory.Replaced && shown.Code == control.CodeNoCommonSnapshot {
 		shown.Hints = replacedHints(scanned)
 	}
+	if shown.Code != "" {
+		shown.Hints = append(svc.undoHints(scanned), shown.Hints...)
+	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
@@ -134,11 +146,11 @@ func (svc *Service) pendingPart(t state.Task) (state.Task, bool) {
 	if lifecycle.PhaseOf(t) != task.HandedOver {
 		return state.Task{}, false
 	}
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
 		svc.Log.Error("tasks not read", "err", err)
 	}
-	return lifecycle.PendingHandover(t, all)
+	return table.PendingHandover(t)
 }
 
 // replacedHints returns the hints for a task whose share was replaced and whose replica is gone.

@@ -39,6 +39,7 @@ var routes = []route{
 	{"rollback --resume", "Finish the rollback…", "/?do=rollback&state=resume&shares={*}"},
 	{"rollback --to", "Roll back to it…", "/?do=rollback&state=time&to={to}&shares={*}"},
 	{"handover", "Hand over…", "/?do=handover-shares&to={to}&shares={*}"},
+	{"failover --undo", "Undo failover…", "/?do=undo-failover&from={from}&shares={*}"},
 	{"failover", "Fail over…", "/?do=failover&from={from}&shares={*}" + tolerance},
 	{"failback", "Fail back…", "/?do=failback&from={from}&shares={*}" + tolerance},
 	{"recover --from", "Recover from the vault…", "/?do=recover-vault&location={from}"},

@@ -1,0 +1,44 @@
+package source
+
+import (
+	"errors"
+
+	"btrmesh/btrfs"
+	"btrmesh/state"
+)
+
+// RequestRun requests a run of a task, unless one has committed since the target had the snapshot base.
+func (svc *Service) RequestRun(name string, base btrfs.UUID) error {
+	defer svc.WakeUp()
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(name, func(t *state.Task) {
+			if t.Base == base {
+				t.RunRequested = svc.Now()
+			}
+		})
+	})
+}
+
+// Retry ends the backoff of a task, if it is failing.
+func (svc *Service) Retry(name string) error {
+	defer svc.WakeUp()
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(name, func(t *state.Task) {
+			if t.Failures > 0 {
+				t.NextTry = svc.Now()
+			}
+		})
+	})
+}
+
+// StoreFreshness stores the times of the checks that found a share unchanged, which are otherwise kept in memory.
+func (svc *Service) StoreFreshness(tx *state.Tx) error {
+	tasks, err := tx.Tasks()
+	for _, t := range tasks {
+		if at := svc.Fresh.Task(t); at.After(t.FreshAt) {
+			t.FreshAt = at
+			err = errors.Join(err, tx.PutTask(t))
+		}
+	}
+	return err
+}

@@ -1,0 +1,165 @@
+package failover
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// settling lets every periodic job and one scheduled run happen.
+const settling = 6 * time.Minute
+
+// withFailover runs test where nas-b has taken over the quick start's shares while nas-a was down, and has saved
+// the file "work" in photos/raw. nas-a is still down, and spare is not paired.
+func withFailover(t *testing.T, test func(a, b, spare *meshtest.Member)) {
+	t.Helper()
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		meshtest.PairNodes(a, b)
+		a.NewShare("photos", map[string]string{"one": "good"})
+		a.NewShare("photos/raw", map[string]string{"two": "good"})
+		a.ProtectAll()
+		a.Crash()
+		time.Sleep(time.Minute)
+		b.Succeeds(b.TryFailover(a))
+		b.Write("photos/raw", map[string]string{"work": "done"})
+		test(a, b, f.Nodes[2])
+	})
+}
+
+// wantProtected checks that a new file of source reaches target, and that neither has a warning.
+func wantProtected(source, target *meshtest.Member) {
+	source.T.Helper()
+	source.Write("photos/raw", map[string]string{"last": source.Name})
+	time.Sleep(settling)
+	target.WantFile(target.NewestPath("photos/raw@"+source.Name), "last", source.Name)
+	source.WantQuiet()
+	target.WantQuiet()
+}
+
+func TestFailover_CountsEachShareOnce(t *testing.T) {
+	withFailover(t, func(_, b, _ *meshtest.Member) {
+		time.Sleep(time.Minute)
+		if text := b.Overview().Verdict.Text; !strings.HasPrefix(text, "2 of 2 ") {
+			b.T.Errorf("the verdict is %q, want 2 shares", text)
+		}
+	})
+}
+
+func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
+	for name, isGranted := range map[string]bool{"with a grant": true, "without a grant": false} {
+		t.Run(name, func(t *testing.T) {
+			withFailover(t, func(a, b, _ *meshtest.Member) {
+				b.WantRefusal(b.TryUndoFailover(a), control.CodePeerUnreachable)
+				a.Start()
+				if isGranted {
+					a.Grant(b)
+				}
+				time.Sleep(settling)
+				undone := b.Succeeds(b.TryUndoFailover(a)).Shares[0]
+				if len(undone.Warnings) != 1 || !strings.Contains(undone.Warnings[0], "1 file") {
+					b.T.Errorf("the work on the stand-in is not named: %q", undone.Warnings)
+				}
+				if !b.Succeeds(b.TryUndoFailover(a)).Shares[0].Unchanged {
+					b.T.Error("the repeated command did not find its work done")
+				}
+				b.WantWritable(false, "photos", "photos/raw")
+				b.WantFile("photos/raw", "work", "done")
+				wantProtected(a, b)
+
+				again := b.Succeeds(b.TryFailover(a)).Shares[0]
+				b.WantExactly("photos/raw", map[string]string{"two": "good", "last": "nas-a"})
+				if !b.HasSourceSnapshotWith("work", "done") || !again.SavedUntil.IsZero() {
+					b.T.Errorf("the next failover did not pin the work for good: %+v", again)
+				}
+				b.HandOverAll(a)
+				a.Succeeds(a.TryFailback(b))
+				wantProtected(a, b)
+			})
+		})
+	}
+}
+
+func TestFailover_EndsWhenTheStandInIsDeleted(t *testing.T) {
+	withFailover(t, func(a, b, _ *meshtest.Member) {
+		a.Start()
+		time.Sleep(settling)
+		b.DeleteShares("photos/raw", "photos")
+		a.Write("photos", map[string]string{"one": "changed"})
+		time.Sleep(settling)
+		b.WantFile(b.NewestPath("photos@nas-a"), "one", "changed")
+		b.WantMention("failover --all --from nas-a --undo")
+		b.Succeeds(b.TryUndoFailover(a))
+		wantProtected(a, b)
+	})
+}
+
+func TestFailover_ReportsAStandInThatIsRestoredAfterItsEnd(t *testing.T) {
+	withFailover(t, func(a, b, _ *meshtest.Member) {
+		a.Start()
+		time.Sleep(settling)
+		work := b.Pin("photos", 0)
+		b.DeleteShares("photos/raw", "photos")
+		time.Sleep(settling)
+		b.RollBack("photos", work)
+		time.Sleep(settling)
+		a.WantMention("photos is live on both nas-a and nas-b")
+		b.HandOverAll(a)
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("photos/raw", "work", "done")
+		wantProtected(a, b)
+	})
+}
+
+func TestFailover_StaysForGood(t *testing.T) {
+	withFailover(t, func(a, b, _ *meshtest.Member) {
+		a.Start()
+		a.Grant(b)
+		time.Sleep(settling)
+		a.DeleteShares("photos/raw", "photos")
+		wantProtected(b, a)
+	})
+}
+
+func TestFailover_EndsWhenTheStandInIsLost(t *testing.T) {
+	withFailover(t, func(a, b, spare *meshtest.Member) {
+		a.Start()
+		time.Sleep(settling)
+		b.Halt()
+		time.Sleep(time.Minute)
+		a.RemoveAs(control.RemoveAppliance{Appliance: b.Name, Lost: true})
+		time.Sleep(time.Minute)
+		a.WantShare("photos", "no_copy", 0)
+		meshtest.PairNodes(a, spare)
+		wantProtected(a, spare)
+	})
+}
+
+func TestFailback_GivesTheSuccessorTheSharesAndThePolicy(t *testing.T) {
+	withFailover(t, func(a, b, successor *meshtest.Member) {
+		first := b.Committed(a, "photos")[0].Dir
+		b.Admit(successor)
+		b.Replace(a.Name, successor)
+		time.Sleep(settling)
+		b.HandOverAll(successor)
+		successor.Succeeds(successor.TryFailback(b))
+		successor.WantExactly("photos/raw", map[string]string{"two": "good", "work": "done"})
+		successor.NewShare("docs", map[string]string{"letter": "new"})
+		wantProtected(successor, b)
+		successor.WantTasks("docs-nas-b photos-nas-b photos-raw-nas-b")
+		if got := b.Committed(successor, "photos")[0].Dir; got != first {
+			b.T.Errorf("the replica starts with %s, want %s", got, first)
+		}
+	})
+}
+
+func TestRollback_ReachesTheHistoryFromBeforeAFailover(t *testing.T) {
+	withFailover(t, func(a, b, _ *meshtest.Member) {
+		time.Sleep(settling)
+		b.RollBack("photos", b.NewestName(a, "photos"))
+		b.WantExactly("photos/raw", map[string]string{"two": "good"})
+	})
+}
