@@ -205,6 +205,13 @@ func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (c
 func (a *API) addReversal(ctx context.Context, reversal recovery.Reversal, req control.ReverseReplica) (control.ReversedReplica, error) {
 	r := reversal.Replica
 	if t := reversal.Existing; t != nil {
+		if req.EverySeconds != 0 && req.EverySeconds != t.EverySeconds {
+			edited, err := a.svc.Tasks.Edit(ctx, *t, task.Patch{EverySeconds: &req.EverySeconds}, req.DryRun)
+			if err != nil {
+				return control.ReversedReplica{}, err
+			}
+			t = &edited.Task
+		}
 		return control.ReversedReplica{Task: new(a.svc.View.Task(*t)), Plan: req.Would("keep task %s", t.Name), Resumed: true}, nil
 	}
 	add := control.AddTask{

@@ -25,12 +25,37 @@ func (d *drill) failOverAndBack() bool {
 	return failedOver && d.failBack(d.shares()...)
 }
 
-// undoFailover tries a failover while the clients stay on the source.
-func (d *drill) undoFailover() {
+// tryFailover fails over while the clients stay on the source.
+func (d *drill) tryFailover() {
 	d.do(d.target(), "failover", "--all", "--from", d.source.name)
 	d.work()
 	d.sync()
+}
+
+func (d *drill) undoFailover() {
+	d.tryFailover()
+	d.do(d.target(), "failover", "--all", "--from", d.source.name, "--undo")
+}
+
+func (d *drill) deleteStandIn() {
+	d.tryFailover()
 	d.deletePromotedShares()
+}
+
+func (d *drill) loseStandIn() {
+	d.tryFailover()
+	d.loseTarget()
+}
+
+// stayOnStandIn makes the source that returns the place for the copies.
+func (d *drill) stayOnStandIn() {
+	d.source.kill()
+	d.failOver()
+	d.switchOn(d.source)
+	d.do(d.source, "pool", "allow", "tank", d.target().name)
+	d.do(d.target(), "protect")
+	d.places = []*place{{kind: targetPool, host: d.source, disk: d.source.tank}}
+	d.source = d.live
 }
 
 func (d *drill) failBackToSuccessor() {

@@ -3,46 +3,6 @@ package drills
 // knownFailures lists the faults that the drills find in the current program. A fix removes its entry.
 var knownFailures = []knownFailure{
 	{
-		fault:    "Deleting the promoted shares does not undo a failover: the source's tasks stay disabled.",
-		check:    hintsLeadHome,
-		fragment: "disabled",
-		drills: []combination{
-			{quickStart, added, failoverUndone},
-			{quickStart, deleted, failoverUndone},
-			{quickStart, placeAway, failoverUndone},
-			{quickStart, earlierRollback, failoverUndone},
-			{threeTwoOne, renamed, failoverUndone},
-			{threeTwoOne, remade, failoverUndone},
-			{threeTwoOne, placeHangs, failoverUndone},
-			{threeTwoOne, earlierFailover, failoverUndone},
-			{relay, plain, failoverUndone},
-			{relay, excluded, failoverUndone},
-			{relay, clientSaves, failoverUndone},
-			{relay, earlierDrill, failoverUndone},
-			{relay, killed, failoverUndone},
-		},
-	},
-	{
-		fault:    "After a failover, the successor of the lost source can neither recover the shares nor take them back.",
-		check:    hintsLeadHome,
-		fragment: "no share is replicated to nas-new",
-		drills: []combination{
-			{quickStart, plain, failoverReplaced},
-			{quickStart, excluded, failoverReplaced},
-			{quickStart, clientSaves, failoverReplaced},
-			{quickStart, earlierDrill, failoverReplaced},
-			{quickStart, killed, failoverReplaced},
-			{threeTwoOne, added, failoverReplaced},
-			{threeTwoOne, deleted, failoverReplaced},
-			{threeTwoOne, placeAway, failoverReplaced},
-			{threeTwoOne, earlierRollback, failoverReplaced},
-			{relay, renamed, failoverReplaced},
-			{relay, remade, failoverReplaced},
-			{relay, placeHangs, failoverReplaced},
-			{relay, earlierFailover, failoverReplaced},
-		},
-	},
-	{
 		fault:    "After a recovery from one rotating disk, nothing mentions the newer files on the other.",
 		check:    nothingVanishes,
 		fragment: "docs lacks 1 of",
@@ -68,15 +28,6 @@ var knownFailures = []knownFailure{
 		fragment: "does not restore the current new-share",
 		drills: []combination{
 			{btrfsDisk, remade, sourceLost},
-		},
-	},
-	{
-		fault:    "status keeps asking for the recovery of archived shares, which recover leaves out.",
-		check:    hintsLeadHome,
-		fragment: "share.orphaned",
-		drills: []combination{
-			{threeTwoOne, excluded, sourceLost},
-			{vaultDisk, deleted, sourceLost},
 		},
 	},
 	{

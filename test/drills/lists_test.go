@@ -48,6 +48,9 @@ const (
 	failoverUndone   trouble = "failover-undone"
 	failoverReplaced trouble = "failover-replaced"
 	plannedMove      trouble = "planned-move"
+	standInDeleted   trouble = "stand-in-deleted"
+	standInLost      trouble = "stand-in-lost"
+	failoverForGood  trouble = "failover-for-good"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -59,7 +62,7 @@ var (
 	}
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
-		failback, failoverUndone, failoverReplaced, plannedMove,
+		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 	}
 )
 
@@ -75,7 +78,7 @@ var impossibilities = []impossibility{
 	{
 		setups:   []setup{vaultDisk, btrfsDisk, rotatingDisks},
 		twists:   []twist{earlierFailover},
-		troubles: []trouble{targetLost, failback, failoverUndone, failoverReplaced, plannedMove},
+		troubles: []trouble{targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood},
 		reason:   "there is no second appliance",
 	},
 	{
@@ -117,5 +120,7 @@ var (
 		{btrfsDisk, added, sourceDiskDead},
 		{rotatingDisks, placeAway, backupDiskDead},
 		{relay, plain, relayEndLost},
+		{quickStart, added, failoverUndone},
+		{quickStart, plain, failoverReplaced},
 	}
 )

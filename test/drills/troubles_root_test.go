@@ -21,6 +21,9 @@ var troubleScripts = map[trouble]func(*drill){
 	failoverUndone:   (*drill).undoFailover,
 	failoverReplaced: (*drill).failBackToSuccessor,
 	plannedMove:      (*drill).moveAndReturn,
+	standInDeleted:   (*drill).deleteStandIn,
+	standInLost:      (*drill).loseStandIn,
+	failoverForGood:  (*drill).stayOnStandIn,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

@@ -25,10 +25,17 @@ func FailoverHasEnded(inv *inventory.Inventory, t inventory.Task) bool {
 	if !isMember {
 		return true
 	}
-	// Without the replica, the stand-in may have lost its disk, and the owner may yet restore the share there.
+	if !target.Covers(t.TargetPool) {
+		return false
+	}
 	_, hasReplica := inv.Copy(t.Route())
-	isGivenUp := slices.ContainsFunc(twins, func(twin inventory.Task) bool { return twin.Role == shares.Copy || twin.Role == shares.Deleted })
-	return target.Covers(t.TargetPool) && (hasReplica || isGivenUp)
+	isDeleted := slices.ContainsFunc(twins, func(twin inventory.Task) bool { return twin.Role == shares.Deleted })
+	if t.Phase == task.HandedOver {
+		return !isDeleted
+	}
+	// Without the replica, the stand-in may have lost its disk, and the owner may yet restore the share there.
+	isUndone := slices.ContainsFunc(twins, func(twin inventory.Task) bool { return twin.Role == shares.Copy })
+	return hasReplica || isDeleted || isUndone
 }
 
 // mayBeTwin reports whether other may belong to another subvolume of the share of t. The IDs differ if an earlier

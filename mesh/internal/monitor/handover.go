@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/state/task"
 )
@@ -20,7 +21,7 @@ const CodeHandedOver = "share.handed_over"
 func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Condition) {
 	moving := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
 		involved := t.Share.Appliance == svc.Me || t.Target == svc.Me
-		return involved && t.Phase.InHandover() && t.Drift == "" && (awaitsTakeover(inv, t) || health.FailoverHasEnded(inv, t))
+		return involved && t.Phase.InHandover() && (awaitsTakeover(inv, t) || health.FailoverHasEnded(inv, t))
 	})
 	roots := seq.Filter(outermost(moving), func(t inventory.Task) bool { return !wasLeftOut(inv, t) })
 	isComplete := func(t inventory.Task) bool {
@@ -47,6 +48,10 @@ func awaitsTakeover(inv *inventory.Inventory, t inventory.Task) bool {
 	replica, exists := inv.Copy(t.Route())
 	if !exists || replica.State == inventory.Promoted {
 		return false
+	}
+	if t.Drift != "" { // only a source that waits for its failback still expects the share
+		home, _ := inv.Member(t.Target)
+		return t.StandIn && slices.ContainsFunc(home.Tasks, func(own inventory.Task) bool { return own.ID == t.ID && shares.HasMoved(own.Role) })
 	}
 	// A promotion ends with its subvolume, but a restored share may have taken the place of that one.
 	return !slices.ContainsFunc(inv.Tasks(), func(back inventory.Task) bool {

@@ -33,7 +33,7 @@ func (r *reconciler) findByProducts() {
 
 // byProductReason classifies a share that has no task and that no policy names. parent may be zero.
 func (r *reconciler) byProductReason(s, parent Share) SkipReason {
-	originalIsSibling := strings.HasPrefix(s.Original, parent.Name+"/")
+	originalIsSibling := strings.HasPrefix(s.Original, parent.Name+"/") && s.Original != s.Name
 	restoredWithParent := s.WasRestored && parent.WasRestored && !originalIsSibling
 	switch {
 	case r.byProducts[parent.UUID] != NotSkipped:

@@ -158,8 +158,9 @@ func (h *handingOver) tasksTo(ctx context.Context, target certs.ID) (map[Target]
 	}
 	byShare := map[Target]state.Task{}
 	for _, listed := range report.Tasks {
+		isLeftOver := listed.Phase == task.HandedOver && listed.Drift == inventory.Replaced
 		isUsable := listed.Phase == task.Active || listed.Phase.InHandover()
-		if listed.Target != target || listed.Kind != lifecycle.Replicate || !isUsable || listed.Drift == inventory.Deleted {
+		if listed.Target != target || listed.Kind != lifecycle.Replicate || !isUsable || listed.Drift == inventory.Deleted || isLeftOver {
 			continue
 		}
 		t, err := state.Read(h.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(listed.Name) })

@@ -197,10 +197,10 @@ func describes(s state.Share, tasks []state.Task) bool {
 	implied := fromReleased(tasks...).Role
 	isRunning := slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Enabled })
 	switch s.Role { // tasks cannot express the owner's decisions
-	case Copy, Deleted:
-		return implied == Superseded || !isRunning
-	case Live:
-		return implied == Superseded || implied == Live
+	case Copy:
+		return !MayBeFrozen(implied) && slices.ContainsFunc(tasks, func(t state.Task) bool { return !t.Enabled })
+	case Deleted:
+		return !isRunning
 	}
 	return implied == s.Role
 }

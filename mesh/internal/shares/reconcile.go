@@ -154,10 +154,8 @@ func (r reconciler) trace(k known, candidate btrfs.Share, rivals []known) Relati
 			return Unrelated // a rollback has filled the gap that a part left when it was moved
 		case slices.ContainsFunc(rivals, func(other known) bool { return Includes(other.Share, link.uuid) }):
 			return Unrelated
-		case link.restored != nil && wasRestoredFrom(k.Share, *link.restored):
-			return Descendant
 		case link.restored != nil:
-			return Unrelated
+			return relateRestored(k.Share, *link.restored)
 		case link.isLast:
 			return Untraceable
 		}
@@ -165,10 +163,21 @@ func (r reconciler) trace(k known, candidate btrfs.Share, rivals []known) Relati
 	return Unrelated
 }
 
-// wasRestoredFrom reports whether a restore used a snapshot of s. One of an earlier release has no ID.
-func wasRestoredFrom(s state.Share, restored model.Restoration) bool {
-	forksFromIt := slices.ContainsFunc(restored.Forks, func(fork model.Fork) bool { return Includes(s, fork.Share) })
-	return Includes(s, restored.ShareID()) || Includes(s, restored.Of) || forksFromIt
+// relateRestored relates a subvolume that btrmesh has made to s. A promotion continues only the subvolumes whose work it has:
+// the ID alone would also match the stand-in of an earlier failover.
+func relateRestored(s state.Share, restored model.Restoration) Relation {
+	forksFrom := func(subvolume btrfs.UUID) bool {
+		return slices.ContainsFunc(restored.Forks, func(fork model.Fork) bool { return fork.Share == subvolume })
+	}
+	switch {
+	case forksFrom(s.Subvolume):
+		return Descendant
+	case !restored.Promoted && (Includes(s, restored.ShareID()) || Includes(s, restored.Of)):
+		return Descendant
+	case slices.ContainsFunc(s.Former, forksFrom):
+		return Untraceable
+	}
+	return Unrelated
 }
 
 // wasMovedAside tells a share that made room for candidate from one that was renamed and is still in use. The latter

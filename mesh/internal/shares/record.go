@@ -156,8 +156,10 @@ func Succeed(tx *state.Tx, t *state.Task, old state.Task, isSame bool) error {
 	if err != nil || previous.Subvolume == t.ShareUUID {
 		return err
 	}
-	if err := put(tx, Step(previous, GiveUp)); err != nil {
-		return err
+	if carriesRole(old) {
+		if err := put(tx, Step(previous, GiveUp)); err != nil {
+			return err
+		}
 	}
 	return change(tx, t, func(s *state.Share) {
 		s.Former = formerAfter(previous, *s)

@@ -42,7 +42,7 @@ const (
 // transitions has the role that follows each event. Any other event leaves the role as it is, because the
 // result of a run may arrive after a command.
 var transitions = map[state.Role]map[Event]state.Role{
-	Live:        {HandOver: HandingOver, Supersede: Superseded, StandDown: Copy, Delete: Deleted},
+	Live:        {HandOver: HandingOver, Supersede: Superseded, GiveUp: Copy, StandDown: Copy, Delete: Deleted},
 	HandingOver: {Deliver: HandedOver, TakeBack: TakingBack, Resume: Live, StandDown: Copy},
 	HandedOver:  {TakeBack: TakingBack, Resume: Live, GiveUp: Copy, StandDown: Copy},
 	TakingBack:  {Thaw: Live, Resume: Live, HandOver: HandingOver, StandDown: Copy},
@@ -79,7 +79,7 @@ func carriesRole(t state.Task) bool {
 func eventOf(event lifecycle.Event, from, to task.Phase) Event {
 	isStop := event == lifecycle.Disable || event == lifecycle.Archive
 	switch {
-	case from == task.Retired && isStop, from == task.HandedOver && to == task.Archived:
+	case isStop && (from == task.Retired || to == task.Retired), from == task.HandedOver && to == task.Archived:
 		return GiveUp
 	case from == to || isStop:
 		return 0

@@ -286,7 +286,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 // undoHints returns the command that ends a failover, if one of the tasks belongs to a deleted stand-in whose home is online.
 // For a part, the share around it decides.
 func (svc *Service) undoHints(tasks ...inventory.Task) []string {
-	for _, t := range seq.Filter(tasks, func(t inventory.Task) bool { return t.StandIn && t.IsGone() }) {
+	for _, t := range seq.Filter(tasks, func(t inventory.Task) bool { return t.StandIn && t.Drift == inventory.Deleted }) {
 		root := t
 		isLast := true
 		for _, other := range svc.Inventory.ReportOf(t.Share.Appliance).Tasks {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -157,9 +158,11 @@ func (s *sim) interrupt(victim, n *node, words ...string) error {
 	defer cancel()
 	killed := make(chan struct{})
 	delay := s.moment()
+	var isDying atomic.Bool
 	go func() {
 		defer close(killed)
 		s.sleep(delay)
+		isDying.Store(true)
 		victim.Kill()
 		if victim != n {
 			s.sleep(time.Second) // then the owner presses Ctrl-C
@@ -170,6 +173,9 @@ func (s *sim) interrupt(victim, n *node, words ...string) error {
 	s.note(victim, "power off in %s", delay)
 	s.killing = true
 	err := s.runIn(ctx, n, words...)
+	if err == nil && victim == n && isDying.Load() { // a simulated crash discards what the command stored meanwhile
+		err = context.Canceled
+	}
 	s.killing = false
 	<-killed
 	if err != nil {
@@ -207,6 +213,8 @@ func (s *sim) execute(ctx context.Context, c command) error {
 		return s.execRollback(ctx, c)
 	case c.verb == "handover":
 		return s.execHandOver(ctx, c)
+	case c.verb == "failover" && c.undo:
+		return s.execUndoFailover(ctx, c)
 	case c.verb == "failover", c.verb == "failback":
 		return s.execTakeOver(ctx, c)
 	case c.verb == "acknowledge":

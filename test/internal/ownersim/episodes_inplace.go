@@ -10,6 +10,7 @@ var (
 	handOverShares = operation{"handover", mishap, (*sim).handOverAnyhow}
 	failOverShares = operation{"failover", mishap, takeOverAnyhow("failover")}
 	failBackShares = operation{"failback", mishap, takeOverAnyhow("failback")}
+	undoFailover   = operation{"failover --undo", mishap, (*sim).undoFailoverAnyhow}
 	splitShares    = operation{"fail over while the source runs", incident, (*sim).failOverWithoutCause}
 	setGuard       = operation{"replica guard", harmless, (*sim).setGuard}
 
@@ -18,6 +19,7 @@ var (
 	stopRollback      = operation{"stop a rollback half-way", procedure, (*sim).stopRollbackHalfWay}
 	reverseRansomware = operation{"roll back ransomware", procedure, (*sim).reverseRansomware}
 	failBackInPlace   = operation{"fail over and back in place", procedure, (*sim).failOverAndBackInPlace}
+	tryFailover       = operation{"fail over and undo it", procedure, (*sim).failOverAndUndo}
 )
 
 var inPlaceRoutines = [][]operation{
@@ -34,6 +36,7 @@ var inPlaceRoutines = [][]operation{
 	{secondCopy, failBackInPlace, rollBackInPlace},
 	{splitShares, update, handOverShares, failBackShares},
 	{massChange, run, rollbackAlarm, rollbackUndo, paste},
+	{tryFailover, update, failBackInPlace},
 }
 
 var inPlaceMishaps = [][]operation{
@@ -64,4 +67,5 @@ var inPlaceMishaps = [][]operation{
 	{failOverShares, update, rollbackTo, handOverShares, failBackShares},
 	{write, failOverShares, write, failBackShares, paste},
 	{handOverShares, failOverShares, write, handOverShares, loseDatabase, failBackShares, update},
+	{failOverShares, update, undoFailover, paste, failBackShares},
 }

@@ -81,6 +81,23 @@ func (s *sim) execTakeOver(ctx context.Context, c command) error {
 	return s.revert(n, r, func() (control.ShareOperation, error) { return call(ctx, n, route, "", req) })
 }
 
+// execUndoFailover expects every share whose failover has ended to be read-only.
+func (s *sim) execUndoFailover(ctx context.Context, c command) error {
+	clear(s.protected)
+	result, err := call(ctx, c.on, control.RouteUndoFailover, "", control.TakeOver{Shares: c.shareNames(), All: c.all, From: c.from})
+	if err != nil {
+		return err
+	}
+	s.observe()
+	for _, change := range filter(result.Shares, func(change control.ShareChange) bool { return change.Error == nil && change.Path != "" }) {
+		s.Tally.add("checked: failover --undo")
+		if share, exists := s.disks.share(c.on, change.Share); exists && !share.ReadOnly {
+			s.fail("after an undo, the stand-in is still writable: %s", share)
+		}
+	}
+	return outcome(result.Operation, nil)
+}
+
 // acceptHoldersOf notes that n may send to the appliances that keep copies for a source.
 func (s *sim) acceptHoldersOf(n, source *node) {
 	for _, head := range s.disks.heads() {

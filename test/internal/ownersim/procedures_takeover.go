@@ -135,17 +135,21 @@ func (s *sim) failBackFrom(m relocation) {
 		s.must(s.attempt(m.home, failback...))
 	}
 	s.expectState(want)
+	s.expectFrozenStandIns(m)
+	s.pause()
+	s.runTasks() // for the other holders
+}
+
+func (s *sim) expectFrozenStandIns(m relocation) {
 	for _, share := range m.shares {
 		leftOver, _ := s.disks.share(m.standIn, share.Path)
 		for _, v := range s.disks.tree(leftOver) {
 			s.spare[v.UUID] = true
 			if !v.ReadOnly {
-				s.fail("after a failback, the stand-in is still writable: %s", v)
+				s.fail("after the end of a failover, the stand-in is still writable: %s", v)
 			}
 		}
 	}
-	s.pause()
-	s.runTasks() // for the other holders
 }
 
 // cleanUpAfter deletes the read-only shares on the stand-in, and the replicas that carried them back.
@@ -205,4 +209,32 @@ func (s *sim) failOverWithoutCause() bool {
 		s.expectSplitReported(m.home)
 	}
 	return ok
+}
+
+// failOverAndUndo tries a failover while the clients stay at home. Afterwards the home must have its tasks back.
+func (s *sim) failOverAndUndo() bool {
+	m, ok := s.planRelocation()
+	if !ok {
+		return false
+	}
+	tasks := s.taskSettings(m.home)
+	s.must(s.attempt(m.standIn, m.command("failover", "--from", m.home)...))
+	s.pause()
+	s.expectSplitReported(m.home)
+	s.write()
+	s.must(s.attempt(m.standIn, append(m.command("failover", "--from", m.home), "--undo")...))
+	s.expectFrozenStandIns(m)
+	s.pause()
+	s.eventually(func() error { return s.run(m.home, "sync") })
+	s.expectOrder()
+	if now := s.taskSettings(m.home); !maps.Equal(now, tasks) {
+		s.fail("after an undo, %s has the tasks %+v, want %+v", m.home.Name(), now, tasks)
+	}
+	return true
+}
+
+// undoFailoverAnyhow undoes a failover of the episode's share, if there was one.
+func (s *sim) undoFailoverAnyhow() bool {
+	t, ok := s.pickTask()
+	return ok && s.tryTwice(s.at, "failover", s.anySelection(), "--from", t.Target, "--undo")
 }

@@ -1,0 +1,108 @@
+//go:build root
+
+package upgrade
+
+import (
+	"slices"
+	"syscall"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+// protectedPair returns two appliances, of which the first protects photos and photos/raw. The named ones run the last release.
+func protectedPair(t *testing.T, old ...string) (a, b *lab.Appliance) {
+	t.Helper()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b = l.Nodes[0], l.Nodes[1]
+	a.Share("photos")
+	a.MakeShares("photos/raw")
+	for _, n := range l.Nodes {
+		if slices.Contains(old, n.Name) {
+			n.StartRelease(lab.Release829dfe29)
+		} else {
+			n.Start()
+		}
+	}
+	lab.Pair(a, b)
+	a.Must("protect", "--yes")
+	a.Must("sync")
+	return a, b
+}
+
+// failBack expects the work of the stand-in at home, and the original task to continue incrementally.
+func failBack(t *testing.T, a *lab.Appliance, work string) {
+	t.Helper()
+	a.Must("failback", "--all", "--from", "nas-b", "--yes")
+	a.WantInPool("photos/new", work)
+	a.WantInPool("photos/raw/new", work)
+	a.Must("sync")
+	for _, run := range a.Sends("photos-nas-b") {
+		if run.Number > 1 && run.Kind == "full" {
+			t.Errorf("run %d sent everything", run.Number)
+		}
+	}
+}
+
+//test:full
+func TestFailover_WorksWithTheLastReleaseOnEitherSide(t *testing.T) {
+	t.Parallel()
+	for _, old := range []string{"nas-a", "nas-b"} {
+		t.Run(old, func(t *testing.T) {
+			t.Parallel()
+			a, b := protectedPair(t, old)
+			for _, round := range []string{"first", "second"} {
+				lab.StandIn(a, b, "echo "+round+" | tee photos/new photos/raw/new")
+				failBack(t, a, round)
+			}
+		})
+	}
+}
+
+//test:full
+func TestUpgrade_ContinuesAFailover(t *testing.T) {
+	t.Parallel()
+	a, b := protectedPair(t, "nas-a", "nas-b")
+	lab.StandIn(a, b, "echo first | tee photos/new photos/raw/new")
+	a.Upgrade()
+	b.Upgrade()
+	a.Eventually(lab.Patience, "the stand-in is back", func() bool { return a.Pings(b) == nil })
+	failBack(t, a, "first")
+
+	lab.StandIn(a, b, "echo second | tee photos/new photos/raw/new")
+	for _, n := range []*lab.Appliance{a, b} {
+		n.Kill(syscall.SIGKILL)
+		n.StartRelease(lab.Release829dfe29)
+	}
+	a.Eventually(lab.Patience, "the stand-in is back", func() bool { return a.Pings(b) == nil })
+	failBack(t, a, "second")
+	a.Upgrade()
+	a.Must("sync")
+}
+
+//test:full
+func TestUpgrade_FailsBackAReversedReplica(t *testing.T) {
+	t.Parallel()
+	lab.ForReleasesSince(t, lab.Release07e4518, func(t *testing.T, old lab.Release) {
+		t.Helper()
+		l := lab.New(t, "nas-a", "nas-b")
+		a, b := l.Nodes[0], l.Nodes[1]
+		share := a.Share("photos")
+		a.StartRelease(old)
+		b.StartRelease(old)
+		lab.Pair(a, b)
+		a.Must("pool", "allow", "tank", b.Name)
+		a.Must("task", "add", "photos", "--to", b.Name, "--pool", "tank", "--every", "3600")
+		a.Must("task", "run", "photos-nas-b", "--wait")
+		b.Must("replica", "promote", "photos@nas-a", "--as", "photos", "--yes")
+		b.Must("replica", "reverse", "photos@nas-a", "--every", "3600")
+		b.InPool("echo work >photos/new")
+		a.Upgrade()
+		b.Upgrade()
+		b.Eventually(lab.Patience, "the source is back", func() bool { return b.Pings(a) == nil })
+		b.Must("handover", "--all", "--to", a.Name)
+		a.Must("failback", "--all", "--from", b.Name, "--yes")
+		a.WantInPool("photos/new", "work")
+		lab.WantIncrement(t, a, b, "photos-nas-b", share)
+	})
+}
