@@ -29,7 +29,7 @@ type badFile struct {
 }
 
 // trace marks the snapshots of a replica that share the differences found in its newest. It reads the
-// unreadable ranges in each. Other differences make every snapshot suspect.
+// unreadable ranges in each. Other differences make every snapshot suspect, except those of an unrelated earlier share.
 func (svc *Service) trace(ctx context.Context, pool *pools.Pool, r receive.Replica, found []digest.Difference) error {
 	verified := r.Snapshots[len(r.Snapshots)-1]
 	root, err := pool.OpenUUID(verified.UUID)
@@ -46,13 +46,14 @@ func (svc *Service) trace(ctx context.Context, pool *pools.Pool, r receive.Repli
 		return err
 	}
 	snapshots := svc.Catalog.In(pool)
-	for _, snap := range replica.Snapshots {
+	unrelated := countUnrelated(replica.Snapshots, verified)
+	for i, snap := range replica.Snapshots {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		mark := snapshots.OwnMark(replica, snap)
 		mark.Confirmed = mark.Confirmed || snap.UUID == verified.UUID
-		if len(found) >= maxTracedFiles {
+		if len(found) >= maxTracedFiles && i >= unrelated {
 			mark.Suspected = true
 			mark.More = true
 		}
@@ -61,7 +62,7 @@ func (svc *Service) trace(ctx context.Context, pool *pools.Pool, r receive.Repli
 			case path != "":
 				mark.Confirmed = true
 				mark.Files = withFile(mark.Files, path)
-			case failed != nil || !file.complete:
+			case failed != nil || (!file.complete && i >= unrelated):
 				mark.Suspected = true
 				mark.Files = withFile(mark.Files, file.path)
 			}
@@ -71,6 +72,19 @@ func (svc *Service) trace(ctx context.Context, pool *pools.Pool, r receive.Repli
 		}
 	}
 	return nil
+}
+
+// countUnrelated returns the number of leading snapshots that have no data in common with verified: they are of an
+// earlier share, and the share of verified began with a full run.
+func countUnrelated(snapshots []receive.Received, verified receive.Received) int {
+	lineage := func(s receive.Received) btrfs.UUID { return cmp.Or(s.Lineage, s.ShareUUID) }
+	first := slices.IndexFunc(snapshots, func(s receive.Received) bool {
+		return s.ShareUUID == verified.ShareUUID || lineage(s) == lineage(verified)
+	})
+	if first < 0 || !snapshots[first].Parent.IsZero() {
+		return 0
+	}
+	return first
 }
 
 // withFile adds a path to the files of a mark, unless they have it.
