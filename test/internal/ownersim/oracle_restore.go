@@ -89,7 +89,7 @@ func (s *sim) candidates(history volumes, share btrfs.UUID, name string) volumes
 	if name != "" {
 		return filter(history, func(v volume) bool { return v.snapshotName() == name })
 	}
-	if s.reverted[share] {
+	if s.reverted[share] || s.wasRevertedUnseen(share) {
 		return s.newestAfterReversion(history, share)
 	}
 	var newest int
@@ -103,6 +103,12 @@ func (s *sim) candidates(history volumes, share btrfs.UUID, name string) volumes
 	}
 	continuing := s.continuationsOf(share)
 	return filter(s.disks, func(v volume) bool { return !v.isShare() && continuing[s.shareOf(v)] && v.version >= newest })
+}
+
+// wasRevertedUnseen reports whether a restarted daemon has finished a reversion that the owner has not repeated yet.
+func (s *sim) wasRevertedUnseen(share btrfs.UUID) bool {
+	live, exists := s.disks.find(share)
+	return exists && !live.torn && live.on.reversion != nil && live.on.reversion.isChanged(live)
 }
 
 // continuationsOf returns a share and its relatives that were sent to one of its replicas.
