@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"path"
 	"slices"
@@ -92,7 +93,7 @@ func (l *library) shelfOf(share Share) *shelf {
 	for _, at := range s.listings {
 		histories = append(histories, at.snapshots)
 	}
-	s.merged = model.Merge(histories...)
+	s.merged = model.MergeFor(cmp.Or(share.Subvolumes...), histories...)
 	s.rejected = model.Rejected(s.withLiveState())
 	for _, snap := range s.merged {
 		if l.owners[snap.Origin] == nil {

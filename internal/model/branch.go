@@ -15,6 +15,8 @@ type Fork struct {
 	Sequence uint64     `json:"sequence"`
 	// DeclinedFrom is the first sequence whose work the owner chose to leave, or 0 if none is known.
 	DeclinedFrom uint64 `json:"declined_from,omitempty"`
+	// Origin identifies the restored snapshot if that has no sequence.
+	Origin btrfs.UUID `json:"origin,omitzero"`
 }
 
 // Forks lists the forks that led to a subvolume, oldest first, with one entry per subvolume.
@@ -30,6 +32,7 @@ func (f Forks) with(added Fork) Forks {
 		if fork.Share == added.Share {
 			added.Sequence = max(added.Sequence, fork.Sequence)
 			added.DeclinedFrom = cmp.Or(fork.DeclinedFrom, added.DeclinedFrom)
+			added.Origin = cmp.Or(added.Origin, fork.Origin)
 		} else {
 			result = append(result, fork)
 		}
@@ -51,11 +54,32 @@ func (f Forks) Joining(s Snapshot) Forks {
 	return f
 }
 
-// Supersedes reports whether a history with these forks accounts for the work in s.
-func (f Forks) Supersedes(s Snapshot) bool {
-	return slices.ContainsFunc(f, func(fork Fork) bool {
-		return fork.Share == s.Share && s.Provenance.Sequence <= fork.Sequence
-	})
+func (f Forks) index(share btrfs.UUID) int {
+	return slices.IndexFunc(f, func(fork Fork) bool { return fork.Share == share })
+}
+
+// compare returns the relation of a history with these forks to a state of another subvolume. It is one half of Compare.
+func (f Forks) compare(p Position) Order {
+	i := f.index(p.Subvolume)
+	if i < 0 {
+		return Unordered
+	}
+	switch fork := f[i]; {
+	case fork.Sequence == math.MaxUint64, fork.Origin == p.Origin && !p.Origin.IsZero():
+		return Newer
+	case fork.Sequence == 0 || p.Sequence == 0:
+		return Unordered
+	case p.Sequence <= fork.Sequence:
+		return Newer
+	default:
+		return Diverged
+	}
+}
+
+// startAt reports whether the history left the subvolume of p at that very state.
+func (f Forks) startAt(p Position) bool {
+	i := f.index(p.Subvolume)
+	return i >= 0 && f[i].Sequence == p.Sequence
 }
 
 // Declines reports whether the owner of a history with these forks rolled back past s.
@@ -70,13 +94,17 @@ func (f Forks) Declines(s Snapshot) bool {
 // snapshot by name or time, declined lists the snapshots that the owner could have chosen instead,
 // oldest first. Otherwise it is nil, and any newer snapshot that turns up is kept and reported.
 func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
-	forks := from.Provenance.Forks.with(Fork{Share: from.Share, Sequence: from.Provenance.Sequence})
+	start := Fork{Share: from.Share, Sequence: from.Provenance.Sequence}
+	if start.Sequence == 0 {
+		start.Origin = from.Origin
+	}
+	forks := from.Provenance.Forks.with(start)
 	undecided := map[btrfs.UUID]bool{} // they have an alarm of their own
 	for _, i := range AbandonedTips(declined) {
 		undecided[declined[i].Share] = true
 	}
 	for _, s := range declined {
-		if !undecided[s.Share] && !forks.Supersedes(s) {
+		if !undecided[s.Share] && !forks.compare(s.Position()).Covers() {
 			forks = forks.with(Fork{Share: s.Share, Sequence: s.Provenance.Sequence, DeclinedFrom: s.Provenance.Sequence})
 		}
 	}
@@ -112,7 +140,7 @@ func AbandonedTips(history []Snapshot) []int {
 		hasTip[s.Share] = true
 		hasIntactTip[s.Share] = s.IsIntact()
 		followedByRestore := len(later) > 0 && len(later[len(later)-1]) > 0
-		superseded := slices.ContainsFunc(later, func(forks Forks) bool { return forks.Supersedes(s) })
+		superseded := slices.ContainsFunc(later, func(forks Forks) bool { return forks.compare(s.Position()).Covers() })
 		if followedByRestore && !superseded {
 			tips = append(tips, i)
 		}

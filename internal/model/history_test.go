@@ -46,7 +46,9 @@ func TestMerge(t *testing.T) {
 		{"a1 a3", "a2 a4", "a1 a2 a3 a4"},
 		{"a1 b1", "a1 a2", "a1 a2 b1"},
 		{"a1 b1", "b1 d1", "a1 b1 d1"},
-		{"c1", "a1 a2", "a1 a2 c1"},
+		{"c1", "a1", "a1 c1"},
+		{"a1 c1", "a1 a2", "a1 c1 a2"},
+		{"a3 c1", "a2", "a2 a3 c1"},
 		{"a1 a2!", "a2", "a1 a2"},
 		{"a1! a2 a1", "", "a1 a2"},
 	} {
@@ -54,6 +56,30 @@ func TestMerge(t *testing.T) {
 		for _, got := range []string{names(Merge(first, second)), names(Merge(second, first))} {
 			if got != c.want {
 				t.Errorf("%q and %q give %q, want %q", c.first, c.second, got, c.want)
+			}
+		}
+	}
+}
+
+func TestMergeFor_PlacesBranchesWhateverTheClock(t *testing.T) {
+	forks := map[byte]Forks{'c': {fork('a', 1)}}
+	for name, c := range map[string]struct {
+		live                byte
+		first, second, want string
+	}{
+		"fork is in use":      {'c', "c1", "a1 a2", "a1 a2 c1"},
+		"idle fork is in use": {'c', "a1 c1", "a1 a2", "a1 a2 c1"},
+		"original is in use":  {'a', "a1 c1 c2", "a1 a2", "a1 c1 c2 a2"},
+		"fork is idle":        {0, "a1 c1", "a1 a2", "a1 c1 a2"},
+		"fork is newer":       {'a', "c1", "a1", "a1 c1"},
+	} {
+		for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+			first, second := history(c.first, forks), history(c.second, forks)
+			for i := range first {
+				first[i].Taken = first[i].Taken.Add(skew)
+			}
+			if got := names(MergeFor(btrfs.UUID{c.live}, first, second)); got != c.want {
+				t.Errorf("%s, skew %s: got %q, want %q", name, skew, got, c.want)
 			}
 		}
 	}
@@ -75,6 +101,7 @@ func TestAbandonedTips(t *testing.T) {
 		"rolled back by hand":    {"a1 a2 b1", nil, ""},
 		"newest was restored":    {"a1 a2 b1", map[byte]Forks{'b': {fork('a', 2)}}, ""},
 		"older was restored":     {"a1 a2 a3 b1 b2", map[byte]Forks{'b': {fork('a', 1)}}, "a3"},
+		"unknown sequence":       {"a0 b1", map[byte]Forks{'b': {fork('a', 1)}}, "a0"},
 		"unknown subvolume":      {"a1 b1 c1", map[byte]Forks{'c': {fork('a', 1)}}, "b1"},
 		"tip is damaged":         {"a1 a2 a3 a4! a5! b1", map[byte]Forks{'b': {fork('a', 1)}}, "a3 a5!"},
 		"tip was restored later": {"a1 a2 b1 c1", map[byte]Forks{'b': {fork('a', 1)}, 'c': {fork('a', 2)}}, "b1"},

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -9,16 +10,19 @@ import (
 // Merge combines the histories that several pools have of one share. Each history and the result are
 // ordered oldest first, and the result has one entry for each Origin: an intact copy if there is one.
 //
-// The order comes from commits. Times decide only between snapshots of different subvolumes that no
-// pool has both of, and between snapshots without a Sequence.
-func Merge(histories ...[]Snapshot) []Snapshot {
-	m := merger{best: map[btrfs.UUID]Snapshot{}, buried: map[btrfs.UUID]int{}, follows: map[[2]btrfs.UUID]bool{}}
+// The result keeps the order of each pool, and otherwise follows Compare. It also has to place the snapshots that
+// Compare cannot order, so a later index proves nothing.
+func Merge(histories ...[]Snapshot) []Snapshot { return MergeFor(btrfs.UUID{}, histories...) }
+
+// MergeFor is like Merge for a caller that knows the subvolume in use. Of two branches, it places that one last.
+func MergeFor(live btrfs.UUID, histories ...[]Snapshot) []Snapshot {
+	m := merger{live: live, best: map[btrfs.UUID]Snapshot{}}
 	for _, history := range histories {
 		m.add(history)
 	}
 	merged := make([]Snapshot, 0, len(m.best))
 	for len(m.best) > 0 {
-		merged = append(merged, m.takeNewest())
+		merged = append(merged, m.takeLast())
 	}
 	slices.Reverse(merged)
 	return merged
@@ -26,90 +30,100 @@ func Merge(histories ...[]Snapshot) []Snapshot {
 
 // merger takes snapshots from the ends of several histories.
 type merger struct {
-	remaining [][]btrfs.UUID          // origins, oldest first
-	best      map[btrfs.UUID]Snapshot // by origin, until it is taken
-	buried    map[btrfs.UUID]int      // by origin, the histories in which a newer snapshot remains
-	follows   map[[2]btrfs.UUID]bool  // the first subvolume is known to follow the second
+	live  btrfs.UUID
+	piles []*pile
+	best  map[btrfs.UUID]Snapshot // by origin, until it is taken
+}
+
+// pile is the rest of one history.
+type pile struct {
+	states []Position         // oldest first
+	index  map[btrfs.UUID]int // by origin
+	starts []int              // the indexes at which the subvolume changes
 }
 
 func (m *merger) add(history []Snapshot) {
-	var origins, earlierShares []btrfs.UUID
-	listed := map[btrfs.UUID]bool{}
+	p := &pile{index: map[btrfs.UUID]int{}}
 	for _, s := range history {
 		if known, ok := m.best[s.Origin]; !ok || isBetterCopy(s, known) {
 			m.best[s.Origin] = s
 		}
-		if !listed[s.Origin] { // a repaired copy keeps the position of its original
-			listed[s.Origin] = true
-			origins = append(origins, s.Origin)
+		if _, isListed := p.index[s.Origin]; isListed { // a repaired copy keeps the position of its original
+			continue
 		}
-		for _, fork := range s.Provenance.Forks {
-			m.follows[[2]btrfs.UUID{s.Share, fork.Share}] = true
+		if n := len(p.states); n > 0 && p.states[n-1].Subvolume != s.Share {
+			p.starts = append(p.starts, n)
 		}
-		if !slices.Contains(earlierShares, s.Share) {
-			for _, earlier := range earlierShares {
-				m.follows[[2]btrfs.UUID{s.Share, earlier}] = true
-			}
-			earlierShares = append(earlierShares, s.Share)
-		}
+		p.index[s.Origin] = len(p.states)
+		p.states = append(p.states, s.Position())
 	}
-	for _, origin := range origins[:max(len(origins)-1, 0)] {
-		m.buried[origin]++
-	}
-	m.remaining = append(m.remaining, origins)
+	m.piles = append(m.piles, p)
 }
 
 // isBetterCopy reports whether a should stand for a snapshot of which b is another copy.
 func isBetterCopy(a, b Snapshot) bool {
-	if a.IsIntact() != b.IsIntact() {
-		return a.IsIntact()
-	}
-	return a.Provenance.Version > b.Provenance.Version
+	return cmp.Or(preferTrue(a.IsIntact(), b.IsIntact()), cmp.Compare(a.Provenance.Version, b.Provenance.Version)) > 0
 }
 
-// takeNewest removes the newest snapshot from all histories and returns it.
-func (m *merger) takeNewest() Snapshot {
-	var newest Snapshot
-	found := false
-	for _, origins := range m.remaining {
-		if len(origins) == 0 {
-			continue
-		}
-		if head := m.best[origins[len(origins)-1]]; !found || m.isNewer(head, newest) {
-			newest = head
-			found = true
-		}
-	}
-	delete(m.best, newest.Origin)
-	for i, origins := range m.remaining {
-		for len(origins) > 0 && m.isTaken(origins[len(origins)-1]) {
-			origins = origins[:len(origins)-1]
-			if len(origins) > 0 {
-				m.buried[origins[len(origins)-1]]--
+// takeLast removes the snapshot that belongs last from all histories and returns it.
+func (m *merger) takeLast() Snapshot {
+	var heads []Snapshot
+	for _, p := range m.piles {
+		for i, state := range slices.Backward(p.states) {
+			if head, remains := m.best[state.Origin]; remains {
+				heads = append(heads, head)
+				break
 			}
+			p.states = p.states[:i]
 		}
-		m.remaining[i] = origins
+		p.starts = slices.DeleteFunc(p.starts, func(i int) bool { return i >= len(p.states) })
 	}
-	return newest
+	last := slices.MaxFunc(heads, m.place)
+	delete(m.best, last.Origin)
+	return last
 }
 
-func (m *merger) isTaken(origin btrfs.UUID) bool {
-	_, remains := m.best[origin]
-	return !remains
+// place returns a positive number if a belongs after b, and a negative one if it belongs before.
+func (m *merger) place(a, b Snapshot) int {
+	demote := func(applies func(*pile, Position) bool) int {
+		inAny := func(s Position) bool {
+			return slices.ContainsFunc(m.piles, func(p *pile) bool { return applies(p, s) })
+		}
+		return preferTrue(inAny(b.Position()), inAny(a.Position()))
+	}
+	proven := cmp.Or(demote((*pile).buries), demote((*pile).outdates), Compare(a.Position(), b.Position()).Sign())
+	if proven != 0 || a.Share == b.Share {
+		return cmp.Or(proven, a.Taken.Compare(b.Taken))
+	}
+	isLive := func(s Snapshot) bool { return s.Share == m.live && !m.live.IsZero() }
+	return cmp.Or(preferTrue(isLive(a), isLive(b)), demote((*pile).showsIdle), demote((*pile).hasLeft), a.Taken.Compare(b.Taken))
 }
 
-func (m *merger) isNewer(a, b Snapshot) bool {
-	aBuried, bBuried := m.buried[a.Origin] > 0, m.buried[b.Origin] > 0
-	aFollows, bFollows := m.follows[[2]btrfs.UUID{a.Share, b.Share}], m.follows[[2]btrfs.UUID{b.Share, a.Share}]
-	aSequence, bSequence := a.Provenance.Sequence, b.Provenance.Sequence
-	switch {
-	case aBuried != bBuried:
-		return bBuried
-	case a.Share != b.Share && aFollows != bFollows:
-		return aFollows
-	case a.Share == b.Share && aSequence != 0 && bSequence != 0 && aSequence != bSequence:
-		return aSequence > bSequence
-	default:
-		return a.Taken.After(b.Taken)
+// buries reports whether p has committed a snapshot after s.
+func (p *pile) buries(s Position) bool {
+	i, isListed := p.index[s.Origin]
+	return isListed && i < len(p.states)-1
+}
+
+// outdates reports whether p lacks s and has a newer state.
+func (p *pile) outdates(s Position) bool {
+	if _, isListed := p.index[s.Origin]; isListed || len(p.states) == 0 {
+		return false
 	}
+	endsNewer := func(end int) bool { return Compare(p.states[end-1], s) == Newer }
+	return endsNewer(len(p.states)) || slices.ContainsFunc(p.starts, endsNewer)
+}
+
+// showsIdle reports whether s is the first state of a restored subvolume in p. A drill leaves such a state.
+func (p *pile) showsIdle(s Position) bool {
+	return slices.ContainsFunc(p.starts, func(i int) bool {
+		return Compare(p.states[i], s) == Same && s.Forks.startAt(p.states[i-1])
+	})
+}
+
+// hasLeft reports whether p has moved on from the subvolume of s without a record, as an older release does.
+func (p *pile) hasLeft(s Position) bool {
+	return slices.ContainsFunc(p.starts, func(i int) bool {
+		return p.states[i-1].Subvolume == s.Subvolume && Compare(p.states[i], s) == Unordered
+	})
 }

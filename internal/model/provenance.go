@@ -26,6 +26,8 @@ type Provenance struct {
 	// Sequence orders the snapshots of one subvolume. Zero is unknown. Equal values mean equal content, unless
 	// Version is zero: the value is then the kernel's ctransid, which misses writes replayed after a power failure.
 	Sequence uint64 `json:"sequence,omitempty"`
+	// Inexact means that Sequence is that ctransid despite the Version, because the snapshot had no record when it was sent.
+	Inexact bool `json:"inexact,omitempty"`
 	// Forks records the restores that led to the subvolume.
 	Forks Forks `json:"forks,omitempty"`
 	// Rollback is the last one that was made in place.

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/say"
 )
 
 // joinNotices returns the distinct notices of a restore as one line.
@@ -24,6 +25,14 @@ func describeNotices(notices []recovery.Notice) []string {
 		}
 	}
 	return lines
+}
+
+// describeTip names the last snapshot of a place.
+func describeTip(n recovery.Notice) string {
+	if n.Snapshot == "" {
+		return "the last snapshot on " + n.Appliance
+	}
+	return "snapshot " + n.Snapshot + " on " + n.Appliance
 }
 
 func describeNotice(n recovery.Notice) string {
@@ -55,7 +64,11 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.PromotedElsewhere:
 		return about("the share was already promoted on " + n.Appliance)
 	case recovery.NewerElsewhere:
-		return about(n.Appliance + " has a newer snapshot")
+		return about(n.Appliance + " has a newer snapshot" + say.Prefixed(", ", n.Snapshot))
+	case recovery.DivergedElsewhere:
+		return about("the history has branched, and " + describeTip(n) + " may have work that the chosen snapshot lacks")
+	case recovery.UnorderedElsewhere:
+		return about("no record shows whether " + describeTip(n) + " is older or newer than the chosen snapshot")
 	case recovery.PartOfOtherTime:
 		return subject + " is from snapshot " + n.Snapshot
 	case recovery.PartLeftEmpty:

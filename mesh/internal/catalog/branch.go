@@ -117,7 +117,7 @@ func (r reading) undecidedTips(branch []*Entry) []*Entry {
 	var tips []*Entry
 	for _, i := range model.AbandonedTips(history) {
 		settled := r.stored[settledPrefix+history[i].Share.String()].Settled
-		if settled == nil || !(model.Forks{*settled}).Supersedes(history[i]) {
+		if settled == nil || history[i].Provenance.Sequence > settled.Sequence {
 			tips = append(tips, branch[i])
 		}
 	}

@@ -33,6 +33,7 @@ func (p *Pool) receivedFacts(replica receive.Replica, got receive.Received) (rec
 	mayBeRelayed := strings.LastIndex(got.Share, "@") > 0
 	if provenance.Sequence == 0 && !mayBeRelayed {
 		provenance.Sequence = got.CTransID
+		provenance.Inexact = true
 	}
 	facts := receivedFacts{provenance: provenance}
 	note, err := p.disk.ReadNote(replica, got, damageNote)

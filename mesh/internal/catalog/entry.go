@@ -27,6 +27,15 @@ func (e Entry) SubvolumeID() uint64 { return cmp.Or(e.Source.ID, e.Received.ID) 
 // isCopy reports whether e is a source snapshot of a received snapshot, as a relay or a restore holds.
 func (e Entry) isCopy() bool { return e.Source.ID != 0 && e.Origin != e.Local }
 
+// Position returns the position of e, with its transaction if this pool took it.
+func (e Entry) Position() model.Position {
+	position := e.Snapshot.Position()
+	if !e.isCopy() {
+		position.Transaction = e.Source.OTransID
+	}
+	return position
+}
+
 // Snapshots returns the snapshots of entries.
 func Snapshots(entries []Entry) []model.Snapshot {
 	snapshots := make([]model.Snapshot, len(entries))

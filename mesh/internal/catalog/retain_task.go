@@ -254,7 +254,7 @@ func (s TaskState) wantedByTarget(local []model.Snapshot, now time.Time) map[btr
 	for _, held := range slices.Backward(s.OnTarget) {
 		remote = append(remote, model.Snapshot{Origin: held.UUID, Taken: held.Taken, Condition: model.Intact})
 	}
-	return retained(s.Task, s.Task.KeepTarget, model.Merge(local, remote), now)
+	return retained(s.Task, s.Task.KeepTarget, model.MergeFor(s.Task.ShareUUID, local, remote), now)
 }
 
 // retained applies one of the policies of a task to a history. A policy that cannot be read keeps everything.

@@ -11,12 +11,12 @@ import (
 )
 
 // ConfirmedElsewhere reports whether, at or after the given time, a share was seen by its source, or an intact
-// copy of it by its holder. That copy must not be among doomed, nor older than one of them.
+// copy of it by its holder. That copy must not be among doomed, and must cover each of them.
 func ConfirmedElsewhere(inv *inventory.Inventory, share btrfs.UUID, doomed []inventory.Copy, since time.Time) bool {
 	return ConfirmedBy(inv, share, since, func(c inventory.Copy) bool {
 		return !slices.ContainsFunc(doomed, func(d inventory.Copy) bool {
-			hasNewerWork := d.Share == share && inv.IsBehind(c, d.Position())
-			return d.ID == c.ID || hasNewerWork
+			mayLackWork := d.Share == share && !inv.Covers(c, inv.Position(d))
+			return d.ID == c.ID || mayLackWork
 		})
 	})
 }

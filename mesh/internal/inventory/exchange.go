@@ -18,7 +18,7 @@ import (
 // Limits of one report.
 const (
 	maxEntries       = 16 << 10       // pools, tasks or copies
-	maxNestedEntries = 8 * maxEntries // parts and alarms of all tasks and copies
+	maxNestedEntries = 8 * maxEntries // parts, alarms and forks of all tasks and copies
 	maxReportBytes   = 32 << 20       // as JSON; a task and a copy take about 1.3 kB together
 	pageBytes        = 48 << 10
 	maxOutgoing      = 4 // concurrent reads by one member
@@ -52,14 +52,17 @@ func decode(data []byte) (Report, error) {
 		return Report{}, errTooLarge
 	}
 	var inner struct {
-		Tasks, Copies []struct{ Parts, Alarms []struct{} }
+		Tasks, Copies []struct {
+			Parts, Alarms, Forks []struct{}
+			Base                 struct{ Forks []struct{} } `json:"base_position"`
+		}
 	}
 	if err := json.Unmarshal(text, &inner); err != nil {
 		return Report{}, fmt.Errorf("decode report: %w", err)
 	}
 	nested := 0
 	for _, entry := range slices.Concat(inner.Tasks, inner.Copies) {
-		nested += len(entry.Parts) + len(entry.Alarms)
+		nested += len(entry.Parts) + len(entry.Alarms) + len(entry.Forks) + len(entry.Base.Forks)
 	}
 	if nested > maxNestedEntries {
 		return Report{}, errTooLarge

@@ -1,11 +1,13 @@
 package inventory
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/state/task"
 )
 
@@ -139,6 +141,25 @@ func (inv *Inventory) AsOf(c Copy) time.Time {
 		return t.AsOf
 	}
 	return c.AsOf
+}
+
+// Position returns the position of the newest snapshot of c. The records of its sender complete the report of a holder
+// on an earlier release. A holder that names no snapshot has the last one that it acknowledged.
+func (inv *Inventory) Position(c Copy) model.Position {
+	t := inv.writers[c.Route()]
+	origin := cmp.Or(c.Snapshot, t.Base)
+	if base := t.BasePosition; base.Origin == origin && base.Subvolume == c.Share {
+		return base
+	}
+	if c.Snapshot.IsZero() && c.Share != t.Share.Subvolume {
+		return model.Position{Subvolume: c.Share}
+	}
+	return model.Position{Origin: origin, Subvolume: c.Share, Sequence: c.Sequence, Exact: c.Exact, Forks: c.Forks}
+}
+
+// Covers reports whether c is proven to hold the state p or a newer one.
+func (inv *Inventory) Covers(c Copy, p model.Position) bool {
+	return model.Compare(inv.Position(c), p).Covers()
 }
 
 // IsReplicated reports whether a subvolume has a copy, or a task with a target in any phase.

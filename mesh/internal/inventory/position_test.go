@@ -5,29 +5,42 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 )
 
-func TestIsBehind(t *testing.T) {
-	share, otherShare := btrfs.UUID{1}, btrfs.UUID{2}
-	position := Position{Share: share, Snapshot: btrfs.UUID{3}, Sequence: 10, At: time.Unix(1000, 0)}
-	earlier, later := position.At.Add(-time.Minute), position.At.Add(time.Minute)
+func TestCovers(t *testing.T) {
+	share, otherShare, base := btrfs.UUID{1}, btrfs.UUID{2}, btrfs.UUID{4}
+	position := model.Position{Subvolume: share, Origin: btrfs.UUID{3}, Sequence: 10, Exact: true, Transaction: 20}
+	sent := func(sequence, transaction uint64) Task {
+		return Task{Base: base, BasePosition: model.Position{Origin: base, Subvolume: share, Sequence: sequence, Transaction: transaction}}
+	}
+	released := Task{Base: position.Origin, Share: ShareID{Subvolume: share}}
 	cases := map[string]struct {
-		held Copy
-		want bool
+		held   Copy
+		writer Task
+		want   bool
 	}{
-		"same snapshot":              {Copy{Share: share, Snapshot: position.Snapshot, AsOf: earlier}, false},
-		"same commit, earlier time":  {Copy{Share: share, Sequence: 10, AsOf: earlier}, true},
-		"same commit, later time":    {Copy{Share: share, Sequence: 10, AsOf: later}, false},
-		"earlier commit, later time": {Copy{Share: share, Sequence: 9, AsOf: later}, true},
-		"later commit, earlier time": {Copy{Share: share, Sequence: 11, AsOf: earlier}, false},
-		"no sequence, earlier time":  {Copy{Share: share, AsOf: earlier}, true},
-		"no sequence, later time":    {Copy{Share: share, AsOf: later}, false},
-		"another subvolume":          {Copy{Share: otherShare, Sequence: 11, AsOf: earlier}, true},
-		"nothing known":              {Copy{Share: share}, true},
+		"same snapshot":                {Copy{Share: share, Snapshot: position.Origin}, Task{}, true},
+		"same commit":                  {Copy{Share: share, Snapshot: base, Sequence: 10, Exact: true}, Task{}, true},
+		"same inexact commit":          {Copy{Share: share, Snapshot: base, Sequence: 10}, Task{}, false},
+		"earlier commit":               {Copy{Share: share, Snapshot: base, Sequence: 9}, Task{}, false},
+		"later commit":                 {Copy{Share: share, Snapshot: base, Sequence: 11}, Task{}, true},
+		"another subvolume":            {Copy{Share: otherShare, Snapshot: base, Sequence: 11}, Task{}, false},
+		"restored subvolume":           {Copy{Share: otherShare, Snapshot: base, Forks: model.Forks{{Share: share, Sequence: 10}}}, Task{}, true},
+		"nothing known":                {Copy{Share: share}, Task{}, false},
+		"no sequence, taken later":     {Copy{Share: share, Snapshot: base}, sent(10, 21), true},
+		"no sequence, taken earlier":   {Copy{Share: share, Snapshot: base}, sent(10, 19), false},
+		"no sequence, base is lost":    {Copy{Share: share, Snapshot: btrfs.UUID{5}}, sent(11, 21), false},
+		"no origin, taken later":       {Copy{Share: share}, sent(11, 21), true},
+		"no origin, acknowledged":      {Copy{Share: share}, released, true},
+		"no origin, another subvolume": {Copy{Share: otherShare}, released, false},
 	}
 	for name, c := range cases {
-		if got := Of().IsBehind(c.held, position); got != c.want {
-			t.Errorf("%s: IsBehind = %t, want %t", name, got, c.want)
+		inv := Of(Member{Report: Report{Tasks: []Task{c.writer}}})
+		for _, c.held.AsOf = range []time.Time{{}, time.Unix(1<<32, 0)} {
+			if got := inv.Covers(c.held, position); got != c.want {
+				t.Errorf("%s: Covers = %t, want %t", name, got, c.want)
+			}
 		}
 	}
 }

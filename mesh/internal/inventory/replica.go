@@ -185,13 +185,13 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	taken := svc.takenAt(r.ID.Source, newest, at)
 	sender := newest.Received.Source
 	c := Copy{
-		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.Share, Snapshot: newest.Origin,
-		Sequence: newest.Provenance.Sequence, TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
+		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name,
+		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: model.Alarms(r.History()), MassChange: r.MassChange, Repairable: r.Record.Repairable,
 	}
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
-	c.setParts(newest.Provenance)
+	c.setNewest(newest.Snapshot)
 	for _, s := range r.Entries {
 		if s.IsIntact() && (c.OldestAt.IsZero() || s.Taken.Before(c.OldestAt)) {
 			c.OldestAt = s.Taken

@@ -105,6 +105,11 @@ type Copy struct {
 	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // the newest; zero in a legacy report
 	Sequence uint64     `json:"sequence,omitzero"` // of that snapshot, as in model.Provenance
 
+	// Earlier releases omit these facts about that snapshot. See Inventory.Position.
+	SnapshotName string      `json:"snapshot_name,omitempty"`
+	Exact        bool        `json:"exact,omitempty"`
+	Forks        model.Forks `json:"forks,omitempty"`
+
 	TakenAt    time.Time `json:"taken_at,omitzero"`
 	AsOf       time.Time `json:"as_of,omitzero"` // when the sender last had nothing newer
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
@@ -128,6 +133,18 @@ type Copy struct {
 	Accepted   []model.Alarm `json:"-"` // alarms that no longer count on this appliance, their source
 	MassChange MassChange    `json:"mass_change,omitzero"`
 	Repairable bool          `json:"repairable,omitempty"` // its damage consists only of unreadable files
+}
+
+// setNewest describes the newest snapshot of c.
+func (c *Copy) setNewest(s model.Snapshot) {
+	position := s.Position()
+	c.Share = s.Share
+	c.Snapshot = s.Origin
+	c.SnapshotName = s.Name
+	c.Sequence = position.Sequence
+	c.Exact = position.Exact
+	c.Forks = position.Forks
+	c.setParts(s.Provenance)
 }
 
 // Part is a subvolume that is nested directly in a share.
@@ -195,6 +212,8 @@ type Task struct {
 	Failure     string     `json:"failure,omitempty"`    // why, unless the connection was lost
 	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
 	FirstCopy   FirstCopy  `json:"first_copy,omitempty"`
+
+	BasePosition model.Position `json:"base_position,omitzero"` // zero unless the source still has Base
 
 	// These are set only if the target may be away.
 	CreatedAt time.Time `json:"created_at,omitzero"`

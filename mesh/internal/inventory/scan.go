@@ -80,7 +80,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	return report, context.Cause(ctx)
 }
 
-// addAlarms adds the alarms of the source snapshots in one pool. The entries of report.Tasks correspond to tasks.
+// addAlarms adds the alarms and base positions of the tasks in one pool. The entries of report.Tasks correspond to tasks.
 func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []state.Task, report *Report) error {
 	var indexes []int
 	var inPool []state.Task
@@ -99,6 +99,9 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 	}
 	for n, i := range indexes {
 		report.Tasks[i].Alarms = model.Alarms(catalog.Snapshots(histories[n]))
+		if base := slices.IndexFunc(histories[n], func(e catalog.Entry) bool { return e.Origin == tasks[i].Base }); base >= 0 {
+			report.Tasks[i].BasePosition = histories[n][base].Position()
+		}
 	}
 	return nil
 }

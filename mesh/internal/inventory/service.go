@@ -268,13 +268,10 @@ func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 		report.Copies = append(report.Copies, Copy{ID: id, Address: t.Replica() + "@" + svc.Name(), PoolName: t.TargetPool, State: Intact})
 	}
 	c := &report.Copies[i]
-	c.Share = t.ShareUUID
-	c.Snapshot = t.Base
-	c.Sequence = sent.Sequence
+	c.setNewest(model.Snapshot{Origin: t.Base, Share: t.ShareUUID, Name: t.LastCommitted, Provenance: sent})
 	c.AsOf = t.FreshAt
 	c.ObservedAt = t.CommittedAt
 	c.Offline = false
-	c.setParts(sent)
 	c.discount(lacking)
 	svc.reports[t.Target] = report
 	isNew := i == len(previous.Copies)

@@ -76,13 +76,11 @@ func (svc *Service) moves(r records, inv *inventory.Inventory, holder certs.ID, 
 func leftBehind(r records, inv *inventory.Inventory, left inventory.Copy) Move {
 	writer, _ := inv.Writer(left.Route())
 	move := Move{Share: cmp.Or(writer.ShareName, string(left.ID.Key)), Pool: writer.PoolName, State: OnlyCopy}
-	reached := left.Position()
-	reached.At = inv.AsOf(left) // a legacy report has no other time
 	for _, c := range inv.CopiesOf(cmp.Or(writer.Share.Subvolume, left.Share)) {
 		keeper, _ := inv.Member(c.ID.Holder)
 		isElsewhere := c.ID.Holder != left.ID.Holder && keeper.Online && !c.Offline
 		stays := !r.peer(c.ID.Holder).Draining
-		if isElsewhere && stays && c.State == inventory.Intact && !inv.IsBehind(c, reached) {
+		if isElsewhere && stays && c.State == inventory.Intact && inv.Covers(c, inv.Position(left)) {
 			move.State = Moved
 			move.To = c.ID.Holder
 		}

@@ -145,7 +145,7 @@ func (b *builder) attempt(ctx context.Context, c choice) (_ built, err error) {
 // notices returns the shortfalls of a choice, of whose tentative parts only those in placed and leftEmpty count.
 // Before anything is placed, all that were found count.
 func (c choice) notices(subvolumes []placed, leftEmpty []string) []Notice {
-	var notices []Notice
+	notices := slices.Clone(c.otherTips["."])
 	if c.passed != "" {
 		notices = append(notices, Notice{Kind: PassedOver, Snapshot: c.passed})
 	}
@@ -158,6 +158,7 @@ func (c choice) notices(subvolumes []placed, leftEmpty []string) []Notice {
 		if p.Tentative && !isPlanned && !wasPlaced && !slices.Contains(leftEmpty, p.Path) {
 			continue
 		}
+		notices = append(notices, c.otherTips[p.Path]...)
 		if p.State == nesting.Missing {
 			notices = append(notices, Notice{Kind: PartLeftEmpty, Part: p.Path})
 		}

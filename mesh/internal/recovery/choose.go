@@ -50,7 +50,8 @@ type choice struct {
 	parts  []nesting.Part
 	named  bool // the owner chose it over any newer one
 
-	massChanges map[string]string // by path, the result of massChangeBefore
+	massChanges map[string]string   // by path, the result of massChangeBefore
+	otherTips   map[string][]Notice // by path; empty if named
 }
 
 // find returns the snapshot of a history that s selects by name or time.
@@ -86,13 +87,21 @@ func (f *finder) choose(history []model.Snapshot, which Selector, accept Toleran
 	return f.complete(c, which, accept), true
 }
 
-// complete adds the parts of the chosen snapshot, and the mass changes that precede it or them.
+// complete adds the parts of the chosen snapshot, and the mass changes and other tips of it and them.
 func (f *finder) complete(c choice, which Selector, accept Tolerance) choice {
 	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, Until: which.partsUntil, AcceptDamage: accept.Damage})
-	c.massChanges = map[string]string{".": f.massChangeBefore(c.root)}
+	c.massChanges = map[string]string{}
+	c.otherTips = map[string][]Notice{}
+	examine := func(at string, s model.Snapshot) {
+		c.massChanges[at] = f.massChangeBefore(s)
+		if !c.named {
+			c.otherTips[at] = f.otherTips(s, partName(at))
+		}
+	}
+	examine(".", c.root)
 	for _, p := range c.parts {
 		if p.State == nesting.Found {
-			c.massChanges[p.Path] = f.massChangeBefore(p.Snapshot)
+			examine(p.Path, p.Snapshot)
 		}
 	}
 	return c

@@ -54,9 +54,7 @@ func (f *finder) copiesOf(origin btrfs.UUID) []storedCopy {
 func (f *finder) intactCopiesOf(s model.Snapshot) []storedCopy {
 	origins := []btrfs.UUID{s.Origin}
 	consider := func(other model.Snapshot) {
-		// Without a recorded provenance, the sequence is only a guess.
-		isRecorded := s.Provenance.Version > 0 && other.Provenance.Version > 0 && s.Provenance.Sequence != 0
-		isEqual := isRecorded && other.Share == s.Share && other.Provenance.Sequence == s.Provenance.Sequence
+		isEqual := model.Compare(other.Position(), s.Position()) == model.Same
 		if isEqual && !slices.Contains(origins, other.Origin) {
 			origins = append(origins, other.Origin)
 		}
@@ -77,7 +75,7 @@ func (f *finder) intactCopiesOf(s model.Snapshot) []storedCopy {
 }
 
 // sourcesOf returns the copies from which to create a subvolume, best first. If only vaults have the snapshot, a pool
-// whose copy is known to have matched the share since then takes precedence. That spares a download, and gives
+// whose newest snapshot has the same state takes precedence. That spares a download, and gives
 // the next run to that pool a parent.
 func (f *finder) sourcesOf(inv *inventory.Inventory, s model.Snapshot) []storedCopy {
 	copies := f.intactCopiesOf(s)
@@ -89,7 +87,7 @@ func (f *finder) sourcesOf(inv *inventory.Inventory, s model.Snapshot) []storedC
 			return false
 		}
 		reported, _ := inv.Copy(c.shelf.Copy.Route())
-		return reported.Snapshot == c.Origin && !inv.IsBehind(reported, inventory.PositionOf(s))
+		return reported.Snapshot == c.Origin
 	}
 	slices.SortStableFunc(copies, func(a, b storedCopy) int { return trueFirst(isCurrentInPool(a), isCurrentInPool(b)) })
 	return copies

@@ -26,6 +26,8 @@ type finder struct {
 	shelves []*shelf
 	gaps    map[certs.ID][]model.Gap // of the lists of replicas
 
+	nameOfPeer func(certs.ID) string
+
 	reported func() *inventory.Inventory
 	list     func(holder.Replica) model.Listing[holder.Snapshot]
 	// wanted is a snapshot name to ask for where snapshots cannot be listed.
@@ -37,6 +39,7 @@ type finder struct {
 func (svc *Service) newFinder(ctx context.Context) *finder {
 	return &finder{
 		me: svc.Me, gaps: map[certs.ID][]model.Gap{}, unreadable: map[btrfs.UUID]bool{}, reported: sync.OnceValue(svc.Inventory.Current),
+		nameOfPeer: svc.Peers.NameOf,
 		list: func(r holder.Replica) model.Listing[holder.Snapshot] {
 			return svc.Holders.OfCopy(r.Copy).Snapshots(ctx, r)
 		},
@@ -53,9 +56,8 @@ func (svc *Service) readOwn(ctx context.Context, f *finder, pool *pools.Pool) er
 	return nil
 }
 
-// history merges the snapshots of a subvolume with those that the given tasks have taken, oldest first.
-func (f *finder) history(share btrfs.UUID, tasks []state.Task) []model.Snapshot {
-	shares := map[btrfs.UUID]bool{share: true}
+// ownSnapshots returns the source snapshots of a subvolume and those that the given tasks hold.
+func (f *finder) ownSnapshots(share btrfs.UUID, tasks []state.Task) []model.Snapshot {
 	var own []model.Snapshot
 	for _, e := range f.own {
 		if e.Share != share && !slices.ContainsFunc(tasks, func(t state.Task) bool { return holds(t, e) }) {
@@ -65,7 +67,16 @@ func (f *finder) history(share btrfs.UUID, tasks []state.Task) []model.Snapshot 
 			e.Condition = model.Damaged
 		}
 		own = append(own, e.Snapshot)
-		shares[e.Share] = true
+	}
+	return own
+}
+
+// history merges the snapshots of a subvolume with those that the given tasks have taken, oldest first.
+func (f *finder) history(share btrfs.UUID, tasks []state.Task) []model.Snapshot {
+	shares := map[btrfs.UUID]bool{share: true}
+	own := f.ownSnapshots(share, tasks)
+	for _, s := range own {
+		shares[s.Share] = true
 	}
 	var histories [][]model.Snapshot
 	var others []*shelf
@@ -86,7 +97,11 @@ func (f *finder) history(share btrfs.UUID, tasks []state.Task) []model.Snapshot 
 			histories = append(histories, slices.DeleteFunc(f.records(s), func(r model.Snapshot) bool { return !shares[r.Share] }))
 		}
 	}
-	return model.Merge(append(splitOwn(own), histories...)...)
+	live := share
+	if len(tasks) > 0 {
+		live = tasks[0].ShareUUID
+	}
+	return model.MergeFor(live, append(splitOwn(own), histories...)...)
 }
 
 // splitOwn separates the source snapshots that a restore fetched from those that were taken here. The

@@ -7,16 +7,18 @@ type NoticeKind uint8
 
 // The kinds of Notice.
 const (
-	Modified          NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
-	PassedOver                              // Snapshot is newer than the restored one, but damaged
-	PassedModified                          // Snapshot is newer than the restored one, but was modified
-	InDoubt                                 // the copy may share damage that reading it did not show
-	AfterMassChange                         // Snapshot precedes a mass change
-	FlagsLost                               // Flags
-	Omitted                                 // Names are nested subvolumes without a task
-	PromotedElsewhere                       // Appliance
-	NewerElsewhere                          // Appliance reported a snapshot that this replica has not received
-	PartOfOtherTime                         // Snapshot
+	Modified           NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
+	PassedOver                               // Snapshot is newer than the restored one, but damaged
+	PassedModified                           // Snapshot is newer than the restored one, but was modified
+	InDoubt                                  // the copy may share damage that reading it did not show
+	AfterMassChange                          // Snapshot precedes a mass change
+	FlagsLost                                // Flags
+	Omitted                                  // Names are nested subvolumes without a task
+	PromotedElsewhere                        // Appliance
+	NewerElsewhere                           // the place Appliance has the newer Snapshot, whose name may be unknown
+	DivergedElsewhere                        // likewise, but Snapshot ends another branch of the history
+	UnorderedElsewhere                       // likewise, but no record orders Snapshot and the restored one
+	PartOfOtherTime                          // Snapshot
 	PartLeftEmpty
 	PartNotPlaced  // other data is at its path
 	PartInHandover // on Appliance

@@ -3,14 +3,14 @@ package recovery
 import (
 	"context"
 	"fmt"
-	"slices"
+	"math"
 
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/mesh/internal/inventory"
 )
 
-// NewerSnapshot is a snapshot with work that a recovered share lacks.
+// NewerSnapshot is a snapshot with work that a recovered share may lack.
 type NewerSnapshot struct {
 	Name string
 	In   inventory.Copy
@@ -32,43 +32,26 @@ func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare
 	if err != nil {
 		return fmt.Errorf("read the origin of %s: %w", s.name, err)
 	}
-	var continued []*shelf
+	live := model.Position{Subvolume: s.present, Sequence: math.MaxUint64, Exact: true, Forks: restoration.Forks}
+	var commits model.Commits
 	for _, t := range s.tasks {
-		if t.shelf != nil && !t.Recovering {
-			continued = append(continued, t.shelf)
+		if t.shelf == nil {
+			continue
 		}
+		states := model.Positions(p.historyOf([]*shelf{t.shelf}))
+		if !t.Recovering { // the share continues this replica
+			states = append(states, live)
+		}
+		commits = append(commits, states)
 	}
-	known := p.historyOf(continued)
 	for _, t := range s.tasks {
 		if t.shelf == nil || !t.Recovering {
 			continue
 		}
 		newest, _, found := nesting.Newest(p.historyOf([]*shelf{t.shelf}), true)
-		if found && newest.Share != s.present && hasUnknownWork(newest, restoration.Forks, known, s.history) {
+		if found && newest.Share != s.present && !commits.Compare(live, newest.Position()).Covers() {
 			s.newer = append(s.newer, NewerSnapshot{Name: newest.Name, In: t.shelf.Copy, Task: t.Name})
 		}
 	}
 	return nil
-}
-
-// hasUnknownWork reports whether a share lacks the work in a snapshot. forks are those of the share, known
-// is the history of its continued replicas, and all is that of all replicas.
-func hasUnknownWork(s model.Snapshot, forks model.Forks, known, all []model.Snapshot) bool {
-	if len(forks) > 0 && s.Provenance.Sequence != 0 {
-		return !forks.Supersedes(s)
-	}
-	if len(known) == 0 {
-		return false
-	}
-	// Without records, only the order tells. A later snapshot of the same subvolume has the work too.
-	for _, later := range slices.Backward(all) {
-		isKnown := slices.ContainsFunc(known, func(k model.Snapshot) bool { return k.Origin == later.Origin })
-		if isKnown && later.Share == s.Share {
-			return false
-		}
-		if later.Origin == s.Origin {
-			break
-		}
-	}
-	return true
 }

@@ -251,9 +251,6 @@ func (svc *Service) describeRestored(f *finder, r inventory.Replica, result buil
 			done.Notices = append(done.Notices, svc.defects(inner, one.snapshot, one.path)...)
 		}
 	}
-	if !result.named {
-		done.Notices = append(done.Notices, svc.newerElsewhere(r)...)
-	}
 	return done
 }
 
@@ -270,20 +267,6 @@ func (svc *Service) defects(r inventory.Replica, s model.Snapshot, part string) 
 	for _, c := range inv.CopiesOf(s.Share) {
 		if c.State == inventory.Promoted && c.ID != r.ID {
 			notices = append(notices, Notice{Kind: PromotedElsewhere, Part: part, Appliance: svc.Peers.NameOf(c.ID.Holder)})
-		}
-	}
-	return notices
-}
-
-// newerElsewhere names the places that have a newer snapshot of the share than r has.
-func (svc *Service) newerElsewhere(r inventory.Replica) []Notice {
-	inv := svc.Inventory.Current()
-	own := svc.Inventory.Describe(r, svc.Now())
-	var notices []Notice
-	for _, c := range inv.CopiesOf(own.Share) {
-		isHere := slices.ContainsFunc(r.Snapshots, func(s receive.Received) bool { return s.Snapshot == c.Snapshot })
-		if inv.IsBehind(own, c.Position()) && !isHere && c.State == inventory.Intact {
-			notices = append(notices, Notice{Kind: NewerElsewhere, Appliance: svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName})
 		}
 	}
 	return notices

@@ -352,6 +352,7 @@ func (r *rollingBack) recreate(ctx context.Context, b *builder) Change {
 	var result built
 	if r.dry {
 		result.choice, change.Err = b.plan(ctx)
+		result.notices = result.choice.notices(nil, nil)
 	} else {
 		result, change.Err = b.build(ctx)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -241,7 +242,10 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 	}
 	selected := seq.Filter(all.Items, func(r inventory.Replica) bool { return t.selects(r, own) })
 	slices.SortStableFunc(selected, func(a, b inventory.Replica) int {
-		return cmp.Or(cmp.Compare(t.shareName(a), t.shareName(b)), t.comparePreference(a, b))
+		if byName := cmp.Compare(t.shareName(a), t.shareName(b)); byName != 0 {
+			return byName
+		}
+		return t.comparePreference(a, b)
 	})
 	selected = slices.CompactFunc(selected, func(a, b inventory.Replica) bool {
 		return t.shareName(a) == t.shareName(b) && isSameShare(a.NewestEntry().Snapshot, b.NewestEntry().Snapshot)
@@ -282,14 +286,15 @@ func (t *takingOver) selects(r inventory.Replica, own []state.Task) bool {
 }
 
 // comparePreference orders the replicas of one share: one that is promoted, one that was handed over, the newest.
+// If neither is newer, the source's records decide, and the takeover names any other tip.
 func (t *takingOver) comparePreference(a, b inventory.Replica) int {
-	isHandedOver := func(r inventory.Replica) bool {
-		writer, _ := t.Inventory.Current().Writer(r.Route())
-		return writer.Phase == task.HandedOver
-	}
-	newer := b.Newest().Received.Compare(a.Newest().Received)
-	if first, second := a.NewestEntry(), b.NewestEntry(); first.Share == second.Share {
-		newer = cmp.Or(cmp.Compare(second.Provenance.Sequence, first.Provenance.Sequence), newer)
-	}
-	return cmp.Or(trueFirst(a.Promoted != nil, b.Promoted != nil), trueFirst(isHandedOver(a), isHandedOver(b)), newer)
+	inv := t.Inventory.Current()
+	first, _ := inv.Writer(a.Route())
+	second, _ := inv.Writer(b.Route())
+	position := func(r inventory.Replica) model.Position { return inv.Position(t.Inventory.Describe(r, t.Now())) }
+	commits := model.Commits{model.Positions(a.History()), model.Positions(b.History())}
+	return cmp.Or(
+		trueFirst(a.Promoted != nil, b.Promoted != nil), trueFirst(first.Phase == task.HandedOver, second.Phase == task.HandedOver),
+		commits.Compare(position(b), position(a)).Sign(),
+		cmp.Compare(second.BasePosition.Transaction, first.BasePosition.Transaction), trueFirst(first.Phase.Runs(), second.Phase.Runs()))
 }

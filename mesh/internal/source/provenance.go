@@ -232,6 +232,7 @@ func (s *sending) provenance(ctx context.Context) (model.Provenance, error) {
 			return model.Provenance{}, err
 		}
 	}
+	provenance.Inexact = provenance.Inexact || provenance.Version == 0
 	provenance.Version = model.ProvenanceVersion
 	if lifecycle.KindOf(s.task).OfShare() && !s.task.LocalDays {
 		provenance.UTCOffset = 0

@@ -120,9 +120,7 @@ func (svc *Service) evidenceElsewhere(ctx context.Context) (survival, error) {
 	}
 	others := inventory.Of(members...)
 	return func(e catalog.Entry) bool {
-		return health.ConfirmedBy(others, e.Share, asked, func(c inventory.Copy) bool {
-			return !others.IsBehind(c, inventory.PositionOf(e.Snapshot))
-		})
+		return health.ConfirmedBy(others, e.Share, asked, func(c inventory.Copy) bool { return inv.Covers(c, e.Position()) })
 	}, nil
 }
 

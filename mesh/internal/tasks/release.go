@@ -80,7 +80,10 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 		return catalog.Plan{}, err
 	}
 	// The replica of another task may have stopped long ago, as after a drain.
-	hasTheWork := func(c inventory.Copy) bool { return c.ID == replica.ID || !isBehind(inv, c, history) }
+	hasTheWork := func(c inventory.Copy) bool {
+		mayLack := func(e catalog.Entry) bool { return e.Share == c.Share && !inv.Covers(c, e.Position()) }
+		return c.ID == replica.ID || !slices.ContainsFunc(history, mayLack)
+	}
 	release, err := svc.Catalog.In(pool).PlanRelease(ctx, t, func(share btrfs.UUID) bool {
 		// The snapshots of an earlier subvolume stay in the replica when the task moves on.
 		archived := slices.Contains(replica.EarlierShares, share) && !replica.ObservedAt.Before(asked)
@@ -103,11 +106,4 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 	return catalog.Plan{}, control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
 		Fact("no appliance confirmed an intact copy of its newest state just now").
 		Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, refusal.Snapshot, as))
-}
-
-// isBehind reports whether history has a newer snapshot of the share of c.
-func isBehind(inv *inventory.Inventory, c inventory.Copy, history []catalog.Entry) bool {
-	return slices.ContainsFunc(history, func(e catalog.Entry) bool {
-		return e.Share == c.Share && inv.IsBehind(c, inventory.PositionOf(e.Snapshot))
-	})
 }
