@@ -1,0 +1,37 @@
+//go:build root
+
+package upgrade
+
+import (
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+// The share is idle, so the two holders have different snapshots of one state. Only the source can tell that.
+//
+//test:full
+func TestDrain_CompletesBetweenOlderHolders(t *testing.T) {
+	t.Parallel()
+	lab.ForReleasesSince(t, lab.Release07e4518, drainOlderHolder)
+}
+
+func drainOlderHolder(t *testing.T, old lab.Release) {
+	t.Helper()
+	l := lab.New(t, "nas-a", "nas-b", "nas-c")
+	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
+	a.Start()
+	b.StartRelease(old)
+	c.StartRelease(old)
+	lab.Pair(a, b)
+	lab.Pair(a, c)
+	l.WaitUntilOnline()
+	a.MakeShares("photos")
+	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
+	a.RunAll()
+	a.Eventually(lab.Patience, "the drain completes", func() bool {
+		drain := lab.JSONOf[control.Drain](t, a.Must("appliance", "drain", "nas-b", "--to", "nas-c", "--yes", "--json"))
+		return len(drain.Shares) == 1 && drain.Shares[0].State == control.DrainMoved
+	})
+}
