@@ -24,8 +24,8 @@ func runAcknowledge(s *session) error {
 		for _, change := range done.Changes {
 			lines = append(lines, s.acknowledged(change)...)
 		}
-		if len(done.Accepted) > 0 {
-			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Accepted, ", ")+".")
+		if len(done.Accepted) > 0 || len(done.Changes) > len(done.Shares) {
+			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Shares, ", ")+".")
 		}
 		if len(lines) == 0 {
 			lines = []string{"This appliance has no such mass-change alarm; nothing changed."}

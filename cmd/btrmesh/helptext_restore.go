@@ -152,7 +152,7 @@ var restoreDocs = map[string]commandDoc{
 	},
 	"acknowledge": {
 		summary: "End the mass-change alarms of this appliance, for all shares of an incident",
-		details: "Run it on the appliance that has the copies; a source cannot end the alarms of its targets. " +
+		details: "On a target, it also ends the source's alarm. A source cannot end the alarms of its targets. " +
 			"The snapshots from before the changes stay pinned for at least a week.",
 		examples: []string{"sudo btrmesh acknowledge --from nas-a"},
 	},

@@ -1,6 +1,11 @@
 package model
 
-import "time"
+import (
+	"cmp"
+	"time"
+
+	"btrmesh/btrfs"
+)
 
 // Terms of the mass-change guard.
 const (
@@ -37,14 +42,57 @@ type GuardSetting struct {
 	Rotating bool `json:"rotating,omitempty"`
 }
 
-// Over returns the threshold of a replica whose grant has the given one.
-func (s GuardSetting) Over(granted Threshold) Threshold {
+// Over returns the setting in force for a replica whose grant has the given one. It is either Off or has a Threshold.
+func (s GuardSetting) Over(granted GuardSetting) GuardSetting {
+	if s.Off || (s.Threshold == 0 && granted.Off) {
+		return GuardSetting{Off: true}
+	}
+	s.Threshold = cmp.Or(s.Threshold, granted.Threshold, DefaultThreshold)
+	return s
+}
+
+// Compare orders settings that are in force, the strictest first.
+func (s GuardSetting) Compare(other GuardSetting) int {
+	return cmp.Or(cmp.Compare(s.leniency(), other.leniency()), cmp.Compare(s.Threshold, other.Threshold))
+}
+
+func (s GuardSetting) leniency() int {
 	switch {
 	case s.Off:
-		return 0
-	case s.Threshold > 0:
-		return s.Threshold
+		return 2
+	case s.Rotating:
+		return 1
 	default:
-		return granted
+		return 0
 	}
+}
+
+// Review is the guard's count for a source snapshot. It is stored as JSON, so its fields may only be added to.
+type Review struct {
+	Files int64 `json:"files"`
+	// Series is the local UUID of the first snapshot since the last mass change or rollback.
+	Series btrfs.UUID `json:"series"`
+	// Lost is the sum of the files that each snapshot of the series has deleted or rewritten.
+	Lost int64 `json:"lost,omitempty"`
+}
+
+// Point is a position in the history of a subvolume. The zero value means unknown.
+type Point struct {
+	Share    btrfs.UUID `json:"share"`
+	Sequence uint64     `json:"sequence"`
+}
+
+// Point returns the position of s.
+func (s Snapshot) Point() Point { return Point{Share: s.Share, Sequence: s.Provenance.Sequence} }
+
+// Reaches reports whether p is known to be at or after other.
+func (p Point) Reaches(other Point) bool {
+	return other.Sequence != 0 && p.Share == other.Share && p.Sequence >= other.Sequence
+}
+
+// Loss counts the files of a snapshot that its share no longer has unchanged.
+type Loss struct {
+	Snapshot    string
+	Taken       time.Time
+	Lost, Files int64
 }

@@ -29,6 +29,8 @@ type Pin struct {
 	Files int64 `json:"files,omitempty"` // in the snapshot
 	Lost  int64 `json:"lost,omitempty"`  // of those, deleted or rewritten when the pin was set
 	Alarm bool  `json:"alarm,omitempty"` // the warning has not been acknowledged
+	// SeenAt is the snapshot that raised the alarm. It stays if the owner acknowledges this very alarm.
+	SeenAt Point `json:"seen_at,omitzero"`
 
 	Extra bool `json:"extra,omitempty"` // of a PinUndo: the snapshot was taken only for it
 }
@@ -67,6 +69,10 @@ type Alarm struct {
 	Lost     int64     `json:"lost,omitempty"`
 	Until    time.Time `json:"until,omitzero"` // when the pin of a mass change ends, once it is acknowledged
 
+	// The mass change lies between the pinned snapshot and the one that raised the alarm. Earlier releases report neither.
+	PinnedAt Point `json:"pinned_at,omitzero"`
+	SeenAt   Point `json:"seen_at,omitzero"`
+
 	// Earlier names a snapshot that is pinned too, in case the loss of EarlierLost files between the two was the start
 	// of the mass change.
 	Earlier     string `json:"earlier,omitempty"`
@@ -84,10 +90,11 @@ func Alarms(history []Snapshot) []Alarm {
 	for i, s := range history {
 		if pin, _ := s.Pin(PinGuard); pin.Alarm {
 			earlier, earlierLost := earlierStart(pin, history[:i])
+			later := WithCause(s, pin.SeenAt, history[i+1:])
 			alarms = append(alarms, Alarm{
 				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until, Earlier: earlier, EarlierLost: earlierLost,
-				Later:    laterStart(pin, history[i+1:]),
-				Reversed: isReversedInPlace(s, history[i+1:]) || isReversedBySwap(s, history[i+1:]),
+				PinnedAt: s.Point(), SeenAt: pin.SeenAt, Later: laterStart(pin, history[i+1:]),
+				Reversed: isReversedInPlace(s, later) || isReversedBySwap(s, later),
 			})
 		}
 		if s.Abandoned {
@@ -95,6 +102,42 @@ func Alarms(history []Snapshot) []Alarm {
 		}
 	}
 	return alarms
+}
+
+// AcknowledgedChanges returns the positions of the mass changes in a history whose pins have outlasted their alarms.
+func AcknowledgedChanges(history []Snapshot) []Alarm {
+	var ended []Alarm
+	for _, s := range history {
+		if pin, _ := s.Pin(PinGuard); !pin.Alarm && pin.SeenAt != (Point{}) {
+			ended = append(ended, Alarm{Kind: MassChange, PinnedAt: s.Point(), SeenAt: pin.SeenAt})
+		}
+	}
+	return ended
+}
+
+// Repeats reports whether the alarm of a place spans the mass change for which its source raised one.
+func (a Alarm) Repeats(onSource Alarm) bool {
+	return a.Overlaps(onSource) && a.SeenAt.Reaches(onSource.SeenAt)
+}
+
+// Overlaps reports whether the alarms of two places are known to cover a common part of a subvolume's history.
+func (a Alarm) Overlaps(b Alarm) bool {
+	isAfter := func(p, other Point) bool { return p.Reaches(other) && p != other }
+	return isAfter(a.SeenAt, b.PinnedAt) && isAfter(b.SeenAt, a.PinnedAt)
+}
+
+// WithCause returns the snapshots after a pinned source snapshot. If retention has deleted all up to the one that raised
+// the alarm, they start with a placeholder for that one.
+func WithCause(pinned Snapshot, seenAt Point, later []Snapshot) []Snapshot {
+	isOnSource := pinned.Origin == pinned.Local && seenAt.Reaches(pinned.Point())
+	if !isOnSource || (len(later) > 0 && seenAt.Reaches(later[0].Point())) {
+		return later
+	}
+	cause := Snapshot{
+		Origin: seenAt.Share, // differs from that of every snapshot
+		Share:  seenAt.Share, Provenance: Provenance{Sequence: seenAt.Sequence, Rollback: pinned.Provenance.Rollback},
+	}
+	return append([]Snapshot{cause}, later...)
 }
 
 // earlierStart returns Alarm.Earlier and Alarm.EarlierLost for the pin of an alarm, given the snapshots before it.

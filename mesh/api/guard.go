@@ -11,8 +11,10 @@ import (
 	"btrmesh/internal/input"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/recovery"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
@@ -59,6 +61,7 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	if err != nil {
 		return control.Acknowledged{}, err
 	}
+	a.awaitGuard(ctx)
 	a.svc.Inventory.Expire()
 	inv, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime)
 	if err != nil {
@@ -78,16 +81,33 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 		if !change.Unchanged && !slices.Contains(names, subject.Name) {
 			done.Changes = append(done.Changes, a.svc.View.SnapshotChange(subject.Name, change))
 			names = append(names, subject.Name)
+			done.Shares = append(done.Shares, a.shareOfSubject(subject))
 		}
 	}
 	done.Accepted, done.Elsewhere, err = a.acceptAlarms(inv, isWanted, req.Dry)
 	if err != nil {
 		return control.Acknowledged{}, err
 	}
-	if names = append(names, done.Accepted...); len(names) > 0 {
-		done.Plan = req.Would("acknowledge the mass changes of %s", strings.Join(names, ", "))
+	if _, err := a.svc.Inventory.Ask(ctx, a.Me); err != nil { // a disk that returns must not raise the same alarms
+		return control.Acknowledged{}, err
+	}
+	done.Shares = slices.Compact(slices.Sorted(slices.Values(slices.Concat(done.Shares, done.Accepted))))
+	if len(done.Shares) > 0 {
+		done.Plan = req.Would("acknowledge the mass changes of %s", strings.Join(done.Shares, ", "))
 	}
 	return done, nil
+}
+
+// shareOfSubject returns one name for a share and all of its replicas.
+func (a *API) shareOfSubject(s snapshots.Subject) string {
+	switch {
+	case s.Replica == nil:
+		return s.Name
+	case s.Replica.ID.Source == a.Me:
+		return a.svc.Holders.Describe(*s.Replica).ShareName()
+	default:
+		return s.Replica.Name
+	}
 }
 
 // acceptAlarms ends this appliance's warnings about the alarms that others have raised for its shares. It
@@ -165,4 +185,36 @@ func (a *API) alarmedSubjects(ctx context.Context, isWanted func(source certs.ID
 		subjects = append(subjects, snapshots.Subject{Name: t.Share, Tasks: []state.Task{t}})
 	}
 	return subjects, nil
+}
+
+// offerSmallShares returns a hint for each share that a rollback leaves out although the incident has probably hit it.
+func (a *API) offerSmallShares(ctx context.Context, planned recovery.Changes) (hints []string) {
+	casualties, err := a.svc.Files.Casualties(ctx)
+	if err != nil {
+		return []string{"the shares without an alarm were not checked: " + control.AsError(err).Msg}
+	}
+	for _, c := range casualties {
+		includes := func(p recovery.Change) bool {
+			return p.Pool == c.Pool && !p.Unchanged && nesting.Contains(p.Share, c.Share)
+		}
+		switch {
+		case slices.ContainsFunc(planned.Shares, includes):
+		case c.Err != nil:
+			hints = append(hints, c.Share+" has no alarm, but was not checked: "+control.AsError(c.Err).Msg)
+		default:
+			hints = append(hints, fmt.Sprintf("%s also lost %d of %s, too few for an alarm. To roll it back too, run: ",
+				c.Share, c.Lost, control.Count(c.Files, "file"))+shell.Command("sudo btrmesh rollback %s --to %s", c.Pool+":"+c.Share, c.Snapshot))
+		}
+	}
+	return hints
+}
+
+// awaitGuard lets the guard finish with the snapshots that have just arrived. Their source may already show the alarm
+// that the owner is about to acknowledge.
+func (a *API) awaitGuard(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, peers.SurveyTime)
+	defer cancel()
+	if err := a.svc.Guard.CatchUp(ctx); err != nil { // the status reports a failure, and a later alarm
+		a.Log.Warn("the guard has not caught up", "err", err)
+	}
 }

@@ -40,6 +40,9 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 		Shares: shares, To: to, BeforeAlarm: req.BeforeAlarm, Undo: req.Undo, Resume: req.Resume, AllowMissing: req.AllowMissing,
 	})
 	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
+		if req.BeforeAlarm {
+			o.Warnings = append(o.Warnings, a.offerSmallShares(ctx, result)...)
+		}
 		if o.Error != nil && o.Error.Code == control.CodePartMissing {
 			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
 		}

@@ -162,6 +162,7 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 
 // AcknowledgeReplica ends one alarm of a replica, or all of its mass-change warnings.
 func (a *API) AcknowledgeReplica(ctx context.Context, req control.AcknowledgeReplica) (control.SnapshotChange, error) {
+	a.awaitGuard(ctx)
 	r, err := a.findReplica(ctx, req.Replica)
 	if err != nil {
 		return control.SnapshotChange{}, err

@@ -69,6 +69,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	requireOneDisk(ended, result.Copies)
 	result.Copies = append(result.Copies, planned...)
 	if !req.DryRun {
+		a.snapshotUnsent(ctx, ended)
 		omitted, err := a.omittedParts(ctx, scope)
 		if err != nil {
 			return err
@@ -82,6 +83,25 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	}
 	result.Error = syncError(result.Copies)
 	return send(result)
+}
+
+// snapshotUnsent snapshots the shares that no place has taken, so that the status shows a mass change in them.
+func (a *API) snapshotUnsent(ctx context.Context, all []tasks.Syncing) {
+	since := a.Now()
+	isCopied := map[btrfs.UUID]bool{}
+	for _, one := range all {
+		if one.State == tasks.SyncCopied {
+			isCopied[one.Task.ShareUUID] = true
+		}
+	}
+	for _, one := range all {
+		if isCopied[one.Task.ShareUUID] || one.State == tasks.SyncRefused {
+			continue
+		}
+		if err := a.svc.Source.SnapshotUnsent(ctx, one.Task, since); err != nil { // the sync fails anyway, with the first cause
+			a.Log.Warn("backlog not maintained", "task", one.Task.Name, "err", err)
+		}
+	}
 }
 
 // awaitsRecovery reports whether this appliance has inherited shares that it has not restored.

@@ -50,7 +50,8 @@ type Scope struct {
 	Summary     string // names no share and has no full stop
 	CommonHints []string
 
-	Alarm *Alarm // of a mass change
+	Alarm       *Alarm  // of a mass change
+	OtherAlarms []Alarm // that further places have raised about it
 
 	Effect   bool // the other warnings of the cause explain it and have the hints
 	Symptom  bool // a copy is behind for no known reason

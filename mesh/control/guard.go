@@ -34,6 +34,7 @@ type Acknowledge struct {
 // Acknowledged is the response to Acknowledge.
 type Acknowledged struct {
 	Changes   []SnapshotChange `json:"changes"`
+	Shares    []string         `json:"shares,omitempty"`    // each share of Changes and Accepted once, sorted
 	Accepted  []string         `json:"accepted,omitempty"`  // local shares whose alarms elsewhere no longer cause a warning here
 	Elsewhere []string         `json:"elsewhere,omitempty"` // the appliances that have alarms of their own about the shares
 	Plan      *Plan            `json:"plan,omitempty"`

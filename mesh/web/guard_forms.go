@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 
 	"btrmesh/internal/shell"
@@ -39,7 +38,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := done("Ended the warning about %s.", control.Count(int64(len(acknowledgedShares(ended))), "share"))
+			result := done("Ended the warning about %s.", control.Count(int64(len(ended.Shares)), "share"))
 			result.Details = remainingWarnings(ended)
 			return result, err
 		},
@@ -47,7 +46,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 }
 
 func (s *Server) acknowledgementPlan(would control.Acknowledged) (*consequences, error) {
-	shares := acknowledgedShares(would)
+	shares := would.Shares
 	if len(shares) == 0 {
 		refusal := control.Usage("there is no such warning that %s can end.", s.API.Name())
 		for _, holder := range would.Elsewhere {
@@ -62,15 +61,6 @@ func (s *Server) acknowledgementPlan(would control.Acknowledged) (*consequences,
 		Undo:     "The warning does not return, but you can still roll a share back from its page.",
 		identity: shares,
 	}, nil
-}
-
-func acknowledgedShares(a control.Acknowledged) []string {
-	shares := slices.Clone(a.Accepted)
-	for _, change := range a.Changes {
-		shares = append(shares, change.Share)
-	}
-	slices.Sort(shares)
-	return slices.Compact(shares)
 }
 
 func remainingWarnings(a control.Acknowledged) (list []string) {

@@ -94,7 +94,7 @@ func (l locale) describeMassChange(card *causeCard, self string) {
 	if len(pending) == 0 {
 		card.IsResolved = true
 		card.Title = "The mass change on " + source + " was rolled back"
-		card.Advice = "Check the shares, then end the warning on each appliance that raised it. No appliance can end another's warning."
+		card.Advice = "Check the shares, then end the warning on each appliance that raised it. A source cannot end the warning of a target."
 		return
 	}
 	shares := worstPerShare(pending, self)

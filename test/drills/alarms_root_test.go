@@ -27,10 +27,11 @@ func hasAlarm(replicas []replica, p *place, s *subvolume) bool {
 	})
 }
 
-// acknowledgeAlarms ends the alarms on each appliance that has a copy.
+// acknowledgeAlarms ends the alarms on each appliance that has a copy, and on the source if no place was there.
 func (d *drill) acknowledgeAlarms() {
+	isAlone := !slices.ContainsFunc(d.places, (*place).isAvailable)
 	for _, a := range d.running() {
-		if slices.ContainsFunc(d.places, func(p *place) bool { return p.host == a }) {
+		if (isAlone && a == d.live) || slices.ContainsFunc(d.places, func(p *place) bool { return p.host == a }) {
 			d.do(a, "acknowledge")
 		}
 	}

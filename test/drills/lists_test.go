@@ -117,5 +117,6 @@ var (
 		{btrfsDisk, added, sourceDiskDead},
 		{rotatingDisks, placeAway, backupDiskDead},
 		{relay, plain, relayEndLost},
+		{btrfsDisk, placeAway, ransomware},
 	}
 )

@@ -45,9 +45,6 @@ func (d *drill) sufferRansomware() {
 		d.must(os.Remove(path))
 	}
 	d.writeOffLosses()
-	if !slices.ContainsFunc(d.places, (*place).isAvailable) {
-		d.bringBack() // the guide starts with a copy, which raises the alarm
-	}
 	d.sync()
 	d.awaitAlarms(d.subvolumes, d.places...)
 	d.work()

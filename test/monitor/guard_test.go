@@ -218,7 +218,7 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 
 		done, err := a.Acknowledge(a.Ctx(), control.Acknowledge{})
 		a.Check(err)
-		if len(done.Changes) > 0 || !slices.Equal(done.Elsewhere, []string{"nas-b"}) {
+		if len(done.Changes) != 2 || len(done.Shares) != 2 || !slices.Equal(done.Elsewhere, []string{"nas-b"}) {
 			a.T.Errorf("the source acknowledged %+v", done)
 		}
 		a.Restart()

@@ -3,6 +3,7 @@ package restore
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -241,6 +242,19 @@ func TestRollback_BeforeAlarmReportsFilesThatChangedDuringARollback(t *testing.T
 	})
 }
 
+// unpinOnSource ends the alarms of the source's own snapshots of docs, as an owner who needs their space would.
+func unpinOnSource(m *meshtest.Member) {
+	m.T.Helper()
+	list, err := m.Snapshots(m.Ctx(), control.ListSnapshots{Share: "docs"})
+	m.Check(err)
+	for _, snap := range list {
+		if slices.ContainsFunc(snap.Copies, func(c control.SnapshotCopy) bool { return c.Replica == "" && len(c.Pins) > 0 }) {
+			_, err := m.UnpinSnapshot(m.Ctx(), control.UnpinSnapshot{Share: "docs", Snapshot: snap.Name})
+			m.Check(err)
+		}
+	}
+}
+
 // attackAndStopFastPlace leaves the last good snapshot of docs only on b, which is off. It returns the snapshot's name.
 func attackAndStopFastPlace(a, b *meshtest.Member, runSlow func()) string {
 	a.T.Helper()
@@ -249,6 +263,7 @@ func attackAndStopFastPlace(a, b *meshtest.Member, runSlow func()) string {
 		a.Write("docs", meshtest.NumberedFiles(0, 105, fmt.Sprint("encrypted ", i)))
 		time.Sleep(6 * time.Minute)
 		runSlow()
+		unpinOnSource(a)
 	}
 	b.Crash()
 	time.Sleep(time.Minute)
@@ -315,6 +330,7 @@ func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
 			a.Write("docs", meshtest.NumberedFiles(0, 105, fmt.Sprint("encrypted ", i)))
 			runSlow()
 			time.Sleep(6 * time.Minute)
+			unpinOnSource(a)
 		}
 		b.Crash()
 		time.Sleep(time.Minute)

@@ -36,7 +36,9 @@ func (d *demo) attack(ctx context.Context) {
 	d.paint(red, "%s were encrypted and renamed to *.locked.", control.Count(count, "file"))
 	d.command(ctx, source, "sync")
 	if d.err == nil {
-		d.check(source.awaitAlarms(ctx, len(d.appliances)-1))
+		for _, target := range d.appliances[1:] {
+			d.check(target.awaitAlarm(ctx))
+		}
 	}
 	d.command(ctx, source, "status")
 }
@@ -59,14 +61,14 @@ func encrypt(name string) error {
 	return os.Rename(name, locked)
 }
 
-// awaitAlarms waits until some targets have reported a mass change. The guard reviews a snapshot after its run.
-func (a *appliance) awaitAlarms(ctx context.Context, want int) error {
-	ctx, stop := context.WithTimeoutCause(ctx, 5*time.Minute, errors.New("the targets raised no alarm"))
+// awaitAlarm waits until a target has reported a mass change. The guard reviews a snapshot after its run.
+func (a *appliance) awaitAlarm(ctx context.Context) error {
+	ctx, stop := context.WithTimeoutCause(ctx, 5*time.Minute, errors.New("a target raised no alarm"))
 	defer stop()
-	isOther := func(c control.Condition) bool { return c.Code != "guard.mass_change" }
+	isAlarm := func(c control.Condition) bool { return c.Code == "guard.mass_change" }
 	for ctx.Err() == nil {
 		status, err := control.Call(ctx, a.client, control.RouteStatus, control.StatusRequest{})
-		if err == nil && len(slices.DeleteFunc(status.Value.Warnings, isOther)) >= want {
+		if err == nil && slices.ContainsFunc(status.Value.Warnings, isAlarm) {
 			return nil
 		}
 		<-time.After(100 * time.Millisecond)

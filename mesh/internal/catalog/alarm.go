@@ -2,8 +2,8 @@ package catalog
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs"
@@ -40,68 +40,44 @@ func (p *Pool) Acknowledge(s model.Snapshot, kind model.AlarmKind) error {
 	})
 }
 
-// guardBacklog raises an alarm on each unsent snapshot that a plan would delete although a mass change
-// follows it. The target's guard cannot do that, because it would never see the snapshot. guardBacklog
-// reports whether it raised one.
-func (p *Pool) guardBacklog(ctx context.Context, plan Plan, task string) (raised bool, err error) {
-	stored, err := p.records()
+// Settle ends alarms of source snapshots that the owner has acknowledged in another place.
+func (p *Pool) Settle(ctx context.Context, alarms []model.Alarm) error {
+	entries, err := p.SourceSnapshots(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
-	alarms := 0
-	for _, item := range plan.Items {
-		if pin, _ := item.Pin(model.PinGuard); pin.Alarm {
-			alarms++
+	for _, e := range entries {
+		pin, _ := e.Pin(model.PinGuard)
+		if !pin.Alarm || !slices.ContainsFunc(alarms, func(a model.Alarm) bool { return a.SeenAt == pin.SeenAt }) {
+			continue
+		}
+		pin.SeenAt = model.Point{} // the word of one place must not silence the others
+		if err := p.AddPin(e.Local, p.Acknowledged(pin)); err != nil {
+			return err
 		}
 	}
-	for i, item := range plan.Items {
-		if !item.Delete || !InBacklog(item.Source, task) || alarms >= model.MaxAlarms {
-			continue
-		}
-		next := slices.IndexFunc(plan.Items[i+1:], func(later Item) bool { return later.Share == item.Share })
-		if next < 0 || stored.of(item.Local).Alarmed {
-			continue
-		}
-		later := plan.Items[i+1+next]
-		if later.Declines(item.Snapshot) { // the owner made this change
-			continue
-		}
-		pin, isMassChange, err := p.compare(ctx, item.Local, later.Local)
-		if err != nil {
-			return false, fmt.Errorf("check %s for a mass change: %w", item.Name, err)
-		}
-		if !isMassChange {
-			continue
-		}
-		if err := p.AddPin(item.Local, pin); err != nil {
-			return false, err
-		}
-		if err := p.changeRecord(item.Local.String(), true, func(r *record) { r.Alarmed = true }); err != nil {
-			return false, err
-		}
-		alarms++
-		raised = true
-	}
-	return raised, nil
+	return nil
 }
 
-// compare reports whether a mass change lies between two snapshots, and returns the pin for the first.
-func (p *Pool) compare(ctx context.Context, before, after btrfs.UUID) (model.Pin, bool, error) {
-	changes, err := p.disk.CountChanges(ctx, btrfs.CountRequest{Before: before, After: after})
+// TakenOf lists the source snapshots of one subvolume, oldest first.
+func (p *Pool) TakenOf(ctx context.Context, share btrfs.UUID) ([]Entry, error) {
+	r, err := p.read()
 	if err != nil {
-		return model.Pin{}, false, err
+		return nil, err
 	}
-	lost := changes.Modified + changes.Deleted
-	if lost < model.MinLostFiles { // saves counting all files
-		return model.Pin{}, false, nil
-	}
-	all, err := p.disk.CountChanges(ctx, btrfs.CountRequest{After: before})
+	taken, err := p.disk.SnapshotsOf(ctx, share)
 	if err != nil {
-		return model.Pin{}, false, err
+		return nil, err
 	}
-	now := p.catalog.Clock().Now
-	pin := model.Pin{
-		Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Files: all.Added, Lost: lost, Alarm: true,
-	}
-	return pin, model.DefaultThreshold.IsReached(lost, all.Added), nil
+	return r.sourceEntries(taken), nil
+}
+
+// IsUnsent reports whether e is in the backlog of any task.
+func (e Entry) IsUnsent() bool {
+	return slices.ContainsFunc(e.Source.Tasks, func(holder string) bool { return strings.HasSuffix(holder, backlogSuffix) })
+}
+
+// SetReview stores the guard's count for a source snapshot. After a power failure the guard counts again.
+func (p *Pool) SetReview(snapshot btrfs.UUID, review model.Review) error {
+	return p.changeRecord(snapshot.String(), false, func(r *record) { r.Review = &review })
 }

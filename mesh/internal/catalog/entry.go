@@ -17,6 +17,7 @@ type Entry struct {
 	model.Snapshot
 	Source   btrfs.Snapshot   // zero in a replica
 	Received receive.Received // zero for a source snapshot
+	Review   *model.Review    // nil in a replica, and until the guard has examined it
 
 	recordErr error // its pins are unknown
 }
@@ -141,7 +142,7 @@ func (r reading) sourceEntries(snapshots []btrfs.Snapshot) []Entry {
 
 func (r reading) sourceEntry(snap btrfs.Snapshot) Entry {
 	stored := r.stored.of(snap.UUID)
-	e := Entry{Source: snap, recordErr: stored.err, Snapshot: model.Snapshot{
+	e := Entry{Source: snap, Review: stored.Review, recordErr: stored.err, Snapshot: model.Snapshot{
 		Origin: snap.Origin, Local: snap.UUID, Share: snap.ShareUUID, Lineage: snap.ShareUUID,
 		Name: snap.Name, Taken: snap.Time, Pins: r.pins[snap.UUID],
 	}}

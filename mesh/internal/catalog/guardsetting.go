@@ -15,13 +15,16 @@ func guardRecordName(replica receive.Replica) string {
 	return guardPrefix + hex.EncodeToString(sum[:16])
 }
 
-// GuardSetting returns what the owner has said about the guard of one replica.
-func (p *Pool) GuardSetting(replica receive.Replica) (model.GuardSetting, error) {
+// GuardSetting returns what the owner has said about the guard of one replica, and the value of NoteAcknowledged.
+func (p *Pool) GuardSetting(replica receive.Replica) (model.GuardSetting, model.Point, error) {
 	stored, err := p.records()
-	if err != nil {
-		return model.GuardSetting{}, err
-	}
-	return stored[guardRecordName(replica)].Guard, nil
+	r := stored[guardRecordName(replica)]
+	return r.Guard, r.Acknowledged, err
+}
+
+// NoteAcknowledged records, for the source of a replica, that the owner has accepted its mass changes up to a snapshot.
+func (p *Pool) NoteAcknowledged(replica receive.Replica, upTo model.Point) error {
+	return p.changeRecord(guardRecordName(replica), true, func(r *record) { r.Acknowledged = upTo })
 }
 
 // SetGuard durably replaces the guard setting of a replica.

@@ -25,12 +25,15 @@ type record struct {
 	Pins       []model.Pin       `json:"pins,omitempty"`
 	Provenance *model.Provenance `json:"provenance,omitempty"`
 	Original   *original         `json:"original,omitempty"`
-	Alarmed    bool              `json:"alarmed,omitempty"` // guardBacklog has raised its alarm, which must not return
+	Alarmed    bool              `json:"alarmed,omitempty"` // only earlier releases use it
+	Review     *model.Review     `json:"review,omitempty"`
 
 	Restoration *model.Restoration `json:"restoration,omitempty"` // see restoredPrefix
 	Settled     *model.Fork        `json:"settled,omitempty"`     // see settledPrefix
 	Reversion   *model.Reversion   `json:"reversion,omitempty"`   // see reversionPrefix
 	Guard       model.GuardSetting `json:"guard,omitzero"`        // see guardPrefix
+
+	Acknowledged model.Point `json:"acknowledged,omitzero"` // beside Guard; see NoteAcknowledged
 
 	err error // why it cannot be read
 }
@@ -51,9 +54,10 @@ const (
 )
 
 func (r record) isEmpty() bool {
-	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Provenance != nil
+	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Review != nil || r.Provenance != nil
 	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil
-	return !describesSnapshot && !describesShare && r.Guard == model.GuardSetting{}
+	describesReplica := r.Guard != model.GuardSetting{} || r.Acknowledged != model.Point{}
+	return !describesSnapshot && !describesShare && !describesReplica
 }
 
 // records holds the records of a pool by name. It is immutable.

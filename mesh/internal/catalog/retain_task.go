@@ -67,7 +67,11 @@ func (p *Pool) PruneTask(ctx context.Context, s TaskState) ([]Entry, error) {
 	if len(held) == 0 || (len(held) == 1 && s.keepsAlone(held[0])) { // a plan would read the whole pool
 		return nil, nil
 	}
-	return p.pruneGuarded(ctx, s.Task.Name, func() (Plan, error) { return p.PlanTaskRetention(ctx, s) })
+	retention, err := p.PlanTaskRetention(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return p.Execute(ctx, retention)
 }
 
 // keepsAlone reports whether retention certainly keeps snap if the task has no other: a run uses it, or it is
@@ -80,36 +84,17 @@ func (s TaskState) keepsAlone(snap btrfs.Snapshot) bool {
 // ThinBacklog deletes the waiting snapshots of a task that neither side would keep. If space is low, it
 // also deletes half of the rest. It returns the snapshots that it released. See TaskState for copiedUntil.
 func (p *Pool) ThinBacklog(ctx context.Context, t state.Task, copiedUntil time.Time, lowSpace bool) ([]Entry, error) {
-	return p.pruneGuarded(ctx, t.Name, func() (Plan, error) {
-		h, err := p.readTasks(ctx, t)
-		if err != nil {
-			return Plan{}, err
-		}
-		s := TaskState{Task: t, Needed: []btrfs.UUID{t.Begun}, CopiedUntil: copiedUntil}
-		retention := taskRetention(s, h.entries, h.protections, h.clock.Now)
-		if lowSpace {
-			retention = backlogThinning(t, retention, h.protections, p.exists)
-		}
-		retention.Spare(func(item Item) bool { return !InBacklog(item.Source, t.Name) })
-		return retention, nil
-	})
-}
-
-// pruneGuarded executes a plan for a task, once it no longer deletes a snapshot that precedes a mass change.
-func (p *Pool) pruneGuarded(ctx context.Context, task string, makePlan func() (Plan, error)) ([]Entry, error) {
-	for { // ends because the alarms are limited
-		retention, err := makePlan()
-		if err != nil {
-			return nil, err
-		}
-		raised, err := p.guardBacklog(ctx, retention, task)
-		if err != nil {
-			return nil, err
-		}
-		if !raised {
-			return p.Execute(ctx, retention)
-		}
+	h, err := p.readTasks(ctx, t)
+	if err != nil {
+		return nil, err
 	}
+	s := TaskState{Task: t, Needed: []btrfs.UUID{t.Begun}, CopiedUntil: copiedUntil}
+	retention := taskRetention(s, h.entries, h.protections, h.clock.Now)
+	if lowSpace {
+		retention = backlogThinning(t, retention, h.protections, p.exists)
+	}
+	retention.Spare(func(item Item) bool { return !InBacklog(item.Source, t.Name) })
+	return p.Execute(ctx, retention)
 }
 
 // sourceReading is a reading with all source snapshots and their protections.

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -210,44 +209,6 @@ func TestThinBacklog(t *testing.T) {
 			f.want(f.history(), c.want)
 		})
 	}
-}
-
-func (f *fixture) rewriteFiles(count int, content string) {
-	for i := range count {
-		f.check(f.fake.WriteFile("photos", strconv.Itoa(i), []byte(content)))
-	}
-}
-
-func TestThinBacklog_KeepsSnapshotsBeforeMassChanges(t *testing.T) {
-	f := newFixture(t)
-	f.rewriteFiles(100, "good")
-	f.queue("before an edit")
-	f.rewriteFiles(20, "edited")
-	for i := range model.MaxAlarms + 2 {
-		f.queue(strconv.Itoa(i))
-		f.rewriteFiles(100, fmt.Sprint("encrypted ", i))
-	}
-	f.queue("last")
-	f.thin(false)
-	f.thin(false)
-	f.want(f.history(), "0 1 2 3 last")
-	if alarms := model.Alarms(Snapshots(f.history())); len(alarms) != model.MaxAlarms || alarms[0].Files != 101 {
-		t.Errorf("the alarms are %+v", alarms)
-	}
-
-	f.check(f.Unpin(f.history()[0].Local))
-	f.thin(false)
-	f.want(f.history(), "1 2 3 last")
-}
-
-func TestPruneTask_LeavesMassChangesThatWereSentToTheTarget(t *testing.T) {
-	f := newFixture(t)
-	f.rewriteFiles(100, "good")
-	f.send("good")
-	f.rewriteFiles(100, "encrypted")
-	f.send("encrypted")
-	f.pruneTask(TaskState{})
-	f.want(f.history(), "encrypted")
 }
 
 func TestPruneTask_ReleasesAnEarlierShareThatTheTargetHasPartly(t *testing.T) {

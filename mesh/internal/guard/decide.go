@@ -24,6 +24,14 @@ type newPin struct {
 	model.Pin
 }
 
+// seenIn returns the pin to store if snap has called for p.
+func (p newPin) seenIn(snap model.Snapshot) model.Pin {
+	if p.Alarm {
+		p.SeenAt = snap.Point()
+	}
+	return p.Pin
+}
+
 // baseline is an earlier snapshot with which new ones are compared.
 type baseline struct {
 	snapshot btrfs.UUID // local UUID
@@ -38,6 +46,11 @@ type baseline struct {
 func (b baseline) latest() baseline { return *cmp.Or(b.grown, &b) }
 
 func (b baseline) isIntact() bool { return b.damage.Condition() == model.Intact }
+
+// trips reports whether the loss since b is a mass change.
+func (b baseline) trips(s model.GuardSetting) bool {
+	return s.Threshold.IsReached(b.lost, b.files) && (b.since.IsZero() || !s.Rotating)
+}
 
 // certainLoss leaves out the damaged files of b, which may differ from the share without having changed in it.
 func (b baseline) certainLoss() int64 { return b.lost - int64(len(b.damage.Files)) }

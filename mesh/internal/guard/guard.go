@@ -1,11 +1,11 @@
-// Package guard keeps the history of a replica when most of its share is deleted or encrypted.
+// Package guard keeps the history of a share when most of its files are deleted or encrypted.
 //
 // It compares each received snapshot with the previous one and with a few baselines from the last day,
-// which it keeps from retention. It relies only on the target's own disks and clock.
+// which it keeps from retention. It relies only on the target's own disks and clock. A source applies the
+// same rules to its own snapshots, so that the alarm does not depend on a place being there.
 package guard
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -17,12 +17,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/turns"
 	"btrmesh/mesh/pools"
-	"btrmesh/state"
 )
 
 // maxWait limits the wait for another review of the same replica, so that runs do not pile up behind
@@ -31,7 +29,6 @@ const maxWait = time.Minute
 
 // Deps are the dependencies of a Service.
 type Deps struct {
-	Store   *state.Store
 	Pools   *pools.Set
 	Catalog *catalog.Catalog
 	Log     *slog.Logger
@@ -40,17 +37,22 @@ type Deps struct {
 	Inventory *inventory.Service
 }
 
-// Service guards the replicas of an appliance. It is safe for concurrent use.
+// Service guards the shares and replicas of an appliance. It is safe for concurrent use.
 type Service struct {
 	Deps
 
-	turns turns.Set // by replica
-	mu    sync.Mutex
-	last  map[inventory.ReplicaID]outcome
+	started time.Time
+	turns   turns.Set // by replica or subvolume
+
+	mu         sync.Mutex
+	last       map[inventory.ReplicaID]outcome
+	sourceErrs map[btrfs.UUID]error // by subvolume
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d} }
+func New(d Deps) *Service {
+	return &Service{Deps: d, started: d.Now(), last: map[inventory.ReplicaID]outcome{}, sourceErrs: map[btrfs.UUID]error{}}
+}
 
 // outcome is the result of a review.
 type outcome struct {
@@ -74,17 +76,16 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	if err != nil || !found {
 		return receive.Replica{}, err
 	}
-	limit, err := svc.thresholdOf(id)
+	own, _, err := svc.Catalog.In(pool).GuardSetting(replica)
 	if err != nil {
 		return receive.Replica{}, err
 	}
-	setting, err := svc.Catalog.In(pool).GuardSetting(replica)
+	setting, err := svc.Inventory.GuardOf(id, own)
 	if err != nil {
 		return receive.Replica{}, err
 	}
-	limit = setting.Over(limit)
-	err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: limit, rotating: setting.Rotating}.run(ctx)
-	if err != nil && limit == 0 {
+	err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: setting.Threshold, rotating: setting.Rotating}.run(ctx)
+	if err != nil && setting.Off {
 		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
 		err = nil
 	}
@@ -97,22 +98,9 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	return replica, nil
 }
 
-func (svc *Service) thresholdOf(id inventory.ReplicaID) (model.Threshold, error) {
-	return state.Read(svc.Store, func(tx *state.Tx) (model.Threshold, error) {
-		grant, _, err := tx.GrantFor(id.Source, id.Pool)
-		if grant.GuardOff {
-			return 0, err
-		}
-		return cmp.Or(model.Threshold(grant.GuardPercent), model.DefaultThreshold), err
-	})
-}
-
 func (svc *Service) remember(id inventory.ReplicaID, o outcome) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	if svc.last == nil {
-		svc.last = map[inventory.ReplicaID]outcome{}
-	}
 	svc.last[id] = o
 }
 
@@ -126,12 +114,13 @@ func (svc *Service) lastOutcome(id inventory.ReplicaID) outcome {
 func (svc *Service) Failure(id inventory.ReplicaID) error { return svc.lastOutcome(id).err }
 
 // CatchUp repeats the reviews that failed or that a crash interrupted. The source may never run again.
+// It also ends the alarms of source snapshots that the owner has acknowledged in another place.
 func (svc *Service) CatchUp(ctx context.Context) error {
 	replicas, err := svc.Inventory.List(ctx) // an unread pool has its own warning
 	if err != nil {
 		return err
 	}
-	var failures []error
+	failures := []error{svc.endSettled(ctx)}
 	for _, r := range replicas.Items {
 		last := svc.lastOutcome(r.ID)
 		reviewed := last.err == nil && last.newest == r.Newest().UUID

@@ -185,14 +185,10 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		return err
 	}
 	byLocal := map[btrfs.UUID]model.Snapshot{}
-	alarms := 0
 	for _, e := range entries {
 		byLocal[e.Local] = e.Snapshot
-		if pin, _ := e.Pin(model.PinGuard); pin.Alarm {
-			alarms++
-		}
 	}
-	pins := decide(r.threshold, baselines, alarms, r.Now())
+	pins := decide(r.threshold, baselines, countAlarms(entries), r.Now())
 	if slices.ContainsFunc(pins, func(pin newPin) bool { return pin.Alarm }) {
 		position := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == snap.UUID })
 		recovered, err := r.isRecovery(ctx, entries[:position+1])
@@ -210,7 +206,12 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		if _, exists := byLocal[pin.Snapshot].Pin(pin.Kind); exists { // a review is repeated after a crash
 			continue
 		}
-		if err := pool.AddPin(pin.Snapshot, pin.Pin); err != nil {
+		stored := pin.seenIn(byLocal[snap.UUID])
+		isOwnShare := r.replica.Source == r.Inventory.Me.String()
+		if isOwnShare && r.Inventory.IsAcknowledged(model.Alarm{PinnedAt: byLocal[pin.Snapshot].Point(), SeenAt: stored.SeenAt}) {
+			stored.Alarm = false // the disk or vault was away at the time
+		}
+		if err := pool.AddPin(pin.Snapshot, stored); err != nil {
 			return err
 		}
 	}
@@ -223,4 +224,13 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		}
 	}
 	return nil
+}
+
+func countAlarms(history []catalog.Entry) (count int) {
+	for _, e := range history {
+		if pin, _ := e.Pin(model.PinGuard); pin.Alarm {
+			count++
+		}
+	}
+	return count
 }

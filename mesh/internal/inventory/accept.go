@@ -45,7 +45,7 @@ func (svc *Service) withAccepted(r Report) Report {
 		}
 		r.Copies[i].Alarms = nil
 		for _, a := range c.Alarms {
-			if a.Kind == model.MassChange && slices.Contains(me.Accepted, acceptanceOf(c, a)) {
+			if a.Kind == model.MassChange && (slices.Contains(me.Accepted, acceptanceOf(c, a)) || svc.IsAcknowledged(a)) {
 				r.Copies[i].Accepted = append(r.Copies[i].Accepted, a)
 			} else {
 				r.Copies[i].Alarms = append(r.Copies[i].Alarms, a)

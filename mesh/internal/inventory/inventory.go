@@ -59,6 +59,7 @@ func Of(members ...Member) *Inventory {
 			if t.Share.Subvolume.IsZero() { // a legacy source does not report it, but its target does
 				t.Share.Subvolume = inv.routed[t.Route()].Share
 			}
+			t = inv.withSettled(t, m.Tasks)
 			inv.tasks = append(inv.tasks, t)
 			if _, replaced := inv.writers[t.Route()]; !replaced || t.Phase != task.Archived {
 				inv.writers[t.Route()] = t

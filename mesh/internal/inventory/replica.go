@@ -30,6 +30,8 @@ type Replica struct {
 	Entries    []catalog.Entry // corresponds to Snapshots
 	MassChange MassChange
 	Guard      model.GuardSetting
+
+	Acknowledged model.Point // as in Copy
 }
 
 // Newest returns the snapshot that was committed last.
@@ -96,7 +98,7 @@ func (svc *Service) replicaOf(
 	r.Record = recordOf(r.ID)
 	r.Entries = describe(onDisk, r.Record)
 	r.MassChange = firstMassChange(model.Alarms(r.History()))
-	r.Guard, _ = svc.Catalog.In(p).GuardSetting(onDisk) // Describer reports the error
+	r.Guard, r.Acknowledged, _ = svc.Catalog.In(p).GuardSetting(onDisk) // Describer reports the error
 	return r
 }
 
@@ -192,6 +194,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	}
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setParts(newest.Provenance)
+	svc.describeGuard(&c, r)
 	for _, s := range r.Entries {
 		if s.IsIntact() && (c.OldestAt.IsZero() || s.Taken.Before(c.OldestAt)) {
 			c.OldestAt = s.Taken

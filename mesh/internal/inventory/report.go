@@ -128,6 +128,9 @@ type Copy struct {
 	Accepted   []model.Alarm `json:"-"` // alarms that no longer count on this appliance, their source
 	MassChange MassChange    `json:"mass_change,omitzero"`
 	Repairable bool          `json:"repairable,omitempty"` // its damage consists only of unreadable files
+
+	Guard        model.GuardSetting `json:"guard,omitzero"`        // in force; earlier releases do not report it
+	Acknowledged model.Point        `json:"acknowledged,omitzero"` // the owner has accepted the mass changes up to here
 }
 
 // Part is a subvolume that is nested directly in a share.
@@ -211,7 +214,10 @@ type Task struct {
 	ShareExists bool `json:"share_exists,omitempty"`
 
 	Parts  []Part        `json:"parts,omitempty"`  // the nested subvolumes that have a task
-	Alarms []model.Alarm `json:"alarms,omitempty"` // of the local snapshots that it has not sent
+	Alarms []model.Alarm `json:"alarms,omitempty"` // of its local snapshots
+
+	Settled      []model.Alarm `json:"-"` // alarms that no longer count, because the owner has acknowledged them in a place
+	Acknowledged []model.Alarm `json:"-"` // alarms that the owner has ended on the source; known only there
 }
 
 // Route is the way in which a task addresses its replica. Unlike a ReplicaID,
@@ -350,6 +356,6 @@ func sameShape(a, b Report) bool {
 }
 
 func sameCopyShape(a, b Copy) bool {
-	return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline &&
+	return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline && a.Guard == b.Guard &&
 		len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot
 }

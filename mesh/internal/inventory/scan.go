@@ -99,6 +99,7 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 	}
 	for n, i := range indexes {
 		report.Tasks[i].Alarms = model.Alarms(catalog.Snapshots(histories[n]))
+		report.Tasks[i].Acknowledged = model.AcknowledgedChanges(catalog.Snapshots(histories[n]))
 	}
 	return nil
 }

@@ -39,6 +39,7 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 		cause.Urgent = cause.Urgent || w.Scope.Urgent
 		if w.Scope.Alarm != nil {
 			cause.Alarms = append(cause.Alarms, *w.Scope.Alarm)
+			cause.Alarms = append(cause.Alarms, w.Scope.OtherAlarms...)
 		}
 	}
 	slices.Sort(cause.Shares)

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/state/task"
 )
 
 const (
@@ -25,8 +26,9 @@ const (
 var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, health.NewerWork: codeAbandoned}
 
 // guardConditions reports the alarms of the snapshots that this appliance sends or holds, and the local
-// replicas that the guard cannot check.
+// shares and replicas that the guard cannot check.
 func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Condition) {
+	var places []alarmPlace
 	for _, c := range inv.Copies() {
 		if err := svc.Guard.Failure(c.ID); err != nil {
 			failed := view.Condition("guard.failed", c.Address, control.Degraded,
@@ -35,24 +37,68 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(inv, c), "are not pruned, because the mass-change guard failed")
 			list = append(list, failed)
 		}
-		if c.ID.Source == svc.Me || c.ID.Holder == svc.Me {
-			list = append(list, svc.alarmConditions(svc.replicaAlarms(inv, c), c.Alarms)...)
+		if len(c.Alarms) > 0 && (c.ID.Source == svc.Me || c.ID.Holder == svc.Me) {
+			places = append(places, svc.replicaAlarms(inv, c))
 		}
 		if len(c.Accepted) > 0 {
 			list = append(list, svc.acceptedNote(inv, c))
 		}
 	}
+	checked := map[inventory.ShareID]bool{}
 	type sourceAlarm struct {
-		share inventory.ShareID
-		alarm model.Alarm
+		share    inventory.ShareID
+		kind     model.AlarmKind
+		snapshot string
 	}
 	reported := map[sourceAlarm]bool{} // the tasks of a share hold the same snapshots
-	for _, t := range svc.View.Inventory.ReportOf(svc.Me).Tasks {
-		alarms := seq.Filter(t.Alarms, func(a model.Alarm) bool { return !reported[sourceAlarm{t.Share, a}] })
-		for _, a := range alarms {
-			reported[sourceAlarm{t.Share, a}] = true
+	for _, t := range inv.TasksOf(svc.Me) {
+		if err := svc.Guard.SourceFailure(t.Share.Subvolume); err != nil && t.Phase == task.Active && !checked[t.Share] {
+			checked[t.Share] = true
+			share := t.PoolName + ":" + t.ShareName
+			list = append(list, view.Condition("guard.failed", share, control.Degraded, []string{shell.Command("btrmesh snapshot list %s", share)},
+				"the unsent snapshots of %s are not pruned, because the mass-change guard failed: %v.", t.ShareName, err))
 		}
-		list = append(list, svc.alarmConditions(svc.sourceAlarms(t), alarms)...)
+		t.Alarms = seq.Filter(t.Alarms, func(a model.Alarm) bool { return !reported[sourceAlarm{t.Share, a.Kind, a.Snapshot}] })
+		for _, a := range t.Alarms {
+			reported[sourceAlarm{t.Share, a.Kind, a.Snapshot}] = true
+		}
+		if len(t.Alarms) > 0 {
+			places = append(places, svc.sourceAlarms(t))
+		}
+	}
+	return append(list, svc.incidentConditions(places)...)
+}
+
+// incidentConditions returns the conditions of the alarms in all places. A mass change that several places have seen gets
+// one: that of the replica with the newest pin, or else that of the source. The other replicas add their acknowledgements.
+func (svc *Service) incidentConditions(places []alarmPlace) (list []control.Condition) {
+	rank := func(at alarmPlace) uint64 {
+		if at.replica == "" {
+			return 0
+		}
+		return at.alarms[0].PinnedAt.Sequence
+	}
+	slices.SortStableFunc(places, func(a, b alarmPlace) int { return cmp.Compare(rank(b), rank(a)) })
+	var shown []model.Alarm // corresponds to list
+	for _, at := range places {
+		elsewhere := shown
+		var own []model.Alarm
+		for _, a := range at.alarms {
+			i := slices.IndexFunc(elsewhere, a.Overlaps)
+			switch {
+			case a.Kind != model.MassChange && a.Kind != model.AbandonedBranch: // a member runs a later release
+			case i < 0:
+				own = append(own, a)
+			case at.replica != "":
+				list[i].Hints = append(list[i].Hints, at.acknowledge(a.Snapshot))
+				list[i].Scope.OtherAlarms = append(list[i].Scope.OtherAlarms, *svc.describeAlarm(at, a))
+				if at.acknowledgeAll != "" && len(list[i].Scope.CommonHints) > 0 {
+					list[i].Scope.CommonHints = append(list[i].Scope.CommonHints, at.acknowledgeAll)
+				}
+			}
+		}
+		shown = append(shown, own...)
+		list = append(list, svc.alarmConditions(at, own)...)
 	}
 	return list
 }
@@ -68,6 +114,7 @@ func (svc *Service) acceptedNote(inv *inventory.Inventory, c inventory.Copy) con
 
 // alarmPlace describes the replica or local share whose snapshots have alarms.
 type alarmPlace struct {
+	alarms          []model.Alarm
 	subject         string // of its conditions
 	name, place     string
 	source          certs.ID
@@ -98,8 +145,6 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 			c = view.Condition(codeAbandoned, subject, control.Degraded, []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)},
 				"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
 				a.Snapshot, at.name, at.place)
-		default: // a member reported a kind that this release does not know
-			continue
 		}
 		c.Scope = svc.alarmScope(c.Code, at.source, at.share)
 		if a.Kind == model.MassChange {
@@ -158,7 +203,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 	writer, hasWriter := inv.Writer(c.Route())
 	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
-		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address,
+		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
@@ -185,7 +230,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
 	return alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
-		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(),
+		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
 		rollBack: shell.Command("sudo btrmesh rollback %s --before-alarm", t.PoolName+":"+t.ShareName), rollBackAll: rollBackAll,
 		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()),
 		restore: func(snapshot string) string {

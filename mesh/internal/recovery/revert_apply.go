@@ -281,9 +281,7 @@ func (svc *Service) sendResult(ctx context.Context, pool *pools.Pool, root strin
 		return nil
 	}
 	return svc.Source.Save(ctx, pool, tree, func(taken []btrfs.Snapshot) error {
-		hasAlarm := func(s source.Subvolume) bool {
-			return len(massChanges(svc.Inventory.Current(), svc.Inventory.Task(s.Task))) > 0
-		}
+		hasAlarm := func(s source.Subvolume) bool { return svc.hasMassChange(s.Task.Name) }
 		if r.Kind == model.RolledBack && slices.ContainsFunc(tree, hasAlarm) {
 			if err := svc.pinAll(pool, taken, baselinePin(svc.Now())); err != nil {
 				return err

@@ -54,12 +54,18 @@ func (svc *Service) alarmedShares(ctx context.Context) ([]Target, error) {
 		return nil, err
 	}
 	var targets []Target
-	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
+	for _, t := range inv.TasksOf(svc.Me) {
 		if t.Kind.OfShare() && t.Phase != task.Archived && len(massChanges(inv, t)) > 0 {
 			targets = append(targets, Target{Pool: t.Pool, PoolName: t.PoolName, Share: t.ShareName})
 		}
 	}
 	return targets, nil
+}
+
+// hasMassChange reports whether the share of a local task has a mass-change alarm, according to the last reports.
+func (svc *Service) hasMassChange(name string) bool {
+	inv := svc.Inventory.Current()
+	return slices.ContainsFunc(inv.TasksOf(svc.Me), func(t inventory.Task) bool { return t.Name == name && len(massChanges(inv, t)) > 0 })
 }
 
 // shareAlarms describes the mass changes in a share and the subvolumes inside it.
@@ -73,7 +79,7 @@ type shareAlarms struct {
 // because no guard has seen its latest changes.
 func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share string) (shareAlarms, error) {
 	byName := map[string][]inventory.Task{}
-	for _, t := range r.Inventory.ReportOf(r.Me).Tasks {
+	for _, t := range r.Inventory.Current().TasksOf(r.Me) {
 		if t.Pool == in.UUID && t.Kind.OfShare() && t.Phase != task.Archived && nesting.Contains(share, t.ShareName) {
 			byName[t.ShareName] = append(byName[t.ShareName], t)
 		}

@@ -37,6 +37,9 @@ func (b bound) next() (model.Snapshot, bool) {
 	if i < 0 {
 		return model.Snapshot{}, false
 	}
+	if b.isLocal() && i > 0 {
+		return model.WithCause(b.history[i-1], b.SeenAt, b.history[i:])[0], true
+	}
 	return b.history[i], true
 }
 
@@ -55,6 +58,10 @@ func (b bound) tightens(loose bound) bool {
 	}
 	// A place whose first copy dates from the middle of an attack has seen less of it.
 	if isFirstCopy := b.history[0].Origin == pinned.Origin; isFirstCopy && b.Lost < loose.Lost {
+		return false
+	}
+	// So has a source whose retention deleted the snapshot from before a slow start.
+	if b.isLocal() && !model.IsNearlyAll(b.Lost, loose.Lost) {
 		return false
 	}
 	next, isKnown := loose.next()
@@ -90,7 +97,7 @@ func outOfReach(bounds []bound) (bound, bool) {
 	first, _ := lastIncident(bounds)
 	loose := bounds[slices.IndexFunc(bounds, func(b bound) bool { return b.Snapshot == first })]
 	end := loose.raised().UTC().Format(snapshotLayout)
-	if next, isKnown := loose.next(); isKnown {
+	if next, isKnown := loose.next(); isKnown && next.Name != "" {
 		end = next.Name
 	}
 	incident := seq.Filter(bounds, func(b bound) bool { return !isNamedBefore(b.Snapshot, first) })

@@ -139,7 +139,7 @@ func New(a Appliance) *Set {
 		LegacyReplicas: holder.Reader[control.Replica](s.Contact, holder.Replicas),
 	})
 	s.Guard = guard.New(guard.Deps{
-		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
+		Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
 	})
 	s.Vaults = vaults.New(vaults.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
@@ -160,7 +160,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,
 		Steps: a.Steps, Fresh: a.Fresh, Limits: a.Limits, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Placing: placing, Inventory: s.Inventory, Hooks: a.Hooks, Offer: a.Offer,
-		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, Offsite: s.Offsite,
+		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, Offsite: s.Offsite, Guard: s.Guard,
 	})
 	s.Target = target.New(target.Deps{
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,

@@ -31,18 +31,23 @@ func (svc *Service) Acknowledge(ctx context.Context, s Subject, snapshot string,
 			}
 			return Change{}, several
 		}
-		return svc.acknowledge(pool, alarmed, dry, model.MassChange, model.AbandonedBranch)
+		return svc.acknowledge(pool, s, alarmed, dry, model.MassChange, model.AbandonedBranch)
 	})
 }
 
 // AcknowledgeMassChanges ends all mass-change alarms of a subject.
 func (svc *Service) AcknowledgeMassChanges(ctx context.Context, s Subject, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		return svc.acknowledge(pool, list, dry, model.MassChange)
+		return svc.acknowledge(pool, s, list, dry, model.MassChange)
 	})
 }
 
-func (svc *Service) acknowledge(pool *pools.Pool, list []catalog.Item, dry bool, kinds ...model.AlarmKind) (Change, error) {
+func (svc *Service) acknowledge(pool *pools.Pool, s Subject, list []catalog.Item, dry bool, kinds ...model.AlarmKind) (Change, error) {
+	if !dry {
+		if err := svc.noteAcknowledged(pool, s, list); err != nil {
+			return Change{}, err
+		}
+	}
 	snapshots := svc.Catalog.In(pool)
 	var change Change
 	for _, item := range list {
@@ -65,6 +70,27 @@ func (svc *Service) acknowledge(pool *pools.Pool, list []catalog.Item, dry bool,
 	}
 	change.Unchanged = len(change.Snapshots) == 0
 	return change, nil
+}
+
+// noteAcknowledged lets the source of a replica know that the mass-change alarms of some snapshots are about to end. That
+// covers the history up to the first alarm that remains.
+func (svc *Service) noteAcknowledged(pool *pools.Pool, s Subject, ending []catalog.Item) error {
+	hasAlarm := func(item catalog.Item) bool {
+		pin, _ := item.Pin(model.PinGuard)
+		return pin.Alarm
+	}
+	if s.Replica == nil || !slices.ContainsFunc(ending, hasAlarm) {
+		return nil
+	}
+	var upTo model.Point
+	for _, e := range s.Replica.Entries {
+		upTo = e.Point()
+		isEnding := slices.ContainsFunc(ending, func(item catalog.Item) bool { return item.Local == e.Local })
+		if pin, _ := e.Pin(model.PinGuard); pin.Alarm && !isEnding {
+			break
+		}
+	}
+	return svc.Catalog.In(pool).NoteAcknowledged(s.Replica.Replica, upTo)
 }
 
 func alarmsOf(item catalog.Item) []model.Alarm { return model.Alarms([]model.Snapshot{item.Snapshot}) }

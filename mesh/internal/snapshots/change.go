@@ -157,6 +157,9 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 		if dry {
 			return change, nil
 		}
+		if err := svc.noteAcknowledged(pool, s, []catalog.Item{item}); err != nil {
+			return Change{}, err
+		}
 		return change, svc.Catalog.In(pool).Unpin(item.Local)
 	})
 }

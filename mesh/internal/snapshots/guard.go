@@ -31,7 +31,7 @@ func (svc *Service) SetGuard(ctx context.Context, r inventory.Replica, setting m
 				return Change{}, fmt.Errorf("end the baseline %s: %w", item.Name, err)
 			}
 		}
-		change, err := svc.acknowledge(pool, list, dry, model.MassChange)
+		change, err := svc.acknowledge(pool, OfReplica(r), list, dry, model.MassChange)
 		change.Unchanged = change.Unchanged && setting == r.Guard
 		return change, err
 	})

@@ -183,6 +183,9 @@ func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task stri
 	if err != nil {
 		return err
 	}
+	if err := svc.review(ctx, pool, t.ShareUUID); err != nil {
+		return err
+	}
 	copiedUntil, err := svc.copiedElsewhereUntil(t)
 	if err != nil {
 		return err

@@ -21,6 +21,9 @@ func (svc *Service) holdTurn(ctx context.Context, task string) (done func(), err
 // prune releases the snapshots that the task no longer needs. It runs only when
 // the target has said what it holds. The snapshots that d names are kept.
 func (s *sending) prune(ctx context.Context, d plan.Decision) {
+	if !s.review(ctx) {
+		return
+	}
 	done, err := s.svc.holdTurn(ctx, s.task.Name)
 	if err != nil {
 		return // the run is ending, and the next one prunes

@@ -166,6 +166,7 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if err := s.snapshot(ctx, d); err != nil {
 		return err
 	}
+	s.review(ctx)
 	return s.to.send(ctx, d)
 }
 

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/hook"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
+	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/offsite"
 	"btrmesh/mesh/internal/turns"
@@ -48,6 +49,7 @@ type Deps struct {
 
 	Inventory *inventory.Service
 	Offsite   *offsite.Service
+	Guard     *guard.Service
 	Hooks     hook.Set
 	// Offer opens a run with a target, which may be this appliance.
 	Offer func(ctx context.Context, target certs.ID, o wire.Offer) (*stream.Outbound, wire.Have, Leave, error)
