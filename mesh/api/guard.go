@@ -200,9 +200,9 @@ func (a *API) offerSmallShares(ctx context.Context, planned recovery.Changes) (h
 		switch {
 		case slices.ContainsFunc(planned.Shares, includes):
 		case c.Err != nil:
-			hints = append(hints, c.Share+" has no alarm, but was not checked: "+control.AsError(c.Err).Msg)
+			hints = append(hints, "the share "+c.Share+" has no alarm, but was not checked: "+control.AsError(c.Err).Msg)
 		default:
-			hints = append(hints, fmt.Sprintf("%s also lost %d of %s, too few for an alarm. To roll it back too, run: ",
+			hints = append(hints, fmt.Sprintf("the share %s also lost %d of %s, too few for an alarm. To roll it back too, run: ",
 				c.Share, c.Lost, control.Count(c.Files, "file"))+shell.Command("sudo btrmesh rollback %s --to %s", c.Pool+":"+c.Share, c.Snapshot))
 		}
 	}
