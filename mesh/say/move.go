@@ -19,7 +19,10 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 	}
 	lines = append(lines, s.savedStates(o.Shares, dry)...)
 	for _, warning := range o.Warnings {
-		lines = append(lines, "Warning: "+warning+".")
+		if !strings.Contains(warning, "sudo btrmesh ") { // a full stop would be pasted with the command
+			warning += "."
+		}
+		lines = append(lines, "Warning: "+warning)
 	}
 	for _, next := range o.Next {
 		lines = append(lines, "  "+next)

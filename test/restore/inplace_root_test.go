@@ -171,8 +171,12 @@ func TestRollback_AfterRansomwareSendsAlmostNothing(t *testing.T) {
 			a.Must("policy", "add", "everything", "--all", "--copies", "1", "--every", "1h")
 			runTree(a, "photos-nas-b")
 			before := lab.DigestOf(t, share)
+			good := lab.Items[control.Snapshot](a, "snapshot", "list", "photos")[0].Name
 			lab.FillDocuments(t, share, ".locked")
 			runTree(a, "photos-nas-b")
+			if laterRuns > 0 { // so that only the target keeps it
+				a.Must("snapshot", "unpin", "photos", good)
+			}
 			for run := range laterRuns {
 				lab.Fill(t, share, fmt.Sprint("note", run), 1<<20)
 				runTree(a, "photos-nas-b")
@@ -280,4 +284,25 @@ func TestRollback_BeforeTwoAlarmsChangesNothingWhenRepeated(t *testing.T) {
 	want := lab.DigestOf(t, mount)
 	a.Must("rollback", "--before-alarm", "--yes")
 	lab.WantDigest(t, "a repeated rollback", mount, want)
+}
+
+func TestRollback_BeforeAlarmOffersSmallShare(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	inPool := func(script string) { lab.MustRun(t, "bash", "-ec", `cd "$0"; `+script, a.Pool.Path()) }
+	inPool(`btrfs subvolume create videos; for file in photos/{1..40} videos/{1..9}; do echo good >$file; done`)
+	a.Must("policy", "add", "everything", "--all", "--copies", "1", "--every", "1h")
+	a.Must("sync")
+	videos := filepath.Join(a.Pool.Path(), "videos")
+	want := lab.DigestOf(t, videos)
+	inPool(`for file in photos/{1..40} videos/{1..9}; do echo encrypted >$file.locked; rm $file; done`)
+	a.Must("sync")
+	plan := a.Must("rollback", "--before-alarm", "--dry-run")
+	_, hint, isOffered := strings.Cut(plan, "too, run: sudo btrmesh ")
+	if !isOffered {
+		t.Fatalf("the plan does not offer videos:\n%s", plan)
+	}
+	hint, _, _ = strings.Cut(hint, "\n")
+	a.Must(append(strings.Fields(hint), "--yes")...)
+	lab.WantDigest(t, "the hint", videos, want)
 }
