@@ -122,5 +122,6 @@ var (
 		{relay, plain, relayEndLost},
 		{quickStart, added, failoverUndone},
 		{quickStart, plain, failoverReplaced},
+		{btrfsDisk, placeAway, ransomware},
 	}
 )

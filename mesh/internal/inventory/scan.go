@@ -105,6 +105,7 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 		if base := slices.IndexFunc(histories[n], func(e catalog.Entry) bool { return e.Origin == tasks[i].Base }); base >= 0 {
 			report.Tasks[i].BasePosition = histories[n][base].Position()
 		}
+		report.Tasks[i].Acknowledged = model.AcknowledgedChanges(catalog.Snapshots(histories[n]))
 	}
 	return nil
 }
