@@ -17,18 +17,24 @@ func TestLostDisk_EveryPlaceContinuesAfterTheRestore(t *testing.T) {
 		},
 	}
 	cases := map[string]struct {
-		ahead string // the task that alone has copied the last change
-		kind  string // of the next run to nas-b
+		ahead   string // the task that alone has copied the last change
+		kind    string // of the next run to nas-b
+		isApart bool   // the vault never gets the snapshot that nas-b has
 	}{
-		"nas-b is ahead": {"photos-nas-b", "incremental"},
-		"vault is ahead": {"photos-usb", "full"},
+		"nas-b is ahead":                      {"photos-nas-b", "incremental", true},
+		"vault is ahead of a common snapshot": {"photos-usb", "incremental", false},
+		"vault is ahead":                      {"photos-usb", "full", true},
 	}
 	for command, restore := range restores {
 		for name, c := range cases {
 			t.Run(command+"/"+name, func(t *testing.T) {
 				meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 					a.MustAddVault("usb")
+					if c.isApart {
+						a.Write("photos", map[string]string{"one": "not on nas-b"})
+					}
 					a.MustProtect(meshtest.HourlyTo("usb"))
+					time.Sleep(time.Second)
 					const want = "newest"
 					a.Write("photos", map[string]string{"one": want})
 					a.Trigger(c.ahead, false)
@@ -60,6 +66,7 @@ func TestLostDisk_RestoreSurvivesACrashAndAWrongClock(t *testing.T) {
 			t.Run(ahead+"/"+skew.String(), func(t *testing.T) {
 				meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 					a.MustAddVault("usb")
+					a.Write("photos", map[string]string{"one": "not on nas-b"})
 					a.MustProtect(meshtest.HourlyTo("usb"))
 					a.Write("photos", map[string]string{"one": "newest"})
 					a.Trigger(ahead, false)
@@ -85,6 +92,7 @@ func TestLostDisk_RestoreSurvivesACrashAndAWrongClock(t *testing.T) {
 func TestLostDisk_PendingFullRunDoesNotAcceptAnUnrelatedShare(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.MustAddVault("usb")
+		a.Write("photos", map[string]string{"one": "not on nas-b"})
 		a.MustProtect(meshtest.HourlyTo("usb"))
 		a.Write("photos", map[string]string{"one": "newest"})
 		a.Trigger("photos-usb", false)

@@ -158,7 +158,7 @@ func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task,
 	if found.Relation == binding.Unrelated {
 		return btrfs.Snapshot{}, &runs.ShareGoneError{Share: t.Share, Err: fs.ErrNotExist}
 	}
-	if err := svc.checkNotReverting(pool, found.Share); err != nil { // its newest snapshot may equal it
+	if err := svc.checkNotReverting(pool, found.Share); err != nil { // before any hook runs
 		return btrfs.Snapshot{}, err
 	}
 	if t, err = svc.bind(t, found); err != nil {
@@ -169,7 +169,13 @@ func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task,
 		return btrfs.Snapshot{}, err
 	}
 	defer done()
-	snap, err := svc.snapshotSince(ctx, pool, t, found.Share, since)
+	snap, _, err := svc.snapshotTree(ctx, pool, t, found.Share, func(snap btrfs.Snapshot) reuse {
+		isRecent := snap.Time.After(since) && !snap.Time.After(svc.Now())
+		if isRecent && snap.HeldBy(t.Name) && mayHaveTree(t, found.Share) { // the job of another part took it
+			return evenIfChanged
+		}
+		return ifUnchanged
+	})
 	if err != nil {
 		return snap, err
 	}
@@ -197,14 +203,14 @@ func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task stri
 // sendsBacklog reports whether the run sends a snapshot of the backlog.
 func (s *sending) sendsBacklog() bool { return catalog.InBacklog(s.snap, s.task.Name) }
 
-// sendsCurrentBacklog reports whether the run sends a snapshot of the backlog that still equals the share.
-func (s *sending) sendsCurrentBacklog() bool {
-	return s.sendsBacklog() && s.snap.ShareUUID == s.share.UUID && s.changed <= s.snap.OTransID
+// sendsCurrent reports whether the snapshot of the run still equalled the share when the run was decided.
+func (s *sending) sendsCurrent() bool {
+	return s.snap.ShareUUID == s.share.UUID && s.changed <= s.snap.OTransID
 }
 
 // followUp returns the request for the run that sends the current state after an older one, or zero.
 func (s *sending) followUp() time.Time {
-	if !s.sendsBacklog() || s.sendsCurrentBacklog() {
+	if !s.sendsBacklog() || s.sendsCurrent() {
 		return time.Time{}
 	}
 	if isInPolicySet(s.task) { // the members of a busy set would keep starting each other
@@ -254,7 +260,7 @@ func (s *sending) waitsBehind(snap, base btrfs.Snapshot) bool {
 // failBacklog updates a task after a run that did not succeed. With skip, the next run sends the current
 // state, because the snapshot may contain an unreadable or huge file that the share no longer has.
 func (s *sending) failBacklog(t *state.Task, skip bool) {
-	t.SkipBacklog = skip && s.sendsBacklog() && !s.sendsCurrentBacklog() && !t.SkipBacklog
+	t.SkipBacklog = skip && s.sendsBacklog() && !s.sendsCurrent() && !t.SkipBacklog
 	switch {
 	case t.SkipBacklog:
 		t.RunRequested = s.svc.Now()

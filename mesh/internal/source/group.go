@@ -14,24 +14,16 @@ import (
 	"btrmesh/stream/transfer"
 )
 
-// group is the runs of one share that start together. They use one snapshot, and targets that
+// group is the runs of one share that start together. Targets that
 // need the same send stream share it. It is safe for concurrent use.
 type group struct {
 	svc   *Service
-	turn  chan struct{}                // held by the run that takes the snapshot
-	taken map[btrfs.UUID]groupSnapshot // by share; guarded by turn
 	sends sync.WaitGroup
 
 	mu        sync.Mutex
 	awaited   map[*sending]bool // runs that may still subscribe to a stream
 	all       chan struct{}     // closed when awaited is empty
 	transfers map[streamKey]*multicast
-}
-
-// groupSnapshot is a snapshot that the runs of a group share.
-type groupSnapshot struct {
-	btrfs.Snapshot
-	asOf time.Time // it contains everything written before this time
 }
 
 // streamKey identifies a send stream. Streams with equal keys have the same bytes.
@@ -45,35 +37,8 @@ type streamKey struct {
 
 func newGroup(svc *Service) *group {
 	return &group{
-		svc: svc, turn: make(chan struct{}, 1), taken: map[btrfs.UUID]groupSnapshot{},
-		awaited: map[*sending]bool{}, all: make(chan struct{}), transfers: map[streamKey]*multicast{},
+		svc: svc, awaited: map[*sending]bool{}, all: make(chan struct{}), transfers: map[streamKey]*multicast{},
 	}
-}
-
-// snapshot returns the group's snapshot and makes the task of s hold it. It contains
-// everything written before the runs began.
-func (g *group) snapshot(ctx context.Context, s *sending) (btrfs.Snapshot, error) {
-	select {
-	case g.turn <- struct{}{}:
-		defer func() { <-g.turn }()
-	case <-ctx.Done():
-		return btrfs.Snapshot{}, context.Cause(ctx)
-	}
-	if taken, ok := g.taken[s.share.UUID]; ok {
-		err := s.pool.HoldSnapshot(ctx, taken.Snapshot, s.task.Name)
-		if err == nil {
-			s.asOf = taken.asOf
-			held := taken.Snapshot
-			held.Tasks = append(slices.Clone(held.Tasks), s.task.Name)
-			return held, nil
-		}
-		g.svc.Log.Info("cannot hold the group's snapshot; taking another", "task", s.task.Name, "snapshot", taken.Name, "err", err)
-	}
-	snap, err := s.take(ctx)
-	if err == nil {
-		g.taken[s.share.UUID] = groupSnapshot{snap, s.asOf}
-	}
-	return snap, err
 }
 
 // ready stops the group from waiting for s, which has subscribed to a stream or never will. It

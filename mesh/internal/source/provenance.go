@@ -161,46 +161,55 @@ func (s *sending) isRecordOutdated(ctx context.Context) (bool, error) {
 	if len(own) == 0 || len(s.share.Nested) == 0 || lifecycle.PhaseOf(s.task) != task.Active {
 		return false, nil
 	}
-	parts, err := s.svc.partsOf(ctx, s.pool, s.share)
-	if err != nil {
-		return false, err
-	}
-	parts = slices.DeleteFunc(parts, func(part livePart) bool { return part.Excluded })
 	recorded, err := s.svc.Catalog.In(s.pool).ProvenanceOf(own[len(own)-1])
 	if err != nil {
 		return false, err
 	}
-	if !recorded.ListsParts {
-		hasTooManyToList := recorded.Version != 0
-		return !hasTooManyToList && len(parts) > 0, nil
+	if same, err := s.svc.listsPresentParts(ctx, s.pool, s.share, recorded); err != nil || !same {
+		return true, err
 	}
-	isSame := func(then model.Part, now livePart) bool { return then.Path == now.Path && then.Share == now.Share }
-	if !slices.EqualFunc(recorded.RequiredParts(), parts, isSame) {
-		return true, nil
-	}
-	return s.wouldAddPart(recorded)
+	return s.wouldAddPart(ctx, recorded)
 }
 
-// wouldAddPart reports whether a new snapshot would have a part, at any depth, that the recorded one lacks.
-func (s *sending) wouldAddPart(recorded model.Provenance) (bool, error) {
+// listsPresentParts reports whether a record requires the same parts as that of a new snapshot would.
+func (svc *Service) listsPresentParts(ctx context.Context, pool *pools.Pool, share btrfs.Share, recorded model.Provenance) (bool, error) {
+	hasTooManyToList := !recorded.ListsParts && recorded.Version != 0
+	if len(share.Nested) == 0 || hasTooManyToList {
+		return true, nil
+	}
+	parts, err := svc.partsOf(ctx, pool, share)
+	if err != nil {
+		return false, err
+	}
+	parts = slices.DeleteFunc(parts, func(part livePart) bool { return part.Excluded })
+	isSame := func(then model.Part, now livePart) bool { return then.Path == now.Path && then.Share == now.Share }
+	return slices.EqualFunc(recorded.RequiredParts(), parts, isSame), nil
+}
+
+// wouldAddPart reports whether a new snapshot would bring the target a part, at any depth, that the recorded one does not.
+func (s *sending) wouldAddPart(ctx context.Context, recorded model.Provenance) (bool, error) {
 	tasks, err := state.Read(s.svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return false, fmt.Errorf("read tasks: %w", err)
 	}
-	wouldBeTaken := map[btrfs.UUID]bool{} // by share
+	senders := map[btrfs.UUID]state.Task{} // by share
 	for _, t := range tasks {
 		if t.Failures == 0 && takesTogether(s.task, s.share.Name, t) {
-			wouldBeTaken[t.ShareUUID] = true
+			senders[t.ShareUUID] = t
 		}
 	}
 	for pending := recorded.RequiredParts(); len(pending) > 0; pending = pending[1:] {
 		part := pending[0]
-		if part.Snapshot.IsZero() && wouldBeTaken[part.Share] {
+		sender, hasSender := senders[part.Share]
+		if part.Snapshot.IsZero() && hasSender {
 			return true, nil
 		}
 		i := slices.IndexFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.Origin == part.Snapshot })
 		if i < 0 {
 			continue
+		}
+		if hasSender && s.hasMissed(ctx, sender, s.here[i]) {
+			return true, nil
 		}
 		inner, err := s.svc.Catalog.In(s.pool).ProvenanceOf(s.here[i])
 		if err != nil {
@@ -211,9 +220,18 @@ func (s *sending) wouldAddPart(recorded model.Provenance) (bool, error) {
 	return false, nil
 }
 
+// hasMissed reports whether t will never send snap, which was taken for another place and is no longer current.
+func (s *sending) hasMissed(ctx context.Context, t state.Task, snap btrfs.Snapshot) bool {
+	if snap.HeldBy(t.Name) || catalog.InBacklog(snap, t.Name) || snap.Origin == t.Base {
+		return false
+	}
+	share, err := s.pool.ShareByUUID(ctx, t.ShareUUID) // the run of t reports a failure
+	return err == nil && !isUnchanged(ctx, s.pool, []*btrfs.SnapshotJob{{Share: share, Snapshot: snap}})
+}
+
 // provenance returns the record that travels with the snapshot of the run.
 func (s *sending) provenance(ctx context.Context) (model.Provenance, error) {
-	done, err := s.svc.setTurns.Take(ctx, s.pool.UUID) // see takeAndRecord
+	done, err := s.svc.poolTurns.Take(ctx, s.pool.UUID) // see take
 	if err != nil {
 		return model.Provenance{}, err
 	}

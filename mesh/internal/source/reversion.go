@@ -42,25 +42,29 @@ type Subvolume struct {
 // Save takes one snapshot of each subvolume, even during a reversion, and adds them to no backlog. It calls
 // keep with the snapshots before any other can be taken in the pool. Retention deletes them unless keep pins
 // or sends them.
-func (svc *Service) Save(ctx context.Context, pool *pools.Pool, tree []Subvolume, keep func([]btrfs.Snapshot) error) error {
-	members := make([]setMember, len(tree))
-	jobs := make([]*btrfs.SnapshotJob, len(tree))
-	for i, s := range tree {
+func (svc *Service) Save(ctx context.Context, pool *pools.Pool, subvolumes []Subvolume, keep func([]btrfs.Snapshot) error) error {
+	tr := make(tree, len(subvolumes))
+	for i, s := range subvolumes {
 		done, err := svc.holdTurn(ctx, s.Task.Name)
 		if err != nil {
 			return err
 		}
 		defer done()
-		members[i] = setMember{share: s.Share, tasks: []state.Task{s.Task}}
-		jobs[i] = &btrfs.SnapshotJob{Share: s.Share, Task: s.Task.Name}
+		tr[i] = member{share: s.Share, tasks: []state.Task{s.Task}}
 	}
-	return svc.betweenHooks(ctx, tree[0].Task, tree[0].Share, func() error {
-		done, err := svc.setTurns.Take(ctx, pool.UUID)
+	done, err := svc.takeTurns(ctx, tr.shares()...)
+	if err != nil {
+		return err
+	}
+	defer done()
+	return svc.betweenHooks(ctx, tr[0].tasks[0], tr[0].share, func() error {
+		done, err := svc.poolTurns.Take(ctx, pool.UUID)
 		if err != nil {
 			return err
 		}
 		defer done()
-		if err := svc.takeTogether(ctx, pool, members, jobs); err != nil {
+		jobs, err := svc.take(ctx, pool, tr, func(t state.Task) string { return t.Name })
+		if err != nil {
 			return err
 		}
 		var snapshots []btrfs.Snapshot

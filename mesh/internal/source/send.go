@@ -200,7 +200,7 @@ func (s *sending) refuse(ctx context.Context, d plan.Decision) error {
 }
 
 // snapshot finds or takes the snapshot to send, and makes the task hold it and its parent.
-func (s *sending) snapshot(ctx context.Context, d plan.Decision) error {
+func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 	for _, snap := range []btrfs.Snapshot{s.known(d.Parent), s.known(d.Snapshot)} {
 		if snap.ID == 0 || snap.Foreign || snap.HeldBy(s.task.Name) {
 			continue
@@ -211,19 +211,20 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) error {
 	}
 	s.snap = s.known(d.Snapshot)
 	if !d.Snapshot.IsZero() {
-		if s.snap.ID != 0 && !s.sendsCurrentBacklog() { // an existing snapshot lacks later changes
+		if s.snap.ID != 0 && !s.sendsCurrent() { // an existing snapshot lacks later changes
 			s.asOf = s.snap.Time
 		}
 		return nil
 	}
-	inSet, err := s.svc.isInSet(s.task, s.share)
-	if err != nil {
+	if s.isForwarding() {
+		s.snap, err = s.holdForwarded(ctx)
 		return err
 	}
-	if inSet && !s.task.SkipBacklog && !s.task.FullRequested {
-		s.snap, err = s.takeWithSet(ctx)
-	} else {
-		s.snap, err = s.group.snapshot(ctx, s)
-	}
+	s.snap, s.asOf, err = s.svc.snapshotTree(ctx, s.pool, s.task, s.share, func(snap btrfs.Snapshot) reuse {
+		return runDemand{
+			task: s.task, onTarget: s.have.Snapshots, isDamaged: s.isReplicaDamaged(), parent: s.known(d.Parent), seen: s.here,
+			started: s.run.Stored().Started, now: s.svc.Now(),
+		}.judge(snap)
+	})
 	return err
 }

@@ -118,8 +118,10 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
 		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, CloneSource: s.cloneFrom.Origin, Provenance: provenance,
 	}
-	if (s.isForwarding() && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
+	if s.isForwarding() && d.Action != plan.Resume {
 		begin.AsOf = s.svc.Now()
+	} else if s.asOf.After(s.snap.Time) { // it was taken for another place, or has waited
+		begin.AsOf = s.asOf
 	}
 	err = s.out.Begin(ctx, begin)
 	if err != nil {

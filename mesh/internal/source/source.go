@@ -1,5 +1,8 @@
 // Package source is the sending side of replication. A run asks the target what it
 // holds, lets plan.Next decide, sends a snapshot, and prunes the local ones.
+//
+// A share is a tree of parts. It is snapshotted once for all places, and an unchanged share gets no new
+// restore point; see snapshotTree.
 package source
 
 import (
@@ -63,9 +66,9 @@ type Deps struct {
 type Service struct {
 	Deps
 
-	hookTurns turns.Set // by share
-	setTurns  turns.Set // by set
-	holdTurns turns.Set // by task; see holdTurn
+	shareTurns turns.Set // see takeTurns
+	poolTurns  turns.Set // see take
+	holdTurns  turns.Set // by task; see holdTurn
 
 	firstCopies firstCopies
 }

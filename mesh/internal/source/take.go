@@ -11,72 +11,164 @@ import (
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/protocol"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
 
-// take takes a snapshot for the run.
-func (s *sending) take(ctx context.Context) (snap btrfs.Snapshot, err error) {
-	err = s.svc.betweenHooks(ctx, s.task, s.share, func() error {
-		s.asOf = s.svc.Now()
-		if s.isForwarding() {
-			snap, err = s.svc.Catalog.In(s.pool).HoldCopy(ctx, s.received, s.task.Name)
-		} else {
-			snap, err = s.svc.takeAlone(ctx, s.pool, s.task, s.share)
-		}
-		return err
-	})
-	return snap, err
-}
-
-// takeAlone takes and records a snapshot of one subvolume.
-func (svc *Service) takeAlone(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) (btrfs.Snapshot, error) {
-	done, err := svc.setTurns.Take(ctx, pool.UUID)
+// snapshotTree returns a snapshot of share that t holds, and that has every write before asOf. The other tasks of
+// the tree get theirs too. It takes new snapshots only if no existing ones meet the demand, whichever place those
+// were taken for.
+func (svc *Service) snapshotTree(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, wants demand,
+) (snap btrfs.Snapshot, asOf time.Time, err error) {
+	tr, err := svc.treeOf(ctx, pool, t, share)
 	if err != nil {
-		return btrfs.Snapshot{}, err
+		return snap, asOf, err
+	}
+	done, err := svc.takeTurns(ctx, tr.shares()...)
+	if err != nil {
+		return snap, asOf, err
 	}
 	defer done()
-	if err := svc.checkNotReverting(pool, share); err != nil {
-		return btrfs.Snapshot{}, err
-	}
-	snap, err := pool.Snapshot(ctx, share, t.Name, svc.Now())
+	own := tr.index(share.UUID)
+	jobs, asOf, err := svc.findReusable(ctx, pool, tr, own, wants)
 	if err != nil {
-		return btrfs.Snapshot{}, err
+		return snap, asOf, err
 	}
-	svc.record(context.WithoutCancel(ctx), pool, t, share, snap, nil)
-	return snap, nil
+	if jobs != nil {
+		err := svc.distribute(ctx, pool, tr, jobs)
+		if err == nil {
+			return jobs[own].Snapshot, asOf, nil
+		}
+		svc.Log.Info("cannot hold an existing snapshot; taking another", "task", t.Name, "err", err) // it may just have been pruned
+	}
+	err = svc.betweenHooks(ctx, tr[0].tasks[0], tr[0].share, func() error {
+		asOf = svc.Now()
+		done, err := svc.poolTurns.Take(ctx, pool.UUID)
+		if err != nil {
+			return err
+		}
+		defer done()
+		if err := svc.checkNotReverting(pool, tr.shares()...); err != nil {
+			return err
+		}
+		jobs, err = svc.take(ctx, pool, tr, tr.firstHolder)
+		return err
+	})
+	if err != nil {
+		return snap, asOf, err
+	}
+	_ = svc.distribute(ctx, pool, tr, jobs) // a member that fails reports that in its own run
+	return jobs[own].Snapshot, asOf, jobs[own].Err
 }
 
-// snapshotSince returns a snapshot of share and its nested subvolumes that t holds, and that has everything
-// written before since.
-func (svc *Service) snapshotSince(
-	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, since time.Time,
-) (btrfs.Snapshot, error) {
-	inSet, err := svc.isInSet(t, share)
+// take takes and records a snapshot of each member. The caller must have the turn of the pool, because runs can
+// see a snapshot before it has its record.
+func (svc *Service) take(ctx context.Context, pool *pools.Pool, tr tree, holder func(state.Task) string) ([]*btrfs.SnapshotJob, error) {
+	jobs := make([]*btrfs.SnapshotJob, len(tr))
+	for i, m := range tr {
+		jobs[i] = &btrfs.SnapshotJob{Share: m.share, Task: holder(m.tasks[0])}
+	}
+	if len(jobs) == 1 { // SnapshotAll is optional
+		jobs[0].Snapshot, jobs[0].Err = pool.Snapshot(ctx, jobs[0].Share, jobs[0].Task, svc.Now())
+	} else if err := pool.SnapshotAll(ctx, jobs, svc.Now()); err != nil {
+		return nil, err
+	}
+	taken := originsByShare(jobs)
+	for i, job := range jobs {
+		if job.Err == nil {
+			svc.record(context.WithoutCancel(ctx), pool, tr[i].tasks[0], job.Share, job.Snapshot, taken)
+		}
+	}
+	return jobs, nil
+}
+
+func originsByShare(jobs []*btrfs.SnapshotJob) map[btrfs.UUID]btrfs.UUID {
+	origins := map[btrfs.UUID]btrfs.UUID{}
+	for _, job := range jobs {
+		origins[job.Share.UUID] = job.Snapshot.Origin
+	}
+	return origins
+}
+
+// hasOneTask reports whether no other task depends on the snapshot, which then need not join a backlog.
+func (tr tree) hasOneTask() bool { return len(tr) == 1 && len(tr[0].tasks) == 1 }
+
+// firstHolder returns the first hold that t gets on its snapshot.
+func (tr tree) firstHolder(t state.Task) string {
+	if t.LocalOnly || tr.hasOneTask() {
+		return t.Name
+	}
+	return catalog.BacklogHolder(t.Name)
+}
+
+// distribute gives the tasks of a tree the snapshots that they do not hold yet. It stores each failure in its
+// job, and returns them all.
+func (svc *Service) distribute(ctx context.Context, pool *pools.Pool, tr tree, jobs []*btrfs.SnapshotJob) (err error) {
+	ctx = context.WithoutCancel(ctx)
+	for i, job := range slices.Backward(jobs) { // parts first, so that they are sent first
+		for _, t := range tr[i].tasks {
+			switch {
+			case job.Err != nil, job.Snapshot.HeldBy(t.Name):
+				continue
+			case tr.hasOneTask(), job.Snapshot.Origin == t.Base:
+				job.Err = pool.HoldSnapshot(ctx, job.Snapshot, t.Name)
+			default:
+				job.Err = svc.enqueue(ctx, pool, job.Snapshot, t)
+			}
+			job.Snapshot.Tasks = slices.Concat(job.Snapshot.Tasks, []string{t.Name, tr.firstHolder(t)})
+		}
+		err = errors.Join(err, job.Err)
+	}
+	return err
+}
+
+// enqueue adds a snapshot to the backlog of t, and starts t if it is able to send.
+func (svc *Service) enqueue(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, t state.Task) error {
+	if err := catalog.Enqueue(ctx, pool, snap, t); err != nil {
+		return err
+	}
+	defer svc.WakeUp()
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(t.Name, func(t *state.Task) {
+			if t.Failures == 0 && t.RunRequested.Before(snap.Time) {
+				t.RunRequested = snap.Time // sending this snapshot fulfils the request
+			}
+		})
+	})
+}
+
+// holdForwarded returns the task's own copy of the received snapshot. Relays use the same one, so that they can
+// share a stream.
+func (s *sending) holdForwarded(ctx context.Context) (snap btrfs.Snapshot, err error) {
+	done, err := s.svc.takeTurns(ctx, s.share)
 	if err != nil {
-		return btrfs.Snapshot{}, err
+		return snap, err
 	}
-	if !inSet {
-		return svc.currentSnapshot(ctx, pool, t, share)
+	defer done()
+	copies, err := s.pool.SnapshotsOf(ctx, s.share.UUID)
+	if err != nil {
+		return snap, err
 	}
-	snap, _, err := svc.snapshotSet(ctx, pool, t, func(newest btrfs.Snapshot) bool {
-		isRecent := newest.Time.After(since) && !newest.Time.After(svc.Now())
-		return isRecent || svc.isSetUnchanged(ctx, pool, t, newest.Name)
+	for _, held := range copies {
+		mayShare := !s.isRestore() && !needsNewSnapshot(s.task) && isAsTaken(ctx, s.pool, held)
+		if mayShare && s.pool.HoldSnapshot(ctx, held, s.task.Name) == nil { // another task may just have pruned it
+			held.Tasks = []string{s.task.Name}
+			return held, nil
+		}
+	}
+	err = s.svc.betweenHooks(ctx, s.task, s.share, func() error {
+		snap, err = s.svc.Catalog.In(s.pool).HoldCopy(ctx, s.received, s.task.Name)
+		return err
 	})
 	return snap, err
 }
 
 // betweenHooks calls take between the operator's snapshot hooks. The after-snapshot hooks run even on
-// failure, to undo the work of the earlier ones. Calls for one share take turns.
+// failure, to undo the work of the earlier ones. The caller must have the turn of the share.
 func (svc *Service) betweenHooks(ctx context.Context, t state.Task, share btrfs.Share, take func() error) error {
-	done, err := svc.hookTurns.Take(ctx, share.UUID)
-	if err != nil {
-		return err
-	}
-	defer done()
 	facts := map[string]string{"share": t.Share, "pool": t.PoolName, "path": share.Path, "task": t.Name}
 	defer func() {
 		if err := svc.Hooks.Run(context.WithoutCancel(ctx), hook.AfterSnapshot, facts); err != nil {
@@ -89,41 +181,11 @@ func (svc *Service) betweenHooks(ctx context.Context, t state.Task, share btrfs.
 	return take()
 }
 
-// currentSnapshot returns a snapshot that equals share and makes t hold it. It takes one unless the newest
-// is still current.
-func (svc *Service) currentSnapshot(
-	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share,
-) (snap btrfs.Snapshot, err error) {
-	changed, err := pool.Generation(ctx, share)
-	if err != nil {
-		return snap, err
-	}
-	all, err := pool.Snapshots.Snapshots(ctx)
-	if err != nil {
-		return snap, err
-	}
-	current := seq.Filter(all, func(s btrfs.Snapshot) bool { return s.ShareUUID == share.UUID && changed <= s.OTransID })
-	for _, candidate := range slices.Concat(catalog.HeldBy(current, t.Name), current) {
-		unmodified, err := pool.IsAsTaken(ctx, candidate)
-		if err != nil || !unmodified {
-			continue // another task may just have deleted it
-		}
-		if candidate.HeldBy(t.Name) || pool.HoldSnapshot(ctx, candidate, t.Name) == nil {
-			return candidate, nil
-		}
-	}
-	err = svc.betweenHooks(ctx, t, share, func() error {
-		snap, err = svc.takeAlone(ctx, pool, t, share)
-		return err
-	})
-	return snap, err
-}
-
 // snapshotOnly is the run of a task without a target.
 func (s *sending) snapshotOnly(ctx context.Context) (err error) {
 	s.group.ready(s)
-	s.asOf = s.svc.Now()
-	if s.snap, err = s.svc.snapshotSince(ctx, s.pool, s.task, s.share, s.svc.Now()); err != nil {
+	anyCurrent := func(btrfs.Snapshot) reuse { return ifUnchanged }
+	if s.snap, s.asOf, err = s.svc.snapshotTree(ctx, s.pool, s.task, s.share, anyCurrent); err != nil {
 		return err
 	}
 	kind := protocol.KindOf(s.task.Base)

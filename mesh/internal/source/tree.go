@@ -1,0 +1,125 @@
+package source
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// A share is snapshotted together with the subvolumes nested in it that have a task to the same place. The
+// snapshots have one name, join the backlog of each task, and are recorded as each other's parts.
+//
+// In a set that a policy made, any member starts this for all of them. A task made by hand starts it only
+// for the subvolumes inside its share, so that a frequent inner task does not change the outer schedule.
+
+// member is one subvolume of a tree, with the tasks that get its snapshot.
+type member struct {
+	share btrfs.Share
+	tasks []state.Task
+}
+
+// tree is the subvolumes that are snapshotted together, outermost first. It is never empty.
+type tree []member
+
+// index returns the position of a subvolume, or -1.
+func (tr tree) index(share btrfs.UUID) int {
+	return slices.IndexFunc(tr, func(m member) bool { return m.share.UUID == share })
+}
+
+func (tr tree) shares() []btrfs.Share {
+	shares := make([]btrfs.Share, len(tr))
+	for i, m := range tr {
+		shares[i] = m.share
+	}
+	return shares
+}
+
+// isInPolicySet reports whether a policy makes t take its snapshots together with other shares.
+func isInPolicySet(t state.Task) bool { return !t.Set.IsZero() && lifecycle.PhaseOf(t) == task.Active }
+
+// takesTogether reports whether a snapshot for t, whose share has the given name, is also one for other.
+func takesTogether(t state.Task, share string, other state.Task) bool {
+	isActive := func(t state.Task) bool { return lifecycle.PhaseOf(t) == task.Active && lifecycle.KindOf(t).OfShare() }
+	if !isActive(t) || !isActive(other) || other.Pool != t.Pool {
+		return false
+	}
+	samePolicySet := !t.Set.IsZero() && other.Set == t.Set && other.Policy == t.Policy
+	samePlace := other.Target == t.Target && other.TargetPool == t.TargetPool
+	// A task learns of a rename only at its next run.
+	isInside := slices.ContainsFunc([]string{share, t.PreviousName}, func(name string) bool {
+		return strings.HasPrefix(other.Share, name+"/")
+	})
+	return samePolicySet || (samePlace && isInside)
+}
+
+// treeOf returns the tree that t snapshots, given its share. It omits the subvolumes that are gone, whose own
+// runs report that.
+func (svc *Service) treeOf(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) (tree, error) {
+	tr := tree{{share: share, tasks: []state.Task{t}}}
+	if !mayHaveTree(t, share) {
+		return tr, nil
+	}
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	for _, other := range tasks {
+		if other.Name == t.Name || !takesTogether(t, share.Name, other) {
+			continue
+		}
+		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), other)
+		if err != nil || found.Relation == binding.Unrelated {
+			continue
+		}
+		isInside := strings.HasPrefix(found.Share.Name, share.Name+"/")
+		if !isInside && (t.Set.IsZero() || other.Set != t.Set) {
+			continue // it was moved out
+		}
+		if other, err = svc.bind(other, found); err != nil {
+			return nil, err
+		}
+		i := tr.index(found.Share.UUID)
+		if i < 0 {
+			i = len(tr)
+			tr = append(tr, member{share: found.Share})
+		}
+		tr[i].tasks = append(tr[i].tasks, other)
+	}
+	slices.SortFunc(tr, func(a, b member) int { return cmp.Compare(a.share.Name, b.share.Name) })
+	return tr, nil
+}
+
+// mayHaveTree reports false if t certainly snapshots only its own subvolume.
+func mayHaveTree(t state.Task, share btrfs.Share) bool {
+	return isInPolicySet(t) || len(share.Nested) > 0
+}
+
+// takeTurns keeps others from snapshotting the shares, or running their hooks, until done is called.
+func (svc *Service) takeTurns(ctx context.Context, shares ...btrfs.Share) (done func(), err error) {
+	var taken []func()
+	done = func() {
+		for _, end := range taken {
+			end()
+		}
+	}
+	slices.SortFunc(shares, func(a, b btrfs.Share) int { return bytes.Compare(a.UUID[:], b.UUID[:]) }) // trees overlap
+	for _, share := range slices.CompactFunc(shares, func(a, b btrfs.Share) bool { return a.UUID == b.UUID }) {
+		end, err := svc.shareTurns.Take(ctx, share.UUID)
+		if err != nil {
+			done()
+			return nil, err
+		}
+		taken = append(taken, end)
+	}
+	return done, nil
+}
