@@ -278,6 +278,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.services.Operations.Run, n.services.Offsite.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL, n.gateways.Run,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
+		n.periodic(policy.Interval, "relays", n.services.Tasks.FollowParts),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),
 		n.periodic(hosting.ExpireInterval, "guests", n.services.Hosting.Expire),

@@ -64,6 +64,10 @@ type Task struct {
 	// ReceivedFrom is the original source if the task relays a replica. Share then has the form
 	// SHARE@SOURCE.
 	ReceivedFrom certs.ID `cbor:"33,keyasint,omitzero"`
+	// RelaysParts makes a relay maintain tasks for the parts of its replica. Relays of earlier releases do not.
+	RelaysParts bool `cbor:"190,keyasint,omitzero"`
+	// RelayedWith is the Received name of the relay that maintains this task, until the owner changes the task.
+	RelayedWith string `cbor:"191,keyasint,omitzero"`
 
 	// Lineage is the subvolume that the share descends from through rollbacks and
 	// failbacks. Zero means ShareUUID. The target prunes only within one lineage.

@@ -88,6 +88,9 @@ func addedLines(c control.TaskChange) []string {
 		fmt.Sprintf("✓ task %s %s: %s → %s %s. %s",
 			t.Name, addedOrResumed(c.Resumed), t.Share, say.Destination(t), say.Schedule(t.TaskSettings), first),
 	}
+	for _, part := range c.Nested {
+		lines = append(lines, fmt.Sprintf("  Task %s relays the nested subvolume %s.", part.Name, part.Share))
+	}
 	if c.Base != "" {
 		lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.", c.Base, t.Target))
 	}

@@ -28,6 +28,11 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	if err != nil {
 		return err
 	}
+	if !req.DryRun {
+		if err := a.svc.Tasks.FollowParts(ctx); err != nil {
+			return err
+		}
+	}
 	all, err := state.Read(a.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return err
@@ -113,7 +118,10 @@ func (s syncScope) has(pool, share string) bool {
 	return len(s) == 0 || slices.ContainsFunc(s, func(r syncRoot) bool { return r.contains(pool, share) })
 }
 
-func (s syncScope) hasTask(t state.Task) bool { return s.has(t.PoolName, t.Share) }
+func (s syncScope) hasTask(t state.Task) bool {
+	relay := t.RelayedWith + strings.TrimPrefix(t.Share, t.Received())
+	return s.has(t.PoolName, t.Share) || (t.RelayedWith != "" && s.has(t.PoolName, relay))
+}
 
 // checkProtected fails if there is nothing to run, or if a named share has no enabled task and will get none.
 func (s syncScope) checkProtected(selected []state.Task, planned []control.SyncCopy) error {

@@ -70,6 +70,9 @@ func (a *API) addTask(
 	change := control.TaskChange{
 		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings, Resumed: added.Resumed,
 	}
+	for _, part := range added.Parts {
+		change.Nested = append(change.Nested, a.svc.View.Task(part))
+	}
 	if req.LocalOnly {
 		change.Warnings = append(change.Warnings, "local snapshots are lost with their disk; they are not a backup")
 	}

@@ -173,7 +173,7 @@ type TaskChange struct {
 	Base      string `json:"base,omitempty"` // another tool's snapshot that a new task uses as its first parent
 	// Resumed is set if an added task continues a stopped one, as after a failback.
 	Resumed bool `json:"resumed,omitempty"`
-	// Nested lists the tasks of nested subvolumes that a handover or takeback includes.
+	// Nested lists the tasks of nested subvolumes that a handover, takeback or new relay includes.
 	Nested []Task `json:"nested,omitempty"`
 	// Prunes is set if an edit reduces retention.
 	Prunes *Pruning `json:"prunes,omitempty"`

@@ -5,6 +5,7 @@ package drills
 import (
 	"regexp"
 	"slices"
+	"strings"
 )
 
 var setupScripts = map[setup]func(*drill){
@@ -103,10 +104,10 @@ func (d *drill) protectToVault() {
 	d.source.mustRun("sync")
 }
 
-// relayNewReplicas adds one task for each new replica, because the manual has no policy for relays.
+// relayNewReplicas adds one task for each new share, because the manual has no policy for relays. It takes the parts along.
 func (d *drill) relayNewReplicas(end *place) {
 	for _, r := range d.target().replicas() {
-		if !slices.Contains(d.relayed, r.Share) {
+		if !strings.Contains(r.Share, "/") && !slices.Contains(d.relayed, r.Share) {
 			d.relayed = append(d.relayed, r.Share)
 			d.do(d.target(), "task", "add", r.Address, "--to", end.host.name, "--pool", "tank", "--every", "5m")
 		}

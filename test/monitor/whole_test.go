@@ -33,12 +33,26 @@ func TestWhole_RelayCountsOnlyWithItsParts(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		_, err := c.AllowPool(c.Ctx(), control.AllowPool{Pool: "tank", Appliance: b.Name})
 		c.Check(err)
-		b.Add("photos@nas-a", c, 60)
+		b.AddReleasedRelay("photos@nas-a", c, 60)
 		time.Sleep(2 * time.Minute)
 		a.WantShare("photos", "safe", 1)
+		b.WantFirstHint("sudo btrmesh task add photos/raw@nas-a --to nas-c --pool tank --every 1m")
 		b.Add("photos/raw@nas-a", c, 60)
 		time.Sleep(2 * time.Minute)
 		a.WantShare("photos", "safe", 2)
+		b.WantCondition("replica.incomplete", false)
+	})
+}
+
+func TestWhole_SecondPlaceWithoutAPartIsReported(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
+		a.AddAll("photos", []*meshtest.Member{b, c}, 60)
+		a.Add("photos/raw", b, 60)
+		time.Sleep(2 * time.Minute)
+		a.WantFirstHint("sudo btrmesh task add tank:photos/raw --to nas-c --pool tank --every 1m")
+		a.Add("photos/raw", c, 60)
+		time.Sleep(2 * time.Minute)
+		a.WantCondition("replica.incomplete", false)
 	})
 }
 

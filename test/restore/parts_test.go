@@ -79,8 +79,8 @@ func TestFile_FollowsAPathOutOfItsSubvolume(t *testing.T) {
 
 func TestPromote_NamesPartThatWasNotRelayed(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, _, b, c *meshtest.Member) {
-		b.Add("photos@nas-a", c, 300)
-		b.Add("photos/raw@nas-a", c, 300)
+		b.AddReleasedRelay("photos@nas-a", c, 300)
+		b.AddReleasedRelay("photos/raw@nas-a", c, 300)
 		time.Sleep(time.Minute)
 		req := control.PromoteReplica{Replica: "photos@nas-a@nas-b", As: "photos"}
 		_, err := c.PromoteReplica(c.Ctx(), req)

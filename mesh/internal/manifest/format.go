@@ -46,7 +46,8 @@ func Format(
 		d.policy(p, nameOf)
 	}
 	for _, t := range tasks {
-		if t.Policy == "" && !t.Unconfirmed && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
+		isOwners := t.Policy == "" && t.RelayedWith == ""
+		if isOwners && !t.Unconfirmed && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
 			d.task(t, nameOf)
 		}
 	}

@@ -165,7 +165,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
-	list = slices.Concat(list, svc.overdueDisks(r.Disks, svc.Now()), svc.allDisksAway(inv, r.Shares))
+	list = slices.Concat(list, svc.overdueDisks(r.Disks, svc.Now()), svc.allDisksAway(inv, r.Shares), svc.unsentParts(inv, r.Shares))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())

@@ -218,7 +218,10 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 	}
 	if s.isForwarding() {
 		s.snap, err = s.holdForwarded(ctx)
-		return err
+		if err != nil {
+			return err
+		}
+		return s.startFollowers()
 	}
 	s.snap, s.asOf, err = s.svc.snapshotTree(ctx, s.pool, s.task, s.share, func(snap btrfs.Snapshot) reuse {
 		return runDemand{

@@ -123,3 +123,27 @@ func (svc *Service) takeTurns(ctx context.Context, shares ...btrfs.Share) (done 
 	}
 	return done, nil
 }
+
+// startFollowers requests the runs that relay the parts of a snapshot, before newer ones arrive.
+func (s *sending) startFollowers() error {
+	if !s.task.RelaysParts || s.task.Failures > 0 {
+		return nil
+	}
+	defer s.svc.WakeUp()
+	return s.svc.Store.Update(func(tx *state.Tx) error {
+		tasks, err := tx.Tasks()
+		if err != nil {
+			return fmt.Errorf("read tasks: %w", err)
+		}
+		for _, t := range tasks {
+			if !lifecycle.Follows(s.task, t) || !t.Enabled || t.Failures > 0 || !t.RunRequested.IsZero() {
+				continue
+			}
+			t.RunRequested = s.run.Stored().Started
+			if err := tx.PutTask(t); err != nil {
+				return fmt.Errorf("request a run of %s: %w", t.Name, err)
+			}
+		}
+		return nil
+	})
+}

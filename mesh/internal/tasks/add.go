@@ -48,6 +48,7 @@ type Added struct {
 	First       runs.Preview  // zero unless a dry run, the request or another tool's snapshots called for it
 	ForeignBase bool          // First builds on a snapshot that another tool has replicated
 	Resumed     bool          // Task continues an earlier one, with its name and history
+	Parts       []state.Task  // of a relay; none in a dry run
 	Warnings    []string      // of package btrfs, about the share; none in a dry run
 }
 
@@ -81,6 +82,13 @@ type newTask struct {
 
 // Add adds a task after checking that the target answers and grants the pool.
 func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Added, error) {
+	if !of.From.IsZero() {
+		return svc.addRelay(ctx, req, of, dry)
+	}
+	return svc.add(ctx, req, of, dry)
+}
+
+func (svc *Service) add(ctx context.Context, req Request, of Ends, dry bool) (Added, error) {
 	// Ending ctx closes the pool, so a disconnecting caller must not end it. Every step has a
 	// timeout.
 	ctx, done := context.WithCancel(context.WithoutCancel(ctx))
@@ -88,6 +96,13 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	nt, err := svc.prepareTask(ctx, req, of, dry)
 	if err != nil {
 		return Added{}, err
+	}
+	follower, isFollowed, err := svc.followerFor(nt.Task)
+	if err != nil {
+		return Added{}, err
+	}
+	if isFollowed {
+		return svc.adoptFollower(ctx, follower, nt, of, dry)
 	}
 	if of.Batch != nil && req.Name == "" && !dry { // there is neither a preview nor a name to free
 		return svc.addPrepared(ctx, nt, of, Added{TargetPool: nt.remote})
@@ -233,7 +248,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
 		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere,
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
-		ReceivedFrom: of.From, Enabled: true, Created: svc.Now(), NextRun: 1, LocalDays: true,
+		ReceivedFrom: of.From, RelaysParts: !of.From.IsZero(), Enabled: true, Created: svc.Now(), NextRun: 1, LocalDays: true,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req, of); err != nil {
 		return nt, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -36,6 +37,12 @@ func (svc *Service) Run(ctx context.Context, t state.Task, full bool) ([]RunRequ
 
 // nestedTasks returns the enabled tasks of the subvolumes that are inside the share of t.
 func (svc *Service) nestedTasks(ctx context.Context, t state.Task) ([]state.Task, error) {
+	if lifecycle.KindOf(t) == lifecycle.Relay {
+		if err := svc.FollowParts(ctx); err != nil {
+			return nil, err
+		}
+		return svc.relayedParts(ctx, t)
+	}
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)

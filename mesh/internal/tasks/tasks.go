@@ -62,6 +62,7 @@ type Deps struct {
 type Service struct {
 	Deps
 
+	relays    turns.Set // makes relays and their followers be added one at a time
 	handovers turns.Set // keeps a handover from beginning while shares are being made writable
 }
 
@@ -83,8 +84,14 @@ func (svc *Service) modify(name string, dry bool, change func(*state.Tx, *state.
 		if done.Task, err = tx.NamedTask(name); err != nil {
 			return err
 		}
+		old := done.Task
 		if done.Unchanged, err = change(tx, &done.Task); err != nil {
 			return err
+		}
+		if !done.Unchanged {
+			if err := svc.passOn(tx, old, &done.Task); err != nil {
+				return err
+			}
 		}
 		return tx.PutTask(done.Task)
 	})
@@ -156,7 +163,7 @@ func (svc *Service) Edit(ctx context.Context, t state.Task, patch task.Patch, dr
 	if err != nil {
 		return Edited{}, err
 	}
-	prunes, err := svc.pruning(ctx, snapshots.Edit{Task: t, Settings: settings})
+	prunes, err := svc.pruningWithFollowers(ctx, t, settings)
 	if err != nil {
 		return Edited{}, err
 	}
@@ -212,6 +219,9 @@ func (svc *Service) Disable(name string, cancel, dry bool) (Change, error) {
 	change, err := svc.setEnabled(name, dry, lifecycle.Disable)
 	if err != nil {
 		return Change{}, err
+	}
+	if cancel && !dry {
+		svc.cancelFollowers(change.Task)
 	}
 	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); ok && !dry {
 		change.Run = live.Record().Number

@@ -30,6 +30,7 @@ func (svc *Service) Archive(name string, dry bool) (Change, error) {
 	}
 	if !dry {
 		svc.cancelRun(name)
+		svc.cancelFollowers(change.Task)
 	}
 	return change, nil
 }
