@@ -19,7 +19,7 @@ const ProvenanceVersion = 1
 const MaxProvenanceBytes = 40 << 10
 
 // Provenance holds the facts that only the source knows when it takes a snapshot. They never change and
-// travel with every copy. A snapshot that an older release took or forwarded has the zero value.
+// travel with every copy; see At. A snapshot that an older release took or forwarded has the zero value.
 type Provenance struct {
 	Version int `json:"version"`
 
@@ -59,6 +59,29 @@ type Part struct {
 	// Paused means that it is Excluded because the owner disabled its tasks. A restore of the newest state
 	// uses its last copy, if it has one.
 	Paused bool `json:"paused,omitempty"`
+	// Elsewhere means that it is Excluded only from this copy, and that other places get it.
+	Elsewhere bool `json:"elsewhere,omitempty"`
+	// ExcludedAt lists the places whose copies have it as Elsewhere. Only the source's own record has the list.
+	ExcludedAt []Place `json:"excluded_at,omitempty"`
+}
+
+// Place identifies the target of a task.
+type Place struct {
+	Appliance string `json:"appliance"` // its ID
+	Pool      string `json:"pool"`
+}
+
+// At returns the record of the copy in one place.
+func (p Provenance) At(place Place) Provenance {
+	p.Parts = slices.Clone(p.Parts)
+	for i, part := range p.Parts {
+		if slices.Contains(part.ExcludedAt, place) {
+			p.Parts[i].Excluded = true
+			p.Parts[i].Elsewhere = true
+		}
+		p.Parts[i].ExcludedAt = nil
+	}
+	return p
 }
 
 // RequiredParts returns the parts without which a copy is not whole.
@@ -70,7 +93,7 @@ func (p Provenance) RequiredParts() []Part {
 // ones, and then the whole list.
 func (p Provenance) Encode() (string, error) {
 	withoutExcluded := p
-	withoutExcluded.Parts = p.RequiredParts()
+	withoutExcluded.Parts = slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Excluded && !part.Elsewhere })
 	withoutParts := p
 	withoutParts.Parts = nil
 	withoutParts.ListsParts = false

@@ -60,6 +60,8 @@ type Part struct {
 	Tentative bool
 	// Uncopied means that it is Missing, and that nothing shows it to have been replicated at the time.
 	Uncopied bool
+	// Elsewhere means that it is excluded only from some places.
+	Elsewhere bool
 }
 
 // NeverHadCopy reports whether p is Uncopied, and the reports of the mesh do not contradict that. isReplicated tells
@@ -130,10 +132,12 @@ func (r *resolver) descend(outer Part) {
 		if !r.wants(part.Path) {
 			continue
 		}
-		if recorded.Excluded {
+		wasNotTaken := len(recorded.ExcludedAt) > 0 && recorded.Snapshot.IsZero() // the snapshot was for one of those places
+		part.Elsewhere = recorded.Elsewhere || wasNotTaken
+		if recorded.Excluded || part.Elsewhere {
 			part.State = Excluded // unless choose finds a snapshot
 		}
-		if recorded.Excluded && !recorded.Paused {
+		if recorded.Excluded && !recorded.Paused && !recorded.Elsewhere {
 			r.add(part)
 			continue
 		}

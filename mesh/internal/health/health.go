@@ -189,7 +189,7 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 			settings = p.Tasks[0].Settings
 		}
 		c.Lateness = Lateness(c.Age, settings)
-		c.Missing = missingParts(inv, p.Share.Appliance, reported, partsOf(c, p.Tasks), maxNestingDepth)
+		c.Missing = missingParts(inv, excusedParts(inv, p, reported), reported, partsOf(c, p.Tasks), maxNestingDepth)
 		copies = append(copies, c)
 	}
 	return copies

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/certs"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 )
@@ -29,11 +28,23 @@ func partsOf(c Copy, tasks []inventory.Task) []inventory.Part {
 	return slices.Concat(c.Parts, gained)
 }
 
+// excusedParts returns a function that reports whether c is whole without a part, given its path in the share.
+// The owner may have excluded it since the snapshot was taken. A relayed copy has the exclusions of its relay.
+func excusedParts(inv *inventory.Inventory, p Protection, c inventory.Copy) func(inventory.Part) bool {
+	return func(part inventory.Part) bool {
+		source, _ := inv.Member(p.Share.Appliance)
+		return inv.Excludes(p.Share.Appliance, part.Share) || slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool {
+			feedsCopy := t.Route() == c.Route() || (t.Target == c.ID.Source && !isDirect(inv, p.Share, c))
+			return feedsCopy && source.LeavesOut(t, p.Name+"/"+part.Path)
+		})
+	}
+}
+
 // missingParts returns the paths of those parts of c, at any depth, of which its pool has no intact copy.
-func missingParts(inv *inventory.Inventory, source certs.ID, c inventory.Copy, parts []inventory.Part, depth int) []string {
+func missingParts(inv *inventory.Inventory, isExcused func(inventory.Part) bool, c inventory.Copy, parts []inventory.Part, depth int) []string {
 	var missing []string
 	for _, part := range parts {
-		if inv.Excludes(source, part.Share) { // since the snapshot was taken
+		if isExcused(part) {
 			continue
 		}
 		if slices.Contains(missing, part.Path) { // a replaced subvolume and its successor have one path
@@ -44,9 +55,11 @@ func missingParts(inv *inventory.Inventory, source certs.ID, c inventory.Copy, p
 			missing = append(missing, part.Path)
 			continue
 		}
-		for _, deeper := range missingParts(inv, source, held, held.Parts, depth-1) {
-			missing = append(missing, part.Path+"/"+deeper)
+		inner := slices.Clone(held.Parts)
+		for i := range inner {
+			inner[i].Path = part.Path + "/" + inner[i].Path
 		}
+		missing = append(missing, missingParts(inv, isExcused, held, inner, depth-1)...)
 		if len(missing) > 0 && depth < maxNestingDepth { // one is enough, and a cycle must not multiply the work
 			break
 		}

@@ -12,19 +12,8 @@ import (
 	"btrmesh/state/task"
 )
 
-// matches reports whether a pattern matches the name of s, or that of a share or directory around it. A
-// pattern may begin with POOL: and has the syntax of path.Match.
 func matches(patterns []string, s Share) bool {
-	for name := s.Name; name != "." && name != "/"; name = path.Dir(name) {
-		for _, pattern := range patterns {
-			plain, _ := path.Match(pattern, name) // patterns are validated before they are stored
-			inPool, _ := path.Match(pattern, s.PoolName+":"+name)
-			if plain || inPool {
-				return true
-			}
-		}
-	}
-	return false
+	return model.MatchesShare(patterns, s.PoolName, s.Name)
 }
 
 // Literal returns the pattern that matches exactly one name.

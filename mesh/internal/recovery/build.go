@@ -158,7 +158,7 @@ func (c choice) notices(subvolumes []placed, leftEmpty []string) []Notice {
 		if p.Tentative && !isPlanned && !wasPlaced && !slices.Contains(leftEmpty, p.Path) {
 			continue
 		}
-		if p.State == nesting.Missing {
+		if p.State == nesting.Missing || (p.Elsewhere && p.State == nesting.Excluded) {
 			notices = append(notices, Notice{Kind: PartLeftEmpty, Part: p.Path})
 		}
 		if p.State == nesting.Found && !p.Exact {

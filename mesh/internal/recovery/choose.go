@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
+	"btrmesh/state"
 )
 
 // Selector selects a snapshot. The zero value selects the newest intact one.
@@ -90,7 +91,12 @@ func (f *finder) choose(history []model.Snapshot, which Selector, accept Toleran
 func (f *finder) complete(c choice, which Selector, accept Tolerance) choice {
 	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, Until: which.partsUntil, AcceptDamage: accept.Damage})
 	c.massChanges = map[string]string{".": f.massChangeBefore(c.root)}
-	for _, p := range c.parts {
+	for i, p := range c.parts {
+		hasCopied := func(t state.Task) bool { return t.ShareUUID == p.Share && t.Enabled && !t.Base.IsZero() }
+		isAbsent := p.Elsewhere && p.State == nesting.Excluded
+		if isAbsent && !c.named && slices.ContainsFunc(f.tasks, hasCopied) { // its place does not answer
+			c.parts[i].State = nesting.Missing
+		}
 		if p.State == nesting.Found {
 			c.massChanges[p.Path] = f.massChangeBefore(p.Snapshot)
 		}

@@ -28,6 +28,8 @@ type finder struct {
 
 	reported func() *inventory.Inventory
 	list     func(holder.Replica) model.Listing[holder.Snapshot]
+	// isOnHolder means that the other places of the share are not searched.
+	isOnHolder bool
 	// wanted is a snapshot name to ask for where snapshots cannot be listed.
 	wanted string
 	// unreadable holds the source snapshots in which this command found damage, by local UUID.

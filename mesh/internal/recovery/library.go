@@ -16,6 +16,9 @@ import (
 
 // History implements nesting.Library.
 func (f *finder) History(outer model.Snapshot, part model.Part) []model.Snapshot {
+	if part.Elsewhere && f.isOnHolder { // a failback would replace the part with a copy from before its exclusion
+		return nil
+	}
 	name := path.Join(f.nameOf(outer), part.Path)
 	return f.history(part.Share, f.tasksWhere(func(t state.Task) bool { return t.ShareUUID == part.Share || t.Share == name }))
 }

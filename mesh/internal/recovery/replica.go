@@ -109,6 +109,7 @@ func (svc *Service) findBeside(ctx context.Context, r inventory.Replica) (*finde
 		return nil, nil, fmt.Errorf("list replicas: %w", err)
 	}
 	f := svc.newFinder(ctx)
+	f.isOnHolder = r.ID.Source != svc.Me
 	f.gaps[svc.Me] = all.Gaps
 	own := svc.addLocal(f, r, r)
 	for _, other := range all.Items {

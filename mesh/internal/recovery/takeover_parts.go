@@ -94,7 +94,10 @@ func (t *takingOver) wasSent(own []catalog.Entry, shares map[string]boundShare, 
 	if inner.namesake || len(t.sentBy(inner)) == 0 {
 		return false
 	}
-	isInner := func(part model.Part) bool { return part.Share == inner.UUID }
+	isSource := func(place model.Place) bool { return place.Appliance == t.req.Source.ID.String() }
+	isInner := func(part model.Part) bool {
+		return part.Share == inner.UUID && !slices.ContainsFunc(part.ExcludedAt, isSource)
+	}
 	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 		bases := t.sentBy(shares[dir])
 		for _, e := range own {

@@ -83,6 +83,10 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 	if err != nil {
 		return nil, err
 	}
+	excludedAt, err := svc.exclusionsOf(share, tasks)
+	if err != nil {
+		return nil, err
+	}
 	var parts []livePart
 	for _, rel := range inventory.DirectlyNested(share) {
 		name := share.Name + "/" + rel
@@ -103,9 +107,41 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 		isCopied := slices.ContainsFunc(part.tasks, func(t state.Task) bool { return lifecycle.PhaseOf(t) != task.Disabled })
 		part.Paused = len(part.tasks) > 0 && !isCopied
 		part.Excluded = part.Paused || (!isCopied && svc.Inventory.IsExcluded(part.Share))
+		if !part.Excluded {
+			part.ExcludedAt = excludedAt(name)
+		}
 		parts = append(parts, part)
 	}
 	return parts, context.Cause(ctx)
+}
+
+// exclusionsOf returns a function that lists the places of share whose policies leave out a subvolume in it.
+func (svc *Service) exclusionsOf(share btrfs.Share, tasks []state.Task) (func(name string) []model.Place, error) {
+	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
+	if err != nil {
+		return nil, fmt.Errorf("read policies: %w", err)
+	}
+	now := inventory.Report{Policies: policies} // the last report may precede an edit
+	var outer []state.Task
+	for _, t := range tasks {
+		if t.ShareUUID == share.UUID {
+			outer = append(outer, t)
+		} else if strings.HasPrefix(t.Share, share.Name) {
+			now.Tasks = append(now.Tasks, svc.Inventory.Task(t))
+		}
+	}
+	return func(name string) (places []model.Place) {
+		for _, t := range outer {
+			if now.LeavesOut(svc.Inventory.Task(t), name) {
+				places = append(places, placeOf(t))
+			}
+		}
+		return places
+	}, nil
+}
+
+func placeOf(t state.Task) model.Place {
+	return model.Place{Appliance: t.Target.String(), Pool: t.TargetPool}
 }
 
 // withFrozenParts returns share.Nested and the read-only subvolumes in share that have a task. On the disk, a restored
@@ -182,7 +218,9 @@ func (svc *Service) listsPresentParts(ctx context.Context, pool *pools.Pool, sha
 		return false, err
 	}
 	parts = slices.DeleteFunc(parts, func(part livePart) bool { return part.Excluded })
-	isSame := func(then model.Part, now livePart) bool { return then.Path == now.Path && then.Share == now.Share }
+	isSame := func(then model.Part, now livePart) bool {
+		return then.Path == now.Path && then.Share == now.Share && slices.Equal(then.ExcludedAt, now.ExcludedAt)
+	}
 	return slices.EqualFunc(recorded.RequiredParts(), parts, isSame), nil
 }
 
@@ -254,5 +292,5 @@ func (s *sending) provenance(ctx context.Context) (model.Provenance, error) {
 	if lifecycle.KindOf(s.task).OfShare() && !s.task.LocalDays {
 		provenance.UTCOffset = 0
 	}
-	return provenance, nil
+	return provenance.At(placeOf(s.task)), nil
 }

@@ -104,6 +104,7 @@ func (svc *Service) omittedFrom(ctx context.Context, set tree) ([]string, error)
 			wanted = append(wanted, goal.Name)
 		}
 	}
+	wanted = slices.DeleteFunc(wanted, func(name string) bool { return report.LeavesOut(svc.Inventory.Task(first), name) })
 	var omitted []string
 	for _, name := range wanted {
 		if relative, inside := strings.CutPrefix(name, set.root.Name+"/"); inside && !slices.Contains(set.names, name) {

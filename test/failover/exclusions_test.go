@@ -1,0 +1,85 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// withPartOnlyInVault runs test once photos/raw is excluded for nas-b and copied to a vault.
+func withPartOnlyInVault(t *testing.T, test func(a, b *meshtest.Member)) {
+	t.Helper()
+	for name, wasCopied := range map[string]bool{"never on nas-b": false, "excluded later": true} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+				a, b := f.Nodes[0], f.Nodes[1]
+				meshtest.PairNodes(a, b)
+				a.NewShare("photos", map[string]string{"one": "first"})
+				a.NewShare("photos/raw", map[string]string{"two": "stale"})
+				exclusion := control.SetPolicy{Exclude: []string{"photos/raw"}}
+				if wasCopied {
+					a.ProtectAll()
+					a.WantSynced()
+					a.MustEditPolicy(exclusion)
+				} else {
+					a.MustProtect(exclusion)
+				}
+				a.WantSynced()
+				a.Write("photos/raw", map[string]string{"two": "in the vault"})
+				a.MustAddVault("usb")
+				a.MustProtect(meshtest.HourlyTo("usb"))
+				time.Sleep(time.Minute)
+				a.WantShare("photos", "safe", 1)
+				a.Write("photos", map[string]string{"one": "second"})
+				time.Sleep(6 * time.Minute)
+				a.WantShare("photos", "safe", 1)
+				test(a, b)
+			})
+		})
+	}
+}
+
+func TestExclusions_FailoverNeedsOnlyThePartsOfItsPolicy(t *testing.T) {
+	withPartOnlyInVault(t, func(a, b *meshtest.Member) {
+		standIn(a, b, func() { b.Write("photos", map[string]string{"one": "away"}) })
+		b.WantExactly("photos/raw", nil)
+		b.Succeeds(b.HandOverAll(a))
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("photos", "one", "away")
+		a.WantFile("photos/raw", "two", "in the vault")
+	})
+}
+
+func TestExclusions_HandoverNeedsOnlyThePartsOfItsPolicy(t *testing.T) {
+	withPartOnlyInVault(t, func(a, b *meshtest.Member) {
+		a.Succeeds(a.HandOverAll(b))
+		b.Succeeds(b.TryFailover(a))
+		b.WantFile("photos", "one", "second")
+		b.WantExactly("photos/raw", nil)
+	})
+}
+
+func TestExclusions_RestoreFindsThePartInTheOtherPlace(t *testing.T) {
+	withPartOnlyInVault(t, func(a, _ *meshtest.Member) {
+		a.ReplaceDisk()
+		time.Sleep(time.Minute)
+		a.RollBack("photos", "latest")
+		a.WantFile("photos", "one", "second")
+		a.WantFile("photos/raw", "two", "in the vault")
+	})
+}
+
+func TestExclusions_RestoreNamesThePartOfAnUnreachablePlace(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
+		a.MustProtect(control.SetPolicy{To: []string{b.Name}, Exclude: []string{"photos/raw"}})
+		a.MustProtect(meshtest.HourlyTo(c.Name))
+		a.WantSynced()
+		a.WantSynced()
+		c.Halt()
+		a.ReplaceDisk()
+		time.Sleep(time.Minute)
+		meshtest.WantError(a.T, a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}), control.CodePartMissing, "raw")
+	})
+}
