@@ -89,19 +89,27 @@ func (svc *Service) list(ctx context.Context, s Subject) (model.Listing[Snapshot
 }
 
 // merge combines the lists of several places. They and the result are ordered newest first.
+//
+// A place counts changes since its own previous snapshot. The count is used only if no other place has a snapshot
+// in between, because a new or slower place would repeat changes that are already listed.
 func merge(lists [][]Snapshot) []Snapshot {
+	type step struct{ from, to btrfs.UUID }
+	counts := map[step]*btrfs.Changes{}
 	histories := make([][]model.Snapshot, len(lists))
 	combined := map[btrfs.UUID]Snapshot{}
 	unidentified := []Snapshot{} // their snapshot.json is unreadable
 	for i, list := range lists {
+		var previous btrfs.UUID
 		for _, s := range slices.Backward(list) {
 			if s.Origin.IsZero() {
 				unidentified = append(unidentified, s)
 				continue
 			}
+			counted := step{previous, s.Origin}
+			counts[counted] = cmp.Or(counts[counted], s.Changes)
+			previous = s.Origin
 			if known, ok := combined[s.Origin]; ok {
 				known.Copies = append(known.Copies, s.Copies...)
-				known.Changes = cmp.Or(s.Changes, known.Changes)
 				s = known
 			}
 			combined[s.Origin] = s
@@ -109,9 +117,14 @@ func merge(lists [][]Snapshot) []Snapshot {
 		}
 	}
 	merged := []Snapshot{}
-	for _, s := range slices.Backward(model.Merge(histories...)) {
-		merged = append(merged, combined[s.Origin])
+	var previous btrfs.UUID
+	for _, next := range model.Merge(histories...) {
+		s := combined[next.Origin]
+		s.Changes = counts[step{previous, s.Origin}]
+		previous = s.Origin
+		merged = append(merged, s)
 	}
+	slices.Reverse(merged)
 	return append(merged, unidentified...)
 }
 
