@@ -283,6 +283,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
 		n.periodic(10*time.Second, "failovers", n.services.Tasks.ResumeSuperseded),
+		n.periodic(policy.Interval, "relays", n.services.Tasks.FollowParts),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),
 		n.periodic(hosting.ExpireInterval, "guests", n.services.Hosting.Expire),

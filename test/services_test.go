@@ -68,6 +68,26 @@ func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 	}
 }
 
+// compatibilityFile copies share records to and from the task fields of earlier releases.
+const compatibilityFile = "mesh/internal/shares/legacy.go"
+
+func TestLayers_FewPackagesWriteSharesAndTasks(t *testing.T) {
+	ofShares := []string{"mesh/internal/shares"}
+	ofTasks := []string{"mesh/internal/tasks", "mesh/internal/source", compatibilityFile}
+	writers := map[string][]string{"PutShare": ofShares, "DeleteShare": ofShares, "PutTask": ofTasks, "ChangeTask": ofTasks, "DeleteTask": ofTasks}
+	for _, p := range packages(t) {
+		if !strings.HasPrefix(p.name(), "mesh") {
+			continue
+		}
+		eachSelector(t, p, func(file string, selector *ast.SelectorExpr) {
+			allowed, isWrite := writers[selector.Sel.Name]
+			if isWrite && !slices.Contains(allowed, p.name()) && !slices.Contains(allowed, file) {
+				t.Errorf("%s calls %s, which only %v may", file, selector.Sel.Name, allowed)
+			}
+		})
+	}
+}
+
 // eachSelector calls visit for every selector expression in the files of p.
 func eachSelector(t *testing.T, p listed, visit func(file string, selector *ast.SelectorExpr)) {
 	t.Helper()

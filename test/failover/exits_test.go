@@ -163,3 +163,18 @@ func TestRollback_ReachesTheHistoryFromBeforeAFailover(t *testing.T) {
 		b.WantExactly("photos/raw", map[string]string{"two": "good"})
 	})
 }
+
+func TestRollback_ReversesAnAttackFromBeforeAFailover(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Write("docs", meshtest.NumberedFiles(0, 30, "good"))
+		a.WantSynced()
+		a.Write("docs", meshtest.NumberedFiles(0, 30, "locked"))
+		a.Write("docs", map[string]string{"letter": "locked"})
+		time.Sleep(settling)
+		a.Crash()
+		time.Sleep(time.Minute)
+		b.Succeeds(b.TryFailover(a))
+		b.Succeeds(b.TryRollback(control.Rollback{BeforeAlarm: true}))
+		b.WantFile("docs", "letter", "good")
+	})
+}

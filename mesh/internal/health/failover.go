@@ -9,15 +9,19 @@ import (
 	"btrmesh/state/task"
 )
 
-// FailoverHasEnded reports whether the share of t has left for its target, still exists on its source, and is known to be
+// FailoverHasEnded reports whether the share of t has left for its target, is still expected on its source, and is known to be
 // in use nowhere else. Work that has come back and awaits a failback keeps the failover open.
 func FailoverHasEnded(inv *inventory.Inventory, t inventory.Task) bool {
 	hasLeft := (t.Role == shares.Superseded && t.Phase == task.Retired) || t.Phase == task.HandedOver
-	exists := t.Drift == "" || t.Drift == inventory.Diverged
-	if !hasLeft || !exists {
+	if !hasLeft {
 		return false
 	}
 	twins := seq.Filter(inv.Tasks(), func(other inventory.Task) bool { return mayBeTwin(t, other) })
+	isUndone := slices.ContainsFunc(twins, func(twin inventory.Task) bool { return twin.Role == shares.Copy })
+	exists := t.Drift == "" || t.Drift == inventory.Diverged
+	if isMissed := t.IsGone() && isUndone; !exists && !isMissed {
+		return false
+	}
 	if isPromoted(inv, t) || slices.ContainsFunc(twins, isInUse) || awaitsFailback(inv, t) {
 		return false
 	}
@@ -34,7 +38,6 @@ func FailoverHasEnded(inv *inventory.Inventory, t inventory.Task) bool {
 		return !isDeleted
 	}
 	// Without the replica, the stand-in may have lost its disk, and the owner may yet restore the share there.
-	isUndone := slices.ContainsFunc(twins, func(twin inventory.Task) bool { return twin.Role == shares.Copy })
 	return hasReplica || isDeleted || isUndone
 }
 

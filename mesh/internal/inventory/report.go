@@ -266,10 +266,15 @@ func (t Task) IsGivenUp() bool {
 
 // Continues reports whether c is the replica beside the share of t from which a failover made that share.
 func (t Task) Continues(c Copy) bool {
-	if c.ID.Holder != t.Share.Appliance || c.ID.Pool != t.Pool || t.Role != shares.Live {
+	if c.ID.Holder != t.Share.Appliance || c.ID.Pool != t.Pool || t.Role != shares.Live || c.ID.Source == c.ID.Holder {
 		return false
 	}
-	return c.Promotion.Subvolume == t.Share.Subvolume || (t.StandIn && c.ID.Source == t.Target && c.ShareID == t.ID)
+	isPromoted := c.Promotion.Subvolume == t.Share.Subvolume
+	if t.StandIn && c.ID.Source == t.Target {
+		return isPromoted || c.ShareID == t.ID
+	}
+	hasComeHome := t.ID == t.Share.Subvolume || len(t.Former) > 0 // its own history reaches further
+	return isPromoted && !hasComeHome
 }
 
 // IsExcused reports whether the owner expects the target of t to be unavailable at times.

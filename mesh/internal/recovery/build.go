@@ -159,7 +159,7 @@ func (c choice) notices(subvolumes []placed, leftEmpty []string) []Notice {
 			continue
 		}
 		notices = append(notices, c.otherTips[p.Path]...)
-		if p.State == nesting.Missing {
+		if p.State == nesting.Missing || (p.Elsewhere && p.State == nesting.Excluded) {
 			notices = append(notices, Notice{Kind: PartLeftEmpty, Part: p.Path})
 		}
 		if p.State == nesting.Found && !p.Exact {

@@ -38,7 +38,8 @@ func massChanges(inv *inventory.Inventory, t inventory.Task) []bound {
 	if c, exists := inv.Copy(t.Route()); exists && c.Share != t.Share.Subvolume {
 		copies = append(copies, c)
 	}
-	for _, c := range copies {
+	here, _ := inv.Member(t.Share.Appliance)
+	for _, c := range append(copies, seq.Filter(here.Copies, t.Continues)...) {
 		for _, alarm := range c.Alarms {
 			bounds = append(bounds, bound{Alarm: alarm, copy: c})
 		}

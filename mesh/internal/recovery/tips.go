@@ -59,7 +59,7 @@ func (f *finder) tipsOf(s model.Snapshot) tips {
 	isRelated := func(p model.Position) bool {
 		return p.Subvolume == s.Share || model.Compare(p, s.Position()) != model.Unordered
 	}
-	isOfShare := func(other model.Snapshot) bool { return isSameShare(other, s) || isRelated(other.Position()) }
+	isOfShare := func(other model.Snapshot) bool { return other.IsOfSameShare(s) || isRelated(other.Position()) }
 	var all tips
 	for _, history := range splitOwn(f.ownSnapshots(s.Share, tasks)) {
 		all.add(f.nameOfPeer(f.me), seq.Filter(history, isOfShare), false)
@@ -74,7 +74,7 @@ func (f *finder) tipsOf(s model.Snapshot) tips {
 	placeOf := func(c inventory.Copy) string { return f.nameOfPeer(c.ID.Holder) + ":" + c.PoolName }
 	listed := map[inventory.Route]bool{}
 	for _, at := range f.shelves {
-		if len(at.snapshots) > 0 && (keys[at.Copy.ID.Key] || at.Lineage == s.Lineage) {
+		if len(at.snapshots) > 0 && (keys[at.Copy.ID.Key] || at.Lineage == s.Lineage || at.Copy.ShareID == s.ShareID()) {
 			listed[at.Copy.Route()] = true
 			hasAlarm := slices.ContainsFunc(at.Copy.Alarms, func(a model.Alarm) bool { return a.Kind == model.AbandonedBranch })
 			all.add(placeOf(at.Copy), seq.Filter(f.records(at), isOfShare), !hasAlarm)

@@ -17,7 +17,7 @@ import (
 // review has the guard examine the new snapshots of a subvolume. It must precede their retention.
 func (svc *Service) review(ctx context.Context, pool *pools.Pool, share btrfs.UUID) error {
 	return svc.Guard.ReviewSource(ctx, pool, share, func() ([]catalog.Entry, error) {
-		done, err := svc.setTurns.Take(ctx, pool.UUID)
+		done, err := svc.poolTurns.Take(ctx, pool.UUID)
 		if err != nil {
 			return nil, err
 		}

@@ -31,6 +31,7 @@ func (svc *Service) Archive(ctx context.Context, name string, dry bool) (Change,
 	}
 	if !dry {
 		svc.cancelRun(name)
+		svc.cancelFollowers(change.Task)
 	}
 	return change, nil
 }
