@@ -178,3 +178,14 @@ func TestRollback_ReversesAnAttackFromBeforeAFailover(t *testing.T) {
 		b.WantFile("docs", "letter", "good")
 	})
 }
+
+func TestStatus_NamesTheTaskToTheStandInOfADivergedShare(t *testing.T) {
+	meshtest.WithTwoTargets(t, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
+		b.Succeeds(b.TryFailover(a))
+		a.Write("photos", map[string]string{"stray": "new"})
+		a.Trigger("photos-nas-b", false)
+		a.Trigger("photos-nas-c", false)
+		time.Sleep(settling)
+		a.WantMention("task conflicts photos-nas-b")
+	})
+}

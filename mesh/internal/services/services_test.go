@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 )
 
 // A dependency that New forgets would be nil, and would crash the daemon when it is first used.
@@ -19,6 +20,7 @@ func TestNew_SuppliesEveryDependency(t *testing.T) {
 		}
 	}
 	appliance.Wake = make(chan struct{})
+	appliance.Now = time.Now
 
 	for service, built := range reflect.ValueOf(New(appliance)).Elem().Fields() {
 		if built.IsNil() {

@@ -275,7 +275,7 @@ func (svc *Service) noteDeletion(ctx context.Context, t state.Task) error {
 	}
 	pool, leave, err := svc.Pools.Look(ctx, view)
 	if err != nil {
-		return nil //nolint:nilerr // a pool that cannot be read proves no deletion
+		return nil // a pool that cannot be read proves no deletion
 	}
 	defer leave()
 	found, err := svc.Catalog.In(pool).Find(ctx, t)

@@ -141,11 +141,14 @@ func bestCopy(p health.Protection) (best health.Copy) {
 	return best
 }
 
-// mainTask returns the task that hints should name: the one that writes the best
-// copy, or else the first.
+// mainTask returns the task that hints should name: the one to the appliance that took over from a diverged share,
+// the one that writes the best copy, or else the first.
 func mainTask(p health.Protection) inventory.Task {
 	if len(p.Tasks) == 0 {
 		return inventory.Task{}
+	}
+	if i := slices.IndexFunc(p.Tasks, func(t inventory.Task) bool { return t.Drift == inventory.Diverged }); i >= 0 {
+		return p.Tasks[i]
 	}
 	route := bestCopy(p).Route()
 	return p.Tasks[max(0, slices.IndexFunc(p.Tasks, func(t inventory.Task) bool { return t.Route() == route }))]
