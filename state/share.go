@@ -72,5 +72,5 @@ func (tx *Tx) PutShare(s Share) error {
 	return tx.put(s, kindAppliance, []byte{sharePart}, s.Subvolume[:])
 }
 
-// DeleteShare deletes the record of a subvolume, if it exists.
-func (tx *Tx) DeleteShare(subvolume btrfs.UUID) error { return tx.drop(shareKey(subvolume[:])) }
+// ForgetShare deletes the record of a subvolume, if it exists.
+func (tx *Tx) ForgetShare(subvolume btrfs.UUID) error { return tx.drop(shareKey(subvolume[:])) }

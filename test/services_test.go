@@ -74,7 +74,7 @@ const compatibilityFile = "mesh/internal/shares/legacy.go"
 func TestLayers_FewPackagesWriteSharesAndTasks(t *testing.T) {
 	ofShares := []string{"mesh/internal/shares"}
 	ofTasks := []string{"mesh/internal/tasks", "mesh/internal/source", compatibilityFile}
-	writers := map[string][]string{"PutShare": ofShares, "DeleteShare": ofShares, "PutTask": ofTasks, "ChangeTask": ofTasks, "DeleteTask": ofTasks}
+	writers := map[string][]string{"PutShare": ofShares, "ForgetShare": ofShares, "PutTask": ofTasks, "ChangeTask": ofTasks, "DeleteTask": ofTasks}
 	for _, p := range packages(t) {
 		if !strings.HasPrefix(p.name(), "mesh") {
 			continue

@@ -53,7 +53,7 @@ func (d *drill) stayOnStandIn() {
 	d.failOver()
 	d.switchOn(d.source)
 	d.do(d.source, "pool", "allow", "tank", d.target().name)
-	d.do(d.target(), "protect")
+	d.do(d.target(), "protect", "--to", d.source.name)
 	d.places = []*place{{kind: targetPool, host: d.source, disk: d.source.tank}}
 	d.source = d.live
 }

@@ -92,7 +92,7 @@ func move(tx *state.Tx, t state.Task, previous state.Share, f Found) error {
 		return err
 	}
 	if len(moving) == len(tasks) {
-		if err := tx.DeleteShare(previous.Subvolume); err != nil {
+		if err := tx.ForgetShare(previous.Subvolume); err != nil {
 			return err
 		}
 	}

@@ -167,7 +167,7 @@ func Migrate(store *state.Store, promotedFrom map[btrfs.UUID]certs.ID) error {
 	}
 	for subvolume := range table.records {
 		if len(groups[subvolume]) == 0 {
-			steps = append(steps, func(tx *state.Tx) error { return tx.DeleteShare(subvolume) })
+			steps = append(steps, func(tx *state.Tx) error { return tx.ForgetShare(subvolume) })
 		}
 	}
 	if len(steps) > 0 {

@@ -215,7 +215,8 @@ func (s *sending) followUp() time.Time {
 	if !s.sendsBacklog() || s.sendsCurrent() {
 		return time.Time{}
 	}
-	if isInPolicySet(s.task) { // the members of a busy set would keep starting each other
+	passesForCurrent := s.snap.Time.After(s.svc.Now()) // the clock was ahead when it was taken
+	if isInPolicySet(s.task) && !passesForCurrent {    // the members of a busy set would keep starting each other
 		return time.Time{}
 	}
 	return s.svc.Now()
