@@ -180,7 +180,11 @@ func TestRollback_ReversesAnAttackFromBeforeAFailover(t *testing.T) {
 }
 
 func TestStatus_NamesTheTaskToTheStandInOfADivergedShare(t *testing.T) {
-	meshtest.WithTwoTargets(t, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
+	meshtest.WithTwoTargets(t, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
+		meshtest.SmallShare(a)
+		a.Add("photos", b, 300)
+		a.Add("photos", c, 300)
+		a.WantSynced()
 		b.Succeeds(b.TryFailover(a))
 		a.Write("photos", map[string]string{"stray": "new"})
 		a.Trigger("photos-nas-b", false)

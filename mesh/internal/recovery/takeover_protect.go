@@ -154,6 +154,9 @@ func (t *takingOver) sendBack(ctx context.Context, reversal Reversal) (state.Tas
 		ends.Offline = true
 		added, err = t.Tasks.Add(ctx, request, ends, false)
 	}
+	if err == nil && added.Resumed { // it has the home of the share that it replaces
+		err = t.Tasks.SetHome(added.Task.Name, ends.Home)
+	}
 	return added.Task, err
 }
 

@@ -163,6 +163,7 @@ func Succeed(tx *state.Tx, t *state.Task, old state.Task, isSame bool) error {
 	}
 	return change(tx, t, func(s *state.Share) {
 		s.Former = formerAfter(previous, *s)
+		s.Home = previous.Home
 		if isSame {
 			s.ID = previous.ID
 			SetLineage(t, Lineage(old))

@@ -77,6 +77,12 @@ func (svc *Service) resumable(inv *inventory.Inventory) []inventory.Task {
 	})
 }
 
+// SetHome records for which appliance the share of a task stands in, or that it belongs here if home is zero.
+func (svc *Service) SetHome(name string, home certs.ID) error {
+	_, err := svc.modify(name, false, func(tx *state.Tx, t *state.Task) (bool, error) { return false, shares.SetHome(tx, t, home) })
+	return err
+}
+
 // StandDown stops the tasks of a subvolume that no longer stands in for its home. If the subvolume exists, the task to
 // its home is only disabled, so that the next failover can resume it.
 func (svc *Service) StandDown(subvolume btrfs.UUID, exists bool) error {
