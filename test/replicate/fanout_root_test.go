@@ -25,6 +25,7 @@ func twoTargets(t *testing.T) (l *lab.Lab, share string, tasks []string) {
 	}
 	for _, m := range l.Nodes[1:] {
 		lab.Pair(a, m)
+		m.Must("pool", "allow", "tank", a.Name, "--guard", "off") // or the source would pin snapshots beyond its retention
 		tasks = append(tasks, "photos-"+m.Name)
 	}
 	a.Must("service", "off")

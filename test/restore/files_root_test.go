@@ -142,6 +142,8 @@ func TestFileRestore_ReproducesTree(t *testing.T) {
 	restoreFile(f.A, "photos/tree", "--to", f.A.Pool.Path()+"/")
 	lab.WantSame(t, original, f.A.Pool.Path()+"/tree")
 
+	f.B.Must("replica", "guard", "photos@nas-a", "off") // or the source would pin the first snapshot
+	f.A.Must("status")
 	f.Commit(`rm -r tree sparse`)
 	awaitPruned(f)
 	restoreFile(f.A, "photos/tree")
