@@ -23,7 +23,7 @@ import (
 func (svc *Service) snapshotTree(
 	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, wants demand,
 ) (snap btrfs.Snapshot, asOf time.Time, err error) {
-	tr, err := svc.treeOf(ctx, pool, t, share)
+	tr, err := svc.widestTreeOf(ctx, pool, t, share)
 	if err != nil {
 		return snap, asOf, err
 	}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -102,6 +103,54 @@ func (svc *Service) treeOf(ctx context.Context, pool *pools.Pool, t state.Task, 
 	}
 	slices.SortFunc(tr, func(a, b member) int { return cmp.Compare(a.share.Name, b.share.Name) })
 	return tr, nil
+}
+
+// widestTreeOf is like treeOf, unless the requested run of an enclosing share is about to snapshot this one too. It
+// then returns the tree of that share, so that the order of the two runs does not matter.
+func (svc *Service) widestTreeOf(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) (tree, error) {
+	if isInPolicySet(t) || !strings.Contains(share.Name, "/") {
+		return svc.treeOf(ctx, pool, t, share)
+	}
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	enclosing := seq.Filter(tasks, func(outer state.Task) bool {
+		return !outer.RunRequested.IsZero() && outer.Failures == 0 && outer.Window == t.Window && takesTogether(outer, t, outer.Share)
+	})
+	slices.SortFunc(enclosing, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
+	for _, outer := range enclosing {
+		found, err := svc.Catalog.In(pool).Find(ctx, outer)
+		if err != nil || !found.IsBoundTo(outer) { // its own run deals with that
+			continue
+		}
+		tr, err := svc.treeOf(ctx, pool, outer, found.Subvolume)
+		if err != nil {
+			return nil, err
+		}
+		isDue, err := tr.needsSnapshot(ctx, pool)
+		if err != nil || (isDue && tr.index(share.UUID) >= 0) {
+			return tr, err
+		}
+	}
+	return svc.treeOf(ctx, pool, t, share)
+}
+
+// needsSnapshot reports whether a run of the outermost member would take snapshots: it has changed, or a member has none yet.
+func (tr tree) needsSnapshot(ctx context.Context, pool *pools.Pool) (bool, error) {
+	for i, m := range tr {
+		taken, err := pool.SnapshotsOf(ctx, m.share.UUID)
+		if err != nil {
+			return false, err
+		}
+		if len(taken) == 0 {
+			return true, nil
+		}
+		if i == 0 && !isUnchanged(ctx, pool, []*btrfs.SnapshotJob{{Share: m.share, Snapshot: taken[len(taken)-1]}}) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // mayHaveTree reports false if t certainly snapshots only its own subvolume.
