@@ -38,7 +38,9 @@ func runRollback(s *session) error {
 	return confirmAndChangeShares(s, control.RouteRollback, req)
 }
 
-func takeOverCommand(name string, route control.Route[control.TakeOver, control.ShareOperation], all string, more ...cli.Flag) *cli.Command {
+func takeOverCommand(
+	name string, route control.Route[control.TakeOver, control.ShareOperation], all string, more ...cli.Flag,
+) *cli.Command {
 	return leaf{
 		name: name, args: []string{"[SHARE...]"}, dry: true, slow: true,
 		flags: append([]cli.Flag{

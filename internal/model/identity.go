@@ -11,7 +11,9 @@ func (s Snapshot) ShareID() btrfs.UUID { return cmp.Or(s.Provenance.ID, s.Lineag
 
 // IsOfSameShare reports whether two snapshots were taken of one share.
 func (s Snapshot) IsOfSameShare(other Snapshot) bool {
-	return s.Share == other.Share || s.ShareID() == other.ShareID()
+	lacksID := s.Provenance.ID.IsZero() || other.Provenance.ID.IsZero()
+	sameLineage := s.Lineage == other.Lineage && !s.Lineage.IsZero()
+	return s.Share == other.Share || s.ShareID() == other.ShareID() || (lacksID && sameLineage)
 }
 
 // ShareID returns the ID of the share whose snapshot was restored.

@@ -56,8 +56,8 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		}
 		return fmt.Sprintf("the changes to %s since the failover stay only in %s", control.Count(int64(n.Count), "file"), n.Names[0]), true
 	case recovery.RemnantLeft:
-		return n.Names[0] + " was deleted here; to get its last snapshot back: " + shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s",
-			n.Task, n.Snapshot, path.Base(n.Names[0])+"-restored"), true
+		restore := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, path.Base(n.Names[0])+"-restored")
+		return n.Names[0] + " was deleted here; to get its last snapshot back: " + restore, true
 	case recovery.HomeHandedOver:
 		return shell.Command("it stays read-only there too until you run, on %s: sudo btrmesh task takeback %s", n.Appliance, n.Task), true
 	case recovery.HomeStopped:

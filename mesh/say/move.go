@@ -81,8 +81,8 @@ func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, shar
 	state := "its state of " + s.Moment(c.TakenAt)
 	switch {
 	case o.Kind == control.KindUndo:
-		left := Prefixed(", and stays here, read-only, at ", c.Path)
-		return "leave " + share + " to " + o.Peer + Prefixed(", and keep it here, read-only, at ", c.Path), share + " belongs to " + o.Peer + " again" + left
+		return "leave " + share + " to " + o.Peer + Prefixed(", and keep it here, read-only, at ", c.Path),
+			share + " belongs to " + o.Peer + " again" + Prefixed(", and stays here, read-only, at ", c.Path)
 	case o.Kind == control.KindHandover && c.Snapshot == "":
 		return "make " + share + " read-only and hand it over to " + o.Peer, share + " is read-only here now"
 	case o.Kind == control.KindHandover:

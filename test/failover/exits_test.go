@@ -193,3 +193,19 @@ func TestStatus_NamesTheTaskToTheStandInOfADivergedShare(t *testing.T) {
 		a.WantMention("task conflicts photos-nas-b")
 	})
 }
+
+func TestFailback_TakesTheCopiesOfALostStandIn(t *testing.T) {
+	withFailover(t, func(a, b, spare *meshtest.Member) {
+		a.Start()
+		a.Grant(b)
+		time.Sleep(settling)
+		b.Halt()
+		time.Sleep(time.Minute)
+		a.RemoveAs(control.RemoveAppliance{Appliance: b.Name, Lost: true})
+		time.Sleep(settling)
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("photos/raw", "work", "done")
+		meshtest.PairNodes(a, spare)
+		wantProtected(a, spare)
+	})
+}

@@ -41,7 +41,9 @@ func excusedParts(inv *inventory.Inventory, p Protection, c inventory.Copy) func
 }
 
 // missingParts returns the paths of those parts of c, at any depth, of which its pool has no intact copy.
-func missingParts(inv *inventory.Inventory, isExcused func(inventory.Part) bool, c inventory.Copy, parts []inventory.Part, depth int) []string {
+func missingParts(
+	inv *inventory.Inventory, isExcused func(inventory.Part) bool, c inventory.Copy, parts []inventory.Part, depth int,
+) []string {
 	var missing []string
 	for _, part := range parts {
 		if isExcused(part) {

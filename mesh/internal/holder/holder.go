@@ -121,7 +121,6 @@ type Deps struct {
 	Net       *stream.Endpoint
 	Contact   *contact.Service
 	Log       *slog.Logger
-	WakeUp    func()           // makes the scheduler plan again
 	Now       func() time.Time // the wall clock
 	Inventory *inventory.Service
 	Expected  *target.Expected

@@ -43,10 +43,9 @@ func (svc *Service) twinWarnings(inv *inventory.Inventory) (list []control.Condi
 	for _, t := range outermost(standIns) {
 		standIn := svc.Peers.NameOf(t.Share.Appliance)
 		home := svc.Peers.NameOf(t.Target)
-		hints := []string{
-			svc.View.On(t.Share.Appliance, shell.Command("sudo btrmesh failover %s --from %s --undo  # keeps the version on %[2]s", t.ShareName, home)),
-			svc.View.On(t.Share.Appliance, shell.Command("sudo btrmesh handover %s --to %s  # keeps the version on %s", t.ShareName, home, standIn)),
-		}
+		undo := shell.Command("sudo btrmesh failover %s --from %s --undo  # keeps the version on %[2]s", t.ShareName, home)
+		handover := shell.Command("sudo btrmesh handover %s --to %s  # keeps the version on %s", t.ShareName, home, standIn)
+		hints := []string{svc.View.On(t.Share.Appliance, undo), svc.View.On(t.Share.Appliance, handover)}
 		split := view.Condition("share."+string(health.Split), standIn+":"+t.PoolName+":"+t.ShareName, control.Degraded, hints,
 			"%s is live on both %s and %s.", t.ShareName, home, standIn)
 		split.Scope = noteScope(split.Code, t.ShareName, "shares are live on two appliances")
@@ -65,7 +64,11 @@ func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.
 	}
 	undo := "sudo btrmesh failover " + shares + shell.Command(" --from %s --undo", svc.Name())
 	handover := "sudo btrmesh handover " + shares + shell.Command(" --to %s", svc.Name())
-	return []string{"to fail back, first " + svc.View.On(standIn, handover), "then: " + failback, "or, to keep using the shares here, " + svc.View.On(standIn, undo)}
+	return []string{
+		"to fail back, first " + svc.View.On(standIn, handover),
+		"then: " + failback,
+		"or, to keep using the shares here, " + svc.View.On(standIn, undo),
+	}
 }
 
 // isHandedBack reports whether the share that was promoted from the replica of t is in a handover to the source of t.

@@ -85,7 +85,8 @@ func (svc *Service) selectStandIns(ctx context.Context, home state.Peer, names [
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(trees, func(tree []standIn) bool { return tree[0].name == name }) {
-			return nil, control.Errorf(control.CodeShareNotFound, "%s is not a whole share that stands in for %s.", name, home.Name).Hint("btrmesh status")
+			return nil, control.Errorf(control.CodeShareNotFound, "%s is not a whole share that stands in for %s.", name, home.Name).
+				Hint("btrmesh status")
 		}
 	}
 	if len(trees) == 0 {
@@ -141,7 +142,9 @@ func (svc *Service) originalOf(s standIn, report inventory.Report) (inventory.Ta
 }
 
 // undoTree ends the failover of one share. The share itself comes last, so repeating an interrupted call completes it.
-func (svc *Service) undoTree(ctx context.Context, tree []standIn, home state.Peer, report inventory.Report, change *Change, dry bool) error {
+func (svc *Service) undoTree(
+	ctx context.Context, tree []standIn, home state.Peer, report inventory.Report, change *Change, dry bool,
+) error {
 	root := tree[0]
 	if _, exists := svc.originalOf(root, report); !exists {
 		return control.Errorf(control.CodeShareNotFound, "%s does not have %s, so it would be live nowhere.", home.Name, root.name).

@@ -173,7 +173,7 @@ func New(a Appliance) *Set {
 	s.Holders = holder.New(holder.Deps{
 		Limits: a.Limits, StartReturn: s.Source.StartReturn,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
-		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
+		Log: a.Log, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
 	})
 	s.View = view.New(view.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,

@@ -1,7 +1,7 @@
 package source
 
 import (
-	"errors"
+	"fmt"
 
 	"btrmesh/btrfs"
 	"btrmesh/state"
@@ -34,11 +34,16 @@ func (svc *Service) Retry(name string) error {
 // StoreFreshness stores the times of the checks that found a share unchanged, which are otherwise kept in memory.
 func (svc *Service) StoreFreshness(tx *state.Tx) error {
 	tasks, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
 	for _, t := range tasks {
 		if at := svc.Fresh.Task(t); at.After(t.FreshAt) {
 			t.FreshAt = at
-			err = errors.Join(err, tx.PutTask(t))
+			if err := tx.PutTask(t); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }

@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"errors"
 	"fmt"
 
 	"btrmesh/btrfs"
@@ -51,11 +50,16 @@ func (svc *Service) RequestFull(name string) error {
 // PassRelays makes the tasks that relay r follow it to the successor of its source.
 func PassRelays(tx *state.Tx, r inventory.Replica, successor certs.ID) error {
 	tasks, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
 	for _, t := range tasks {
 		if t.ReceivedFrom == r.ID.Source && t.Pool == r.ID.Pool && t.Received() == r.Share {
 			t.ReceivedFrom = successor
-			err = errors.Join(err, tx.PutTask(t))
+			if err := tx.PutTask(t); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }
