@@ -13,7 +13,7 @@ import (
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/holder"
+	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
@@ -21,11 +21,11 @@ import (
 // hostileResponder is a node that gives arbitrary answers to status queries.
 type hostileResponder struct {
 	*mesh.Node
-	answer func(holder.Request) ([]byte, error)
+	answer func(places.Request) ([]byte, error)
 }
 
 func (l hostileResponder) Answer(_ context.Context, _ certs.ID, q wire.Query) (wire.Answer, error) {
-	var req holder.Request
+	var req places.Request
 	if err := json.Unmarshal(q.Body, &req); err != nil {
 		return wire.Answer{}, err
 	}
@@ -42,14 +42,14 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 		}
 		return fmt.Appendf(nil, `{"items":[%s],"more":%t}`, strings.Join(items, ","), more)
 	}
-	answers := map[string]func(holder.Request) ([]byte, error){
-		"garbage":          func(holder.Request) ([]byte, error) { return []byte(meshtest.Blob(1, body)), nil },
-		"nothing":          func(holder.Request) ([]byte, error) { return nil, nil },
-		"null":             func(holder.Request) ([]byte, error) { return []byte("null"), nil },
-		"deep":             func(holder.Request) ([]byte, error) { return []byte(strings.Repeat("[", body)), nil },
-		"items of no sort": func(holder.Request) ([]byte, error) { return page(`7`, false), nil },
-		"empty pages":      func(holder.Request) ([]byte, error) { return []byte(`{"items":[],"more":true}`), nil },
-		"endless pages":    func(holder.Request) ([]byte, error) { return page(`{}`, true), nil },
+	answers := map[string]func(places.Request) ([]byte, error){
+		"garbage":          func(places.Request) ([]byte, error) { return []byte(meshtest.Blob(1, body)), nil },
+		"nothing":          func(places.Request) ([]byte, error) { return nil, nil },
+		"null":             func(places.Request) ([]byte, error) { return []byte("null"), nil },
+		"deep":             func(places.Request) ([]byte, error) { return []byte(strings.Repeat("[", body)), nil },
+		"items of no sort": func(places.Request) ([]byte, error) { return page(`7`, false), nil },
+		"empty pages":      func(places.Request) ([]byte, error) { return []byte(`{"items":[],"more":true}`), nil },
+		"endless pages":    func(places.Request) ([]byte, error) { return page(`{}`, true), nil },
 	}
 	for name, answer := range answers {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +63,7 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 				if took := time.Since(asked); took > 2*time.Second {
 					t.Errorf("status took %s", took)
 				}
-				if len(st.Pools) > 2+holder.MaxItems || len(st.MeshTasks) > holder.MaxItems {
+				if len(st.Pools) > 2+places.MaxItems || len(st.MeshTasks) > places.MaxItems {
 					t.Errorf("%d pools and %d tasks of one appliance", len(st.Pools), len(st.MeshTasks))
 				}
 				if !slices.ContainsFunc(st.Pools, func(p control.Pool) bool { return p.Appliance == c.Name }) {
@@ -75,7 +75,7 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 }
 
 // replaceResponder replaces m with an endpoint that responds to queries with answer. The returned function stops it.
-func replaceResponder(f *meshtest.Cluster, m *meshtest.Member, answer func(holder.Request) ([]byte, error)) func() {
+func replaceResponder(f *meshtest.Cluster, m *meshtest.Member, answer func(places.Request) ([]byte, error)) func() {
 	f.T.Helper()
 	m.Halt()
 	f.Silence(m, false)

@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/holder"
+	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -97,7 +97,7 @@ func wantUnaffected(m *meshtest.Member, b *meshtest.Member, digest [32]byte) {
 		return err
 	})
 	pools, err := m.API.Pools(m.Ctx(), control.Where{All: true})
-	if err != nil || len(pools) > 2+holder.MaxPages { // an endless list is truncated
+	if err != nil || len(pools) > 2+places.MaxPages { // an endless list is truncated
 		m.T.Errorf("%d pools listed, %v", len(pools), err)
 	}
 }

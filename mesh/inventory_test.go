@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"btrmesh/internal/meshtest"
-	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/facts/inventory"
 )
 
 // A policy edit asks about every replica, so those that the last report lacks must not each cost a listing of all.

@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/discover"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"

@@ -20,13 +20,13 @@ import (
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
-	"btrmesh/mesh/internal/gateways"
-	"btrmesh/mesh/internal/hosting"
-	"btrmesh/mesh/internal/monitor"
-	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/internal/commands/gateways"
+	"btrmesh/mesh/internal/commands/hosting"
+	"btrmesh/mesh/internal/commands/policy"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/traffic"
 	"btrmesh/mesh/internal/services"
-	"btrmesh/mesh/internal/shares"
-	"btrmesh/mesh/internal/traffic"
+	"btrmesh/mesh/internal/text/monitor"
 	"btrmesh/mesh/member"
 	"btrmesh/mesh/metrics"
 	"btrmesh/mesh/peers"
@@ -279,7 +279,7 @@ func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
-		n.services.Operations.Run, n.services.Offsite.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL, n.gateways.Run,
+		n.services.Operations.Run, n.services.VaultJobs.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL, n.gateways.Run,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
 		n.periodic(10*time.Second, "failovers", n.services.Tasks.ResumeSuperseded),

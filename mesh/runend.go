@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"btrmesh/mesh/hook"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )

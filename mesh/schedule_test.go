@@ -8,7 +8,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/source"
+	"btrmesh/mesh/internal/replication/source"
 )
 
 func TestFanout_SurvivesReceiveError(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"btrmesh/internal/platform"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"

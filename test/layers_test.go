@@ -66,7 +66,7 @@ var layers = map[string][]string{
 	"state/task":              {},
 	"certs":                   {},
 	"internal/fail":           {"mesh/control"},
-	"mesh/internal/event":     {"btrfs", "state"},
+	"internal/seq":            {},
 	"internal/input":          {"mesh/control", "mesh/plan", "state/task"},
 	"internal/setting":        {"mesh/control", "mesh/plan", "state/task"},
 	"internal/parse":          {},
@@ -138,12 +138,21 @@ var fixtures = []string{"internal/meshtest", "test/internal/lab"}
 
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
-var serviceOrder = []string{
-	"seq", "lifecycle", "protocol", "shares", "operation", "turns", "traffic", "usage", "contact", "clock", "catalog", "inventory", "health",
-	"gateways", "hosting", "guard", "vaults", "offsite", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
-	"recovery", "roster", "files", "space",
-	"view", // the packages from here on produce text
-	"monitor", "doctor", "samba", "services",
+var serviceOrder = slices.Concat(
+	inFolder("support", "event", "operation", "contact", "clock"),
+	inFolder("facts", "lifecycle", "shares", "catalog", "inventory", "health", "placement", "traffic"),
+	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
+	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "verify", "tasks", "policy", "pooladmin", "manifest"),
+	inFolder("commands", "recovery", "files", "space"),
+	inFolder("text", "view", "monitor", "doctor", "samba"),
+	[]string{"services"},
+)
+
+func inFolder(folder string, names ...string) []string {
+	for i, name := range names {
+		names[i] = folder + "/" + name
+	}
+	return names
 }
 
 var foundation = []string{
@@ -252,12 +261,13 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		// Any package may use these.
-		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes", "internal/jitter", "internal/wallclock")
+		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes",
+			"internal/jitter", "internal/wallclock", "internal/seq")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}
 		if strings.HasPrefix(p.name(), "mesh") {
-			allowed = append(allowed, "mesh/internal/event")
+			allowed = append(allowed, "mesh/internal/support/event")
 		}
 		for _, imp := range p.Imports {
 			if ours, ok := strings.CutPrefix(imp, "btrmesh/"); ok && !slices.Contains(allowed, ours) {

@@ -14,7 +14,7 @@ import (
 // results to the layers above.
 func returnsValues(name string) bool {
 	i := slices.Index(serviceOrder, strings.TrimPrefix(name, "mesh/internal/"))
-	return i >= 0 && i < slices.Index(serviceOrder, "view")
+	return i >= 0 && i < slices.Index(serviceOrder, "text/view")
 }
 
 // controlForErrors is the part of package control that any service may use: errors, their codes, and the
@@ -24,11 +24,11 @@ var controlForErrors = []string{"Error", "Errorf", "Usage", "AsError", "Find", "
 // controlExceptions lists the further names that a service needs, because released daemons exchange their
 // lists in the types of the API.
 var controlExceptions = map[string][]string{
-	"mesh/internal/holder":    {"HistoryRequest", "Replica", "Silence", "Snapshot", "StateFailed"},
-	"mesh/internal/inventory": {"Replica", "Task", "Seconds", "StateFailed", "StatePromoted", "StateRefused"},
-	"mesh/internal/contact":   {"PoolReadOnly"},                           // the state of a pools.View
-	"mesh/internal/vaults":    {"PoolOpen", "PoolAbsent", "PoolReadOnly"}, // the same
-	"mesh/internal/files":     {"IsRoot"},                                 // the caller's role
+	"mesh/internal/replication/places":    {"HistoryRequest", "Replica", "Silence", "Snapshot", "StateFailed"},
+	"mesh/internal/facts/inventory":       {"Replica", "Task", "Seconds", "StateFailed", "StatePromoted", "StateRefused"},
+	"mesh/internal/support/contact":       {"PoolReadOnly"},                           // the state of a pools.View
+	"mesh/internal/replication/vaultpool": {"PoolOpen", "PoolAbsent", "PoolReadOnly"}, // the same
+	"mesh/internal/commands/files":        {"IsRoot"},                                 // the caller's role
 }
 
 func TestLayers_ServicesReturnValues(t *testing.T) {
@@ -50,11 +50,11 @@ func TestLayers_ServicesReturnValues(t *testing.T) {
 func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 	reserved := []string{"ReleaseSnapshot", "ReleaseAll", "DeleteAll", "WriteRecord", "RemoveRecord", "WriteMeta", "WriteNote", "ErasePrivateData"}
 	exceptions := map[string]string{
-		"mesh/internal/guard/tally.go":  "WriteNote", // its own change counts
-		"mesh/internal/holder/fetch.go": "DeleteAll", // the temporary replica of a restore
+		"mesh/internal/replication/guard/tally.go":  "WriteNote", // its own change counts
+		"mesh/internal/replication/places/fetch.go": "DeleteAll", // the temporary replica of a restore
 	}
 	for _, p := range packages(t) {
-		if !strings.HasPrefix(p.name(), "mesh") || p.name() == "mesh/pools" || p.name() == "mesh/internal/catalog" {
+		if !strings.HasPrefix(p.name(), "mesh") || p.name() == "mesh/pools" || p.name() == "mesh/internal/facts/catalog" {
 			continue
 		}
 		eachSelector(t, p, func(file string, selector *ast.SelectorExpr) {
@@ -69,11 +69,11 @@ func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 }
 
 // compatibilityFile copies share records to and from the task fields of earlier releases.
-const compatibilityFile = "mesh/internal/shares/legacy.go"
+const compatibilityFile = "mesh/internal/facts/shares/legacy.go"
 
 func TestLayers_FewPackagesWriteSharesAndTasks(t *testing.T) {
-	ofShares := []string{"mesh/internal/shares"}
-	ofTasks := []string{"mesh/internal/tasks", "mesh/internal/source", compatibilityFile}
+	ofShares := []string{"mesh/internal/facts/shares"}
+	ofTasks := []string{"mesh/internal/commands/tasks", "mesh/internal/replication/source", compatibilityFile}
 	writers := map[string][]string{"PutShare": ofShares, "ForgetShare": ofShares, "PutTask": ofTasks, "ChangeTask": ofTasks, "DeleteTask": ofTasks}
 	for _, p := range packages(t) {
 		if !strings.HasPrefix(p.name(), "mesh") {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/seq"
 )
 
 // Position is a state in the history of a share. Zero fields are unknown. Reports carry it as JSON.
@@ -40,7 +41,7 @@ const (
 func (o Order) Covers() bool { return o == Same || o == Newer }
 
 // Sign returns 1 for Newer, -1 for Older, and otherwise 0.
-func (o Order) Sign() int { return preferTrue(o == Newer, o == Older) }
+func (o Order) Sign() int { return seq.TrueFirst(o == Older, o == Newer) }
 
 // Compare returns the relation of a to b. No clock takes part.
 func Compare(a, b Position) Order {
@@ -128,15 +129,4 @@ func (c Commits) leads(from, to Position) bool {
 		i := slices.IndexFunc(place, func(p Position) bool { return Compare(p, from).Covers() })
 		return i >= 0 && slices.ContainsFunc(place[i:], func(p Position) bool { return Compare(to, p).Covers() })
 	})
-}
-
-func preferTrue(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	default:
-		return -1
-	}
 }

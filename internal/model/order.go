@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/seq"
 )
 
 // Merge combines the histories that several pools have of one share. Each history and the result are
@@ -62,7 +63,7 @@ func (m *merger) add(history []Snapshot) {
 
 // isBetterCopy reports whether a should stand for a snapshot of which b is another copy.
 func isBetterCopy(a, b Snapshot) bool {
-	return cmp.Or(preferTrue(a.IsIntact(), b.IsIntact()), cmp.Compare(a.Provenance.Version, b.Provenance.Version)) > 0
+	return cmp.Or(seq.TrueFirst(b.IsIntact(), a.IsIntact()), cmp.Compare(a.Provenance.Version, b.Provenance.Version)) > 0
 }
 
 // takeLast removes the snapshot that belongs last from all histories and returns it.
@@ -89,14 +90,14 @@ func (m *merger) place(a, b Snapshot) int {
 		inAny := func(s Position) bool {
 			return slices.ContainsFunc(m.piles, func(p *pile) bool { return applies(p, s) })
 		}
-		return preferTrue(inAny(b.Position()), inAny(a.Position()))
+		return seq.TrueFirst(inAny(a.Position()), inAny(b.Position()))
 	}
 	proven := cmp.Or(demote((*pile).buries), demote((*pile).outdates), Compare(a.Position(), b.Position()).Sign())
 	if proven != 0 || a.Share == b.Share {
 		return cmp.Or(proven, a.Taken.Compare(b.Taken))
 	}
 	isLive := func(s Snapshot) bool { return s.Share == m.live && !m.live.IsZero() }
-	return cmp.Or(preferTrue(isLive(a), isLive(b)), demote((*pile).showsIdle), demote((*pile).hasLeft), a.Taken.Compare(b.Taken))
+	return cmp.Or(seq.TrueFirst(isLive(b), isLive(a)), demote((*pile).showsIdle), demote((*pile).hasLeft), a.Taken.Compare(b.Taken))
 }
 
 // buries reports whether p has committed a snapshot after s.

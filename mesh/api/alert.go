@@ -8,8 +8,8 @@ import (
 
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/monitor"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )

@@ -11,8 +11,8 @@ import (
 	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/usage"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -67,7 +67,7 @@ func (a *API) ShowAppliance(ctx context.Context, req control.ApplianceRequest) (
 	}
 	m := a.Members.Snapshot().Members[p.ID]
 	a.Peers.AskMembers(ctx, []certs.Member{m})
-	u, err := state.Read(a.Store, usage.Read)
+	u, err := state.Read(a.Store, inventory.ReadUsage)
 	if !isRemoved {
 		shown = a.svc.View.Self(u)
 		if p.ID != a.Me {

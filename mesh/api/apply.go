@@ -7,8 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/apply"
-	"btrmesh/mesh/internal/manifest"
+	"btrmesh/mesh/internal/commands/manifest"
 	"btrmesh/mesh/say"
 )
 
@@ -27,9 +26,9 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 			m.Tasks[i].To, m.Tasks[i].Pool = a.Name(), v.PoolName()
 		}
 	}
-	names := apply.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: a.resolveEnds, Targets: a.resolveTargets}
+	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: a.resolveEnds, Targets: a.resolveTargets}
 	result, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
-	if partial, ok := errors.AsType[*apply.PartialError](err); ok {
+	if partial, ok := errors.AsType[*manifest.PartialError](err); ok {
 		done := control.Count(int64(partial.Done), "earlier change")
 		return control.Applied{}, control.AsError(partial.Err).Fact("%s applied; it is safe to apply the file again", done)
 	}
@@ -47,7 +46,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	return applied, nil
 }
 
-func (a *API) describeApplied(c apply.Change) control.Fact {
+func (a *API) describeApplied(c manifest.Change) control.Fact {
 	switch {
 	case c.Grant != nil:
 		shown := a.svc.View.Grant(*c.Grant, nil)
@@ -61,15 +60,15 @@ func (a *API) describeApplied(c apply.Change) control.Fact {
 	}
 }
 
-var holderActions = map[apply.HolderAction]string{
-	apply.GiveTrust:     "trust; its administrator can then read your files",
-	apply.WithdrawTrust: "stop trusting, and archive the tasks that policies chose for it",
-	apply.StartDrain:    "drain",
-	apply.EndDrain:      "end the drain",
-	apply.MarkRecovered: "send nothing until it is trusted",
+var holderActions = map[manifest.HolderAction]string{
+	manifest.GiveTrust:     "trust; its administrator can then read your files",
+	manifest.WithdrawTrust: "stop trusting, and archive the tasks that policies chose for it",
+	manifest.StartDrain:    "drain",
+	manifest.EndDrain:      "end the drain",
+	manifest.MarkRecovered: "send nothing until it is trusted",
 }
 
-func (a *API) describeAppliedTask(c apply.TaskChange) string {
+func (a *API) describeAppliedTask(c manifest.TaskChange) string {
 	if c.Added {
 		return "add"
 	}
@@ -89,7 +88,7 @@ func (a *API) describeAppliedTask(c apply.TaskChange) string {
 	return strings.Join(parts, "; ")
 }
 
-func (a *API) describeAppliedPolicy(c apply.PolicyChange) string {
+func (a *API) describeAppliedPolicy(c manifest.PolicyChange) string {
 	text := "edit"
 	if c.Added {
 		text = "add"

@@ -11,12 +11,12 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/holder"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/services"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/internal/text/monitor"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -38,8 +38,8 @@ type SectionRequest struct {
 //
 // Deprecated: only daemons exchange these lists.
 const (
-	MostPages = holder.MaxPages
-	MostItems = holder.MaxItems
+	MostPages = places.MaxPages
+	MostItems = places.MaxItems
 )
 
 // RunOperations executes verifications and restores until ctx is done.

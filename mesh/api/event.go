@@ -10,7 +10,7 @@ import (
 
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 )
 
 // MostEvents is the maximum number of events kept in memory.

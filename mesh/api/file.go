@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/support/operation"
 )
 
 // FileSnapshots lists the snapshots of a share in all locations, newest first.

@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/placement"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/pools"
 )
 

@@ -11,7 +11,7 @@ import (
 	"btrmesh/internal/gateway"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/stream"
 )

@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/storage"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/pooladmin"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -37,7 +37,7 @@ func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.Gra
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	var allowed storage.Allowed
+	var allowed pooladmin.Allowed
 	if req.AllMembers {
 		allowed, err = a.svc.Storage.AllowAll(pool, terms, nil, req.DryRun)
 	} else {
@@ -96,8 +96,8 @@ func (a *API) addGrants(shown *control.Pool, stored []state.Grant, replicas []re
 }
 
 // termsOf returns the limits that a request sets or clears.
-func termsOf(req control.AllowPool) (storage.Terms, error) {
-	terms := storage.Terms{AddShares: req.AddShares}
+func termsOf(req control.AllowPool) (pooladmin.Terms, error) {
+	terms := pooladmin.Terms{AddShares: req.AddShares}
 	for _, limit := range req.Clear {
 		switch limit {
 		case control.GrantQuota:
@@ -109,7 +109,7 @@ func termsOf(req control.AllowPool) (storage.Terms, error) {
 		case control.GrantGuard:
 			terms.GuardPercent = new(int64)
 		default:
-			return storage.Terms{}, control.Usage("cannot clear %q: the limits are quota, shares, min_keep and guard.", limit)
+			return pooladmin.Terms{}, control.Usage("cannot clear %q: the limits are quota, shares, min_keep and guard.", limit)
 		}
 	}
 	if req.QuotaBytes != 0 {
@@ -138,7 +138,7 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	var denied storage.Denied
+	var denied pooladmin.Denied
 	if req.AllMembers {
 		denied, err = a.svc.Storage.DenyAll(ctx, pool, req.DryRun)
 	} else {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/hosting"
+	"btrmesh/mesh/internal/commands/hosting"
 )
 
 // Guests lists those who keep a vault on this appliance.

@@ -7,7 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/state"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/roster"
-	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/roster"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"

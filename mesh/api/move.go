@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

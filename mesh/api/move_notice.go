@@ -8,7 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/commands/recovery"
 )
 
 // describeMoveNotice is describeNotice for the kinds that belong to a rollback, handover, failover or failback.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/recovery"
-	"btrmesh/mesh/internal/verify"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/verify"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/internal/text/view"
 )
 
 // Operations lists the running verifications and restores.

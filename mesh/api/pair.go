@@ -11,9 +11,9 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/roster"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/roster"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )

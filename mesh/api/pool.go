@@ -13,20 +13,20 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/holder"
-	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/storage"
-	"btrmesh/mesh/internal/usage"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/pooladmin"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
 // Pools lists the pools of this appliance, of another, or of all.
 func (a *API) Pools(ctx context.Context, req control.Where) ([]control.Pool, error) {
-	return overMesh(ctx, a, req, holder.Pools, a.LocalPools, markPool)
+	return overMesh(ctx, a, req, places.Pools, a.LocalPools, markPool)
 }
 
 func markPool(p *control.Pool, of string, at time.Time) {
@@ -35,7 +35,7 @@ func markPool(p *control.Pool, of string, at time.Time) {
 
 // LocalPools lists the local pools, including unusable and unreadable ones.
 func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
-	u, err := state.Read(a.Store, usage.Read)
+	u, err := state.Read(a.Store, inventory.ReadUsage)
 	list := []control.Pool{}
 	a.Engine.Pools.Decide() // label and mode changes trigger no notification
 	for _, v := range a.Engine.Pools.Last() {
@@ -79,7 +79,7 @@ func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
 
 // Shares lists the shares of this appliance, of another, or of all.
 func (a *API) Shares(ctx context.Context, req control.Where) ([]control.Share, error) {
-	return overMesh(ctx, a, req, holder.Shares, a.localShares, func(s *control.Share, of string, at time.Time) {
+	return overMesh(ctx, a, req, places.Shares, a.localShares, func(s *control.Share, of string, at time.Time) {
 		s.Appliance, s.Self, s.AsOf = of, false, at
 	})
 }
@@ -178,7 +178,7 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 	return done, nil
 }
 
-func (a *API) adoptionFacts(pool pools.View, adoption storage.Adoption) []control.Fact {
+func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []control.Fact {
 	facts := []control.Fact{{Name: "disk", Text: a.describeDisk(adoption.Disk)}}
 	if pool.UUID != adoption.Disk.UUID {
 		replaced := fmt.Sprintf("%s, which would no longer be pool %s", pool.UUID, pool.Name)

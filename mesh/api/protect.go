@@ -8,8 +8,8 @@ import (
 	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/placement"
-	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/internal/commands/policy"
+	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/say"
 )
 

@@ -2,7 +2,7 @@ package api
 
 import (
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/commands/tasks"
 )
 
 // showPruning renders the snapshots that a change of retention deletes. It returns nil for nil.

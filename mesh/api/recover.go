@@ -10,9 +10,9 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
 )

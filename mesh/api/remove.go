@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/roster"
+	"btrmesh/mesh/internal/commands/roster"
 	"btrmesh/state"
 )
 

@@ -9,16 +9,16 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/holder"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/snapshots"
-	"btrmesh/mesh/internal/verify"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/commands/verify"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/text/view"
 )
 
 // Replicas lists the replicas of this appliance, of another, or of all.
 func (a *API) Replicas(ctx context.Context, req control.Where) ([]control.Replica, error) {
-	return overMesh(ctx, a, req, holder.Replicas, a.localReplicas, func(*control.Replica, string, time.Time) {})
+	return overMesh(ctx, a, req, places.Replicas, a.localReplicas, func(*control.Replica, string, time.Time) {})
 }
 
 // listReplicas lists the local replicas, and notes the pools that cannot be read.

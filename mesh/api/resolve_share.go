@@ -6,9 +6,9 @@ import (
 
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

@@ -9,12 +9,12 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/recovery"
-	"btrmesh/mesh/internal/snapshots"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state/task"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/say"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/holder"
-	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -67,7 +67,7 @@ func (a *API) History(ctx context.Context, req control.HistoryRequest) ([]contro
 	if err != nil || !req.All {
 		return list, err
 	}
-	there := holder.Request{Section: holder.History, History: req}
+	there := places.Request{Section: places.History, History: req}
 	list = append(list, survey(ctx, a, a.Peers.Others(), there, func(r *control.Run, of string, _ time.Time) {
 		r.Appliance, r.Self = of, false
 	})...)

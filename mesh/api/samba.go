@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/samba"
+	"btrmesh/mesh/internal/text/samba"
 )
 
 // Samba returns the configuration that shows the snapshots of a share or replica as Previous Versions.

@@ -6,15 +6,15 @@ import (
 	"fmt"
 
 	"btrmesh/certs"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/holder"
-	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
 
 func (a *API) answerSection(ctx context.Context, peer certs.ID, body []byte) (wire.Answer, error) {
-	var req holder.Request
+	var req places.Request
 	if err := json.Unmarshal(body, &req); err != nil || req.From < 0 {
 		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: "malformed query"}
 	}
@@ -23,35 +23,35 @@ func (a *API) answerSection(ctx context.Context, peer certs.ID, body []byte) (wi
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	return holder.Answer(req, list, silent())
+	return places.Answer(req, list, silent())
 }
 
-func (a *API) section(ctx context.Context, peer certs.ID, req holder.Request) (any, error) {
+func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (any, error) {
 	switch req.Section {
-	case holder.Pools:
+	case places.Pools:
 		return a.LocalPools(ctx)
-	case holder.Shares:
+	case places.Shares:
 		return a.localShares(ctx)
-	case holder.Tasks:
+	case places.Tasks:
 		tasks, err := a.Tasks(ctx, control.TasksRequest{})
 		// An older member would count a local-only task as a copy.
 		return seq.Filter(tasks, func(t control.Task) bool { return !t.LocalOnly }), err
-	case holder.Replicas:
+	case places.Replicas:
 		return a.localReplicas(ctx)
-	case holder.Snapshots:
+	case places.Snapshots:
 		list, err := a.svc.Snapshots.PagedFor(ctx, peer, req.Replica, req.From == 0)
 		return a.svc.View.Snapshots(list), err
-	case holder.Holdings:
+	case places.Holdings:
 		listing, err := a.svc.Holders.Holdings(ctx, peer, req.Brief)
 		return noteGaps(ctx, listing), err
-	case holder.Records:
+	case places.Records:
 		return a.svc.Holders.Records(ctx, peer, req.Replica)
-	case holder.Space:
+	case places.Space:
 		listing, err := a.svc.Space.HeldFor(ctx, peer, req.From == 0)
 		return noteGaps(ctx, listing), err
-	case holder.History:
+	case places.History:
 		return a.localHistory(req.History)
-	case holder.Checks:
+	case places.Checks:
 		return a.examine(ctx, control.DoctorRequest{Appliance: a.Members.Snapshot().Members[peer].Name})
 	}
 	return nil, &wire.Refusal{Code: wire.UnknownQuery, Text: fmt.Sprintf("unknown section %.20q", req.Section)}

@@ -11,9 +11,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/catalog"
-	"btrmesh/mesh/internal/health"
-	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/pools"
 )
 

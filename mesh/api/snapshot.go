@@ -7,12 +7,12 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/snapshots"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state"
 )
 

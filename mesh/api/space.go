@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/space"
+	"btrmesh/mesh/internal/commands/space"
 )
 
 // Space describes what uses the local pools and the vaults, and the space of this appliance's replicas on other members.

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/health"
-	"btrmesh/mesh/internal/holder"
-	"btrmesh/mesh/internal/monitor"
-	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/text/monitor"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/peers"
 )
 
@@ -80,9 +80,9 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	var st control.Status
 	var there []control.Pool
 	var g sync.WaitGroup
-	g.Go(func() { there = survey(ctx, a, a.Peers.Others(), holder.Request{Section: holder.Pools}, markPool) })
+	g.Go(func() { there = survey(ctx, a, a.Peers.Others(), places.Request{Section: places.Pools}, markPool) })
 	g.Go(func() {
-		st.MeshTasks = survey(ctx, a, a.Peers.Others(), holder.Request{Section: holder.Tasks},
+		st.MeshTasks = survey(ctx, a, a.Peers.Others(), places.Request{Section: places.Tasks},
 			func(t *control.MeshTask, of string, at time.Time) {
 				t.Appliance, t.AsOf = of, at
 			})

@@ -2,8 +2,8 @@ package api
 
 import (
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/view"
 )
 
 // progress sums up the runs that this appliance sends or receives.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/health"
-	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/snapshots"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state/task"
 )
 

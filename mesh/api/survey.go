@@ -11,7 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/holder"
+	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )
@@ -29,7 +29,7 @@ type memory struct {
 
 type memoryKey struct {
 	peer    certs.ID
-	section holder.Section
+	section places.Section
 }
 
 type cached struct {
@@ -56,7 +56,7 @@ func (m *memory) Forget(peer certs.ID) {
 // overMesh lists a section for this appliance, one peer or all members. The function here lists
 // the local items, and mark labels each remote item with its appliance and cache time.
 func overMesh[T any](
-	ctx context.Context, a *API, whose control.Where, s holder.Section, here func(context.Context) ([]T, error),
+	ctx context.Context, a *API, whose control.Where, s places.Section, here func(context.Context) ([]T, error),
 	mark func(item *T, of string, at time.Time),
 ) ([]T, error) {
 	p := state.Peer{ID: a.Me}
@@ -69,7 +69,7 @@ func overMesh[T any](
 	if p.ID == a.Me {
 		list, err := here(ctx)
 		if whose.All && err == nil {
-			list = append(list, survey(ctx, a, a.Peers.Others(), holder.Request{Section: s}, mark)...)
+			list = append(list, survey(ctx, a, a.Peers.Others(), places.Request{Section: s}, mark)...)
 		}
 		return list, err
 	}
@@ -81,14 +81,14 @@ func overMesh[T any](
 			return nil, err // no cached response to fall back on
 		}
 	}
-	return survey(ctx, a, []certs.Member{a.Members.Snapshot().Members[p.ID]}, holder.Request{Section: s}, mark), nil
+	return survey(ctx, a, []certs.Member{a.Members.Snapshot().Members[p.ID]}, places.Request{Section: s}, mark), nil
 }
 
 // survey queries members concurrently and returns their current or cached items in member order.
 // mark labels each item with its appliance and cache time. Members that do not answer are recorded
 // in ctx with control.NoteSilence.
 func survey[T any](
-	ctx context.Context, a *API, asked []certs.Member, req holder.Request,
+	ctx context.Context, a *API, asked []certs.Member, req places.Request,
 	mark func(item *T, of string, at time.Time),
 ) []T {
 	ctx, cancel := context.WithTimeout(ctx, peers.SurveyTime)
@@ -112,7 +112,7 @@ func survey[T any](
 
 // queryMember returns one member's items. If the member is known to be offline, or the query
 // fails, it returns the cached items and the time at which they were fetched.
-func queryMember[T any](ctx context.Context, a *API, m certs.Member, req holder.Request) (items []T, at time.Time) {
+func queryMember[T any](ctx context.Context, a *API, m certs.Member, req places.Request) (items []T, at time.Time) {
 	why := absenceOf(a.Peers.Get(m.ID))
 	if _, incompatible := a.Net.Incompatible(m.ID); incompatible {
 		why = "no common protocol"
@@ -136,9 +136,9 @@ func queryMember[T any](ctx context.Context, a *API, m certs.Member, req holder.
 
 // fetchCached queries a member unless its cached response is younger than cacheTTL. History
 // responses depend on a filter and are never cached.
-func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req holder.Request) ([]T, error) {
-	if req.Section == holder.History {
-		listing, err := holder.Read[T](ctx, a.svc.Contact, peer, req)
+func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req places.Request) ([]T, error) {
+	if req.Section == places.History {
+		listing, err := places.Read[T](ctx, a.svc.Contact, peer, req)
 		return noteGaps(ctx, listing), err
 	}
 	key := memoryKey{peer, req.Section}
@@ -152,7 +152,7 @@ func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req holder.R
 	}
 	last := a.Memory.get(key)
 	if a.Now().Sub(last.at).Abs() >= cacheTTL {
-		listing, err := holder.Read[T](ctx, a.svc.Contact, peer, req)
+		listing, err := places.Read[T](ctx, a.svc.Contact, peer, req)
 		if err != nil {
 			return nil, err
 		}

@@ -8,11 +8,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/health"
-	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -54,7 +54,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 
 	if slices.ContainsFunc(enabled, state.Task.MayBeAway) { // a disk may just have been swapped
 		a.Engine.Pools.Decide()
-		a.svc.Offsite.ProbeDirectories(ctx)
+		a.svc.VaultJobs.ProbeDirectories(ctx)
 		a.svc.Inventory.Expire()
 		if _, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil {
 			return err

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/traffic"
+	"btrmesh/mesh/internal/facts/traffic"
 )
 
 // Totals sums up the local runs by hour, day or month, in the time zone of the appliance.

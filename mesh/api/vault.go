@@ -12,11 +12,11 @@ import (
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/monitor"
-	"btrmesh/mesh/internal/offsite"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/vaults"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/replication/vaultjobs"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/internal/text/monitor"
+	"btrmesh/mesh/internal/text/view"
 )
 
 // Vaults lists the vaults of this appliance. It sends no request to a bucket.
@@ -38,19 +38,19 @@ func (a *API) Vaults(context.Context, control.None) ([]control.Vault, error) {
 	return list, nil
 }
 
-func (a *API) showVault(v *vaults.Vault) (control.Vault, error) {
-	damaged, err := a.svc.Offsite.Damaged(v)
+func (a *API) showVault(v *vaultpool.Vault) (control.Vault, error) {
+	damaged, err := a.svc.VaultJobs.Damaged(v)
 	if err != nil {
 		return control.Vault{}, err
 	}
-	shown := view.Vault(v, a.svc.Offsite.IsFull(v))
+	shown := view.Vault(v, a.svc.VaultJobs.IsFull(v))
 	shown.DamagedSnapshots = int64(len(damaged))
 	shown.Warnings = a.svc.Monitor.VaultConditions(v)
 	return shown, nil
 }
 
 // findVault resolves the name of a vault, or its pool name.
-func (a *API) findVault(given string) (*vaults.Vault, error) {
+func (a *API) findVault(given string) (*vaultpool.Vault, error) {
 	name, _ := model.VaultOf(given)
 	return a.svc.Vaults.OfPool(model.VaultPool(parse.Normalize(name)))
 }
@@ -79,7 +79,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	if err != nil {
 		return control.VaultChange{}, err
 	}
-	added, err := a.svc.Offsite.Add(ctx, resolved)
+	added, err := a.svc.VaultJobs.Add(ctx, resolved)
 	if err != nil {
 		return control.VaultChange{}, err
 	}
@@ -106,45 +106,45 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	return change, nil
 }
 
-func (a *API) vaultRequest(req control.AddVault) (resolved vaults.Request, err error) {
-	resolved = vaults.Request{Name: req.Name, ReadData: req.ReadData, MustExist: req.MustExist, TakeOver: req.TakeOver, DryRun: req.DryRun}
+func (a *API) vaultRequest(req control.AddVault) (resolved vaultpool.Request, err error) {
+	resolved = vaultpool.Request{Name: req.Name, ReadData: req.ReadData, MustExist: req.MustExist, TakeOver: req.TakeOver, DryRun: req.DryRun}
 	resolved.SkipDamaged = req.SkipDamaged
 	if req.Name == "" && !req.MustExist {
-		return vaults.Request{}, control.Usage("give the vault a name.")
+		return vaultpool.Request{}, control.Usage("give the vault a name.")
 	}
 	if resolved.Location, resolved.Invite, err = parseVaultLocation(req); err != nil {
-		return vaults.Request{}, err
+		return vaultpool.Request{}, err
 	}
 	if resolved.Invite != nil && resolved.Invite.Matches(a.Me) {
-		return vaults.Request{}, control.Usage("%s created this code. Use it on your friend's appliance.", a.Name())
+		return vaultpool.Request{}, control.Usage("%s created this code. Use it on your friend's appliance.", a.Name())
 	}
 	if req.Credentials != "" {
 		resolved.Credentials = []byte(req.Credentials)
 	}
 	if req.Key != "" {
 		if resolved.Key, err = parseKey(req.Key); err != nil {
-			return vaults.Request{}, err
+			return vaultpool.Request{}, err
 		}
 	}
 	if req.AsOf != "" {
 		if resolved.AsOf, err = parse.Moment(req.AsOf, a.Now().In(a.Zone())); err != nil {
-			return vaults.Request{}, control.Usage("--as-of: %v.", err)
+			return vaultpool.Request{}, control.Usage("--as-of: %v.", err)
 		}
 		if resolved.AsOf.After(a.Now().AddDate(0, 0, 1)) { // a date stands for the end of its day
-			return vaults.Request{}, control.Usage("--as-of lies in the future. Name a time before the attack.")
+			return vaultpool.Request{}, control.Usage("--as-of lies in the future. Name a time before the attack.")
 		}
 	}
 	return resolved, nil
 }
 
 // parseVaultLocation returns the location that a request names, and the friend's invite if it has one.
-func parseVaultLocation(req control.AddVault) (vaults.Location, *certs.Invite, error) {
+func parseVaultLocation(req control.AddVault) (vaultpool.Location, *certs.Invite, error) {
 	_, isCode := certs.PurposeOf(req.Location)
 	switch {
 	case !isCode && req.At != "":
 		return "", nil, control.Usage("--at goes only with the code from a friend.")
 	case !isCode:
-		location, err := vaults.ParseLocation(req.Location)
+		location, err := vaultpool.ParseLocation(req.Location)
 		return location, nil, err
 	}
 	invite, err := parseCode(certs.ForVault, req.Location)
@@ -154,11 +154,11 @@ func parseVaultLocation(req control.AddVault) (vaults.Location, *certs.Invite, e
 	if req.At == "" {
 		return "", nil, control.Usage("a code needs --at HOST: the address of your friend's appliance, or of its gateway.")
 	}
-	location, err := vaults.FriendLocation(invite, req.At)
+	location, err := vaultpool.FriendLocation(invite, req.At)
 	return location, &invite, err
 }
 
-func describeAddition(added offsite.Added, req vaults.Request) string {
+func describeAddition(added vaultjobs.Added, req vaultpool.Request) string {
 	at := added.Name + " at " + string(req.Location)
 	text := "open vault " + at
 	switch {
@@ -175,7 +175,7 @@ func describeAddition(added offsite.Added, req vaults.Request) string {
 	return text
 }
 
-func addWarnings(added offsite.Added) (warnings []string) {
+func addWarnings(added vaultjobs.Added) (warnings []string) {
 	if added.IsOnSystemDisk {
 		warnings = append(warnings, "the vault is on the system's own disk, so it is not safe from theft or fire; "+
 			"if you forgot to mount a disk, remove the vault and add it again")
@@ -192,11 +192,11 @@ func addWarnings(added offsite.Added) (warnings []string) {
 	return warnings
 }
 
-func (a *API) sheetOf(v *vaults.Vault) control.VaultSheet {
+func (a *API) sheetOf(v *vaultpool.Vault) control.VaultSheet {
 	location := v.State().Location
 	return control.VaultSheet{
 		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: view.VaultKind(location),
-		IsBucket: location.Kind() == vaults.InBucket, Key: v.Key().Text(),
+		IsBucket: location.Kind() == vaultpool.InBucket, Key: v.Key().Text(),
 	}
 }
 
@@ -220,7 +220,7 @@ func (a *API) ConfirmVault(ctx context.Context, req control.ConfirmVault) (contr
 		return control.VaultChange{}, err
 	}
 	change := control.VaultChange{Known: true, Plan: req.Would("count vault %s as a copy", v.Name())}
-	if change.Unchanged, err = a.svc.Offsite.Confirm(ctx, v, key, req.DryRun); err != nil {
+	if change.Unchanged, err = a.svc.VaultJobs.Confirm(ctx, v, key, req.DryRun); err != nil {
 		return control.VaultChange{}, err
 	}
 	change.Vault, err = a.showVault(v)
@@ -238,7 +238,7 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 		return control.VaultChange{}, fail.VaultNotFound(req.Vault)
 	}
 	v := all[i]
-	if err := a.svc.Offsite.Remove(ctx, v.Name, req.DryRun); err != nil {
+	if err := a.svc.VaultJobs.Remove(ctx, v.Name, req.DryRun); err != nil {
 		return control.VaultChange{}, err
 	}
 	change := control.VaultChange{Vault: v, Known: true, Plan: req.Would("forget vault %s and its recovery key; its files stay", v.Name)}
@@ -258,11 +258,11 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 	if req.Cancel {
 		return a.cancelVaultWork(ctx, v, send)
 	}
-	o, err := a.svc.Offsite.StartCheck(ctx, v, offsite.CheckRequest{ReadAll: req.ReadData, ByOwner: true})
+	o, err := a.svc.VaultJobs.StartCheck(ctx, v, vaultjobs.CheckRequest{ReadAll: req.ReadData, ByOwner: true})
 	if err != nil {
 		return err
 	}
-	return follow(ctx, o, func(status operation.Status, result offsite.Checked) control.Operation {
+	return follow(ctx, o, func(status operation.Status, result vaultjobs.Checked) control.Operation {
 		shown := describeOperation(status)
 		if !status.EndedAt.IsZero() && status.Err == nil {
 			shown.Checked = view.VaultCheck(result)
@@ -273,7 +273,7 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 }
 
 // errOfCheck returns the error for a vault that lacks data after its repair, or nil.
-func (a *API) errOfCheck(v *vaults.Vault, c offsite.Checked) *control.Error {
+func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *control.Error {
 	const maxListed = 10
 	if len(c.Damaged)+c.LostSnapshots == 0 {
 		return nil
@@ -304,7 +304,7 @@ func (a *API) PruneVault(ctx context.Context, req control.PruneVault, send func(
 	if req.Cancel {
 		return a.cancelVaultWork(ctx, v, send)
 	}
-	o, err := a.svc.Offsite.StartPrune(ctx, v, req.DryRun)
+	o, err := a.svc.VaultJobs.StartPrune(ctx, v, req.DryRun)
 	if err != nil {
 		return err
 	}
@@ -317,8 +317,8 @@ func (a *API) PruneVault(ctx context.Context, req control.PruneVault, send func(
 	}, send)
 }
 
-func (a *API) cancelVaultWork(ctx context.Context, v *vaults.Vault, send func(control.Operation) error) error {
-	status, err := a.svc.Offsite.Cancel(ctx, v)
+func (a *API) cancelVaultWork(ctx context.Context, v *vaultpool.Vault, send func(control.Operation) error) error {
+	status, err := a.svc.VaultJobs.Cancel(ctx, v)
 	if err != nil || send == nil {
 		return err
 	}

@@ -7,8 +7,8 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/space"
-	"btrmesh/mesh/internal/vaults"
+	"btrmesh/mesh/internal/commands/space"
+	"btrmesh/mesh/internal/replication/vaultpool"
 )
 
 // vaultSpaces describes what uses each available vault. With a share, it omits the other replicas.
@@ -27,7 +27,7 @@ func (a *API) vaultSpaces(share string) (list []control.PoolSpace) {
 
 // vaultSpace divides the stored bytes among the replicas in proportion to the data that each has added, because
 // they share blobs and packs.
-func (a *API) vaultSpace(v *vaults.Vault) control.PoolSpace {
+func (a *API) vaultSpace(v *vaultpool.Vault) control.PoolSpace {
 	status := v.Status()
 	shown := control.PoolSpace{
 		Appliance: a.Name(), Self: true, Pool: v.PoolName(), SizeBytes: status.Space.Total, FreeBytes: status.Space.Free,

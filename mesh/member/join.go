@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/wallclock"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"

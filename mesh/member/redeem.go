@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )

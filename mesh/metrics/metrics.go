@@ -27,8 +27,8 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/health"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )

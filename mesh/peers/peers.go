@@ -18,7 +18,7 @@ import (
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/gossip"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/member"
 	"btrmesh/state"
 	"btrmesh/stream"

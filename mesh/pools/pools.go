@@ -22,7 +22,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 )
 
 // Place is the name and mount point of a pool.

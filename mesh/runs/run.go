@@ -14,7 +14,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/wallclock"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )

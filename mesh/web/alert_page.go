@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 const heartbeatKind = "heartbeat"

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"btrmesh/internal/input"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 // form describes an action. Its fields parse the input into a request that its functions share.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/support/event"
 )
 
 type sessionKey struct{}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 // overview is the data of the first page.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/web/internal/remedy"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/mesh/internal/seq"
+	"btrmesh/internal/seq"
 )
 
 const rowsPerPage = 50

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"btrmesh/internal/input"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/say"
 )
 

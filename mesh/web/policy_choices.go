@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/facts/placement"
 )
 
 // policyChoices are the shares and places that a policy form offers.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 type shownPools struct {

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 func (s *Server) replicas(r *http.Request) (any, error) {

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 // settingsEntry is one part of the settings, with its state.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/state"
 )
 

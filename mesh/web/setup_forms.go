@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 // roomiestPool returns the name of the usable pool with the most free space, or "".

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 // stepName identifies a step of the set-up. The names of skipped steps are stored.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 // sharePlace is a pool that has snapshots of a share, or is meant to.

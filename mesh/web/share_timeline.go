@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/seq"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/web/internal/timeline"
 )
 

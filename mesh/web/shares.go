@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 )
 
 // shareFilter is a value of the parameter "show".

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/state/task"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/say"
 )
 

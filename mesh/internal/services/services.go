@@ -14,33 +14,33 @@ import (
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
-	"btrmesh/mesh/internal/apply"
-	"btrmesh/mesh/internal/catalog"
-	"btrmesh/mesh/internal/clock"
-	"btrmesh/mesh/internal/contact"
-	"btrmesh/mesh/internal/doctor"
-	"btrmesh/mesh/internal/files"
-	"btrmesh/mesh/internal/gateways"
-	"btrmesh/mesh/internal/guard"
-	"btrmesh/mesh/internal/holder"
-	"btrmesh/mesh/internal/hosting"
-	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/monitor"
-	"btrmesh/mesh/internal/offsite"
-	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/policy"
-	"btrmesh/mesh/internal/recovery"
-	"btrmesh/mesh/internal/roster"
-	"btrmesh/mesh/internal/snapshots"
-	"btrmesh/mesh/internal/source"
-	"btrmesh/mesh/internal/space"
-	"btrmesh/mesh/internal/storage"
-	"btrmesh/mesh/internal/target"
-	"btrmesh/mesh/internal/tasks"
-	"btrmesh/mesh/internal/traffic"
-	"btrmesh/mesh/internal/vaults"
-	"btrmesh/mesh/internal/verify"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/commands/files"
+	"btrmesh/mesh/internal/commands/gateways"
+	"btrmesh/mesh/internal/commands/hosting"
+	"btrmesh/mesh/internal/commands/manifest"
+	"btrmesh/mesh/internal/commands/policy"
+	"btrmesh/mesh/internal/commands/pooladmin"
+	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/roster"
+	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/commands/space"
+	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/commands/verify"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/traffic"
+	"btrmesh/mesh/internal/replication/guard"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/internal/replication/target"
+	"btrmesh/mesh/internal/replication/vaultjobs"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/clock"
+	"btrmesh/mesh/internal/support/contact"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/internal/text/doctor"
+	"btrmesh/mesh/internal/text/monitor"
+	"btrmesh/mesh/internal/text/view"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -95,11 +95,11 @@ type Set struct {
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Guard      *guard.Service
-	Vaults     *vaults.Set
-	Offsite    *offsite.Service
+	Vaults     *vaultpool.Set
+	VaultJobs  *vaultjobs.Service
 	Source     *source.Service
 	Target     *target.Service
-	Holders    *holder.Service
+	Holders    *places.Service
 	View       *view.Service
 	Monitor    *monitor.Service
 	Snapshots  *snapshots.Service
@@ -110,9 +110,9 @@ type Set struct {
 	Files      *files.Service
 	Doctor     *doctor.Service
 	Roster     *roster.Service
-	Storage    *storage.Service
+	Storage    *pooladmin.Service
 	Space      *space.Service
-	Apply      *apply.Service
+	Apply      *manifest.Service
 	Traffic    *traffic.Service
 	Gateways   *gateways.Service
 	Hosting    *hosting.Service
@@ -136,17 +136,17 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now,
 		InheritedTasks: func(pool string) []inventory.Task { return s.Vaults.InheritedTasks(pool) }, // it is built later
-		LegacyTasks:    holder.Reader[control.Task](s.Contact, holder.Tasks),
-		LegacyReplicas: holder.Reader[control.Replica](s.Contact, holder.Replicas),
+		LegacyTasks:    places.Reader[control.Task](s.Contact, places.Tasks),
+		LegacyReplicas: places.Reader[control.Replica](s.Contact, places.Replicas),
 	})
 	s.Guard = guard.New(guard.Deps{
 		Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
 	})
-	s.Vaults = vaults.New(vaults.Deps{
+	s.Vaults = vaultpool.New(vaultpool.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
 		Dial: a.DialBucket, DialHost: a.Net.DialHost,
 	})
-	s.Offsite = offsite.New(offsite.Deps{
+	s.VaultJobs = vaultjobs.New(vaultjobs.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,
 		WakeUp: a.WakeUp, Vaults: s.Vaults, Guard: s.Guard, Inventory: s.Inventory, Operations: s.Operations,
 		Retry: func(task string) error { return s.Source.Retry(task) }, // it is built later
@@ -155,14 +155,14 @@ func New(a Appliance) *Set {
 		},
 	})
 	s.Hosting = hosting.New(hosting.Deps{
-		Me: a.Me, Store: a.Store, Log: a.Log, Now: a.Now, Clock: s.Clock.Read, CheckDirectory: s.Offsite.CheckGuestDirectory,
+		Me: a.Me, Store: a.Store, Log: a.Log, Now: a.Now, Clock: s.Clock.Read, CheckDirectory: s.VaultJobs.CheckGuestDirectory,
 		Changed: a.Gateways.Refresh,
 	})
 	s.Source = source.New(source.Deps{
 		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,
 		Steps: a.Steps, Fresh: a.Fresh, Limits: a.Limits, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Placing: placing, Inventory: s.Inventory, Hooks: a.Hooks, Offer: a.Offer,
-		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, Offsite: s.Offsite, Guard: s.Guard,
+		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, VaultJobs: s.VaultJobs, Guard: s.Guard,
 	})
 	s.Target = target.New(target.Deps{
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
@@ -170,7 +170,7 @@ func New(a Appliance) *Set {
 		Expected: expected, Guard: s.Guard, Gate: gate, Inventory: s.Inventory, Ended: a.Ended,
 		Relieve: func(ctx context.Context, pool *pools.Pool) (target.Relief, bool) { return s.Space.Relieve(ctx, pool) },
 	})
-	s.Holders = holder.New(holder.Deps{
+	s.Holders = places.New(places.Deps{
 		Limits: a.Limits, StartReturn: s.Source.StartReturn,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
 		Log: a.Log, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
@@ -202,7 +202,7 @@ func New(a Appliance) *Set {
 	})
 	s.Monitor = monitor.New(monitor.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
-		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, Offsite: s.Offsite,
+		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
 		Gateways: a.Gateways, RequestRun: s.Source.RequestRun,
 	})
 	s.Verify = verify.New(verify.Deps{
@@ -216,23 +216,23 @@ func New(a Appliance) *Set {
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
 		Vaults: s.Vaults, Source: s.Source,
 	})
-	s.Storage = storage.New(storage.Deps{
+	s.Storage = pooladmin.New(pooladmin.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Source: s.Source,
 	})
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
 		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
 		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
-		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, Offsite: s.Offsite,
+		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
 	})
 	s.Doctor = doctor.New(doctor.Deps{
-		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View, Offsite: s.Offsite,
+		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View, VaultJobs: s.VaultJobs,
 	})
 	s.Roster = roster.New(roster.Deps{
 		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Runs: a.Runs, Limits: a.Limits,
 		Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
 	})
-	s.Apply = apply.New(apply.Deps{
+	s.Apply = manifest.New(manifest.Deps{
 		Me: a.Me, Store: a.Store, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Now: a.Now,
 		Storage: s.Storage, Tasks: s.Tasks, Policies: s.Policies,
 	})

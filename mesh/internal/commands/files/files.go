@@ -1,0 +1,93 @@
+// Package files connects package browse to an appliance: it finds the copies of each share,
+// reads those on other appliances, and serves the replicas in local pools to their sources.
+package files
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/browse"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/contact"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream"
+)
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Catalog *catalog.Catalog
+	Store   *state.Store
+	Pools   *pools.Set
+	Members *membership.Registry
+	Limits  *runs.Limits
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Contact *contact.Service
+	Now     func() time.Time // the wall clock
+	Zone    func() *time.Location
+
+	Inventory *inventory.Service
+	Vaults    *vaultpool.Set
+	Source    *source.Service
+	MayRead   func(ctx context.Context, reader certs.ID, replica places.Selector) bool // the read rule
+	// Save takes and pins a snapshot of the share of some tasks, and returns its name.
+	Save func(ctx context.Context, tasks []state.Task, keep time.Duration) (string, error)
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	Deps
+
+	serving atomic.Int32 // requests from peers
+	changes browse.ChangeCache
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
+
+// Browse calls use with a browser for the shares and replicas of this appliance.
+func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error) error {
+	c := &shareIndex{Service: svc}
+	defer c.close()
+	if err := c.load(ctx); err != nil {
+		return err
+	}
+	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Sandbox: sandbox()}
+	b.Save = func(ctx context.Context, name string) (string, error) { return c.save(ctx, name, undoTime) }
+	b.SaveUnsent = c.saveUnsent
+	b.Hold = func() { c.holds = true }
+	b.SaveResult = func(ctx context.Context, name string) error {
+		_, err := c.save(ctx, name, repairTime)
+		return err
+	}
+	b.Saved = func(origin btrfs.UUID) bool { return slices.Contains(c.saved, origin) }
+	for _, v := range svc.Pools.List() {
+		if v.Usable(false) {
+			b.Pools = append(b.Pools, v.Path)
+		} else {
+			b.Unavailable = append(b.Unavailable, v.Problem)
+		}
+	}
+	return use(b)
+}
+
+// Open returns the location of one replica, here or on a member. It is valid until release is called.
+func (svc *Service) Open(ctx context.Context, c inventory.Copy) (location browse.Location, release func()) {
+	index := &shareIndex{Service: svc}
+	return index.locationOf(ctx, c), index.close
+}

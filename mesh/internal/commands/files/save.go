@@ -1,0 +1,104 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/browse"
+	"btrmesh/internal/filetree"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+const (
+	undoTime = 7 * 24 * time.Hour
+	// repairTime is how long further restores pass over the snapshots that one has taken. Those still have
+	// the damage that the user is repairing.
+	repairTime = time.Hour
+)
+
+// save snapshots the share that contains an absolute path, and the shares below that path. It returns the name
+// of the former's snapshot.
+func (c *shareIndex) save(ctx context.Context, name string, keep time.Duration) (string, error) {
+	outer, below := c.sharesAt(name)
+	if outer == nil {
+		return "", browse.ErrNotSaved
+	}
+	// A snapshot refers to the existing snapshots of its parts, so the innermost come first.
+	slices.SortFunc(below, func(a, b *ownShare) int { return len(b.Path) - len(a.Path) })
+	var snapshot string
+	for _, s := range append(below, outer) {
+		tasks := seq.Filter(s.tasks, func(t state.Task) bool { return t.Phase != task.Archived })
+		if len(tasks) == 0 && s != outer {
+			continue // without snapshots, nothing is restored into it
+		}
+		if len(tasks) == 0 {
+			return "", browse.ErrNotSaved
+		}
+		var err error
+		snapshot, err = c.Save(ctx, tasks, keep)
+		if err != nil {
+			return "", err
+		}
+	}
+	return snapshot, nil
+}
+
+// sharesAt returns the innermost share that contains an absolute path, or nil, and the shares below that path.
+func (c *shareIndex) sharesAt(name string) (outer *ownShare, below []*ownShare) {
+	for _, s := range seq.Filter(c.own, func(s *ownShare) bool { return s.Path != "" }) {
+		_, contains := filetree.Rel(s.Path, name)
+		_, isBelow := filetree.Rel(name, s.Path)
+		if contains && (outer == nil || len(s.Path) > len(outer.Path)) {
+			outer = s
+		}
+		if isBelow && !contains {
+			below = append(below, s)
+		}
+	}
+	return outer, below
+}
+
+// saveUnsent pins a snapshot of the whole share that contains an absolute path, and returns its name. No task sends it.
+func (c *shareIndex) saveUnsent(ctx context.Context, name string) (snapshot string, err error) {
+	outer, _ := c.sharesAt(name)
+	if outer == nil {
+		return "", browse.ErrNotSaved
+	}
+	_, parts := c.sharesAt(outer.Path)
+	slices.SortFunc(parts, func(a, b *ownShare) int { return cmp.Compare(a.Path, b.Path) })
+	var tree []source.Subvolume
+	for _, s := range append([]*ownShare{outer}, parts...) {
+		i := slices.IndexFunc(s.tasks, func(t state.Task) bool { return t.Phase != task.Archived && t.ShareUUID == s.UUID })
+		switch {
+		case i >= 0 && s.pool.UUID == outer.pool.UUID:
+			tree = append(tree, source.Subvolume{Share: s.Share, Task: s.tasks[i]})
+		case s == outer:
+			return "", browse.ErrNotSaved
+		}
+	}
+	pool, leave, err := c.Pools.Writable(ctx, outer.pool.UUID, outer.pool.Name)
+	if err != nil {
+		return "", err
+	}
+	defer leave()
+	now := c.Now()
+	pin := model.Pin{Kind: model.PinUndo, CreatedAt: now, Until: now.Add(undoTime), Extra: true}
+	err = c.Source.Save(ctx, pool, tree, func(saved []btrfs.Snapshot) error {
+		for _, snap := range saved {
+			if err := c.Catalog.In(pool).AddPin(snap.UUID, pin); err != nil {
+				return fmt.Errorf("pin %s: %w", snap.Name, err)
+			}
+		}
+		snapshot = saved[0].Name
+		return nil
+	})
+	return snapshot, err
+}

@@ -1,0 +1,228 @@
+package hosting
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/host"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/state"
+)
+
+// Limits and defaults of a guest.
+const (
+	DefaultMinKeep = 30 * 24 * time.Hour
+
+	maxMinKeep = 10 * 365 * 24 * time.Hour
+	minQuota   = 1 << 20
+	maxQuota   = 1 << 60
+	maxGuests  = 64
+	maxPath    = 1024
+)
+
+// Terms are the host's conditions. A nil field keeps the present value.
+type Terms struct {
+	QuotaBytes     *int64
+	MinKeepSeconds *int64
+}
+
+func (t Terms) applyTo(g *state.Guest) error {
+	if t.QuotaBytes != nil {
+		g.QuotaBytes = *t.QuotaBytes
+	}
+	if g.QuotaBytes < minQuota || g.QuotaBytes > maxQuota {
+		return control.Usage("a guest needs a quota of at least %s, such as --quota 500G.", control.Size(uint64(minQuota)))
+	}
+	if seconds := t.MinKeepSeconds; seconds != nil {
+		if *seconds < 0 || *seconds > int64(maxMinKeep.Seconds()) {
+			return control.Usage("--min-keep must be at most %s.", control.Duration(maxMinKeep))
+		}
+		g.MinKeep = time.Duration(*seconds) * time.Second
+	}
+	return nil
+}
+
+// Invitation offers a directory to a guest.
+type Invitation struct {
+	Directory string
+	Name      string // empty: the last element of Directory
+	Terms
+	Life   time.Duration // of the code
+	ByRoot bool
+	DryRun bool
+}
+
+// Invite prepares a directory and returns the code for its guest. Repeating it replaces a code that has not been used.
+func (svc *Service) Invite(ctx context.Context, req Invitation) (Guest, string, error) {
+	svc.changing <- struct{}{}
+	defer func() { <-svc.changing }()
+	record, err := svc.newGuest(req)
+	if err != nil {
+		return Guest{}, "", err
+	}
+	invite, err := certs.NewInvite(svc.Me)
+	if err != nil {
+		return Guest{}, "", err
+	}
+	if record.Ticket, err = state.NewTicket(invite.Key(), svc.Now().Add(req.Life)); err != nil || req.DryRun {
+		return Guest{Guest: record}, "", err
+	}
+	if err := svc.prepare(record.Directory); err != nil {
+		return Guest{}, "", control.Errorf(control.CodeBadDestination, "cannot prepare %s: %v.", record.Directory, err)
+	}
+	if err := svc.store(record, "invited"); err != nil {
+		return Guest{}, "", err
+	}
+	invited, err := svc.Guest(ctx, record.Name)
+	return invited, invite.CodeFor(certs.ForVault), err
+}
+
+func (svc *Service) prepare(dir string) error {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	return host.NewStore(dir, svc.Now).Prepare()
+}
+
+// newGuest validates an invitation.
+func (svc *Service) newGuest(req Invitation) (state.Guest, error) {
+	if !filepath.IsAbs(req.Directory) || len(req.Directory) > maxPath || strings.ContainsFunc(req.Directory, unicode.IsControl) {
+		return state.Guest{}, control.Usage("the directory of a guest is an absolute path of at most %d bytes.", maxPath)
+	}
+	dir := filepath.Clean(req.Directory)
+	record := state.Guest{Name: cmp.Or(req.Name, filepath.Base(dir)), Directory: dir, MinKeep: DefaultMinKeep, Invited: svc.Now()}
+	if earlier, ok := svc.find(func(g state.Guest) bool { return g.Directory == dir && g.Key.IsZero() }); ok {
+		record = earlier.record
+	}
+	if err := certs.CheckName(record.Name); err != nil {
+		return state.Guest{}, fail.BadName("a guest", record.Name, err, "--name NAME")
+	}
+	if err := req.applyTo(&record); err != nil {
+		return state.Guest{}, err
+	}
+	if err := svc.checkOthers(record); err != nil {
+		return state.Guest{}, err
+	}
+	if err := svc.CheckDirectory(dir, req.ByRoot); err != nil {
+		return state.Guest{}, err
+	}
+	return record, checkContents(dir)
+}
+
+// checkOthers fails if a new guest would share a name or a directory with another.
+func (svc *Service) checkOthers(record state.Guest) error {
+	all := svc.snapshot()
+	for _, g := range all {
+		other := g.record
+		switch {
+		case other.Directory == record.Directory && other.Key.IsZero(): // invited again
+		case other.Directory == record.Directory:
+			return control.Errorf(control.CodeVaultExists, "%s holds the vault of guest %s, who needs no new code.", other.Directory, other.Name).
+				Hint(shell.Command("to change its limits: sudo btrmesh guest limit %s --quota SIZE", other.Name))
+		case nesting.Contains(other.Directory, record.Directory), nesting.Contains(record.Directory, other.Directory):
+			return control.Errorf(control.CodeBadDestination, "%s overlaps the directory of guest %s.", record.Directory, other.Name)
+		case other.Name == record.Name:
+			return control.Errorf(control.CodeNameTaken, "another guest is called %s. Choose a name with --name.", record.Name)
+		}
+	}
+	if len(all) >= maxGuests {
+		return control.Usage("an appliance has at most %d guests.", maxGuests)
+	}
+	return nil
+}
+
+// repositoryEntries are all that a vault has at its top. A guest could delete any file in them.
+var repositoryEntries = []string{
+	"config", "data", "index", "keys", "locks", "snapshots", "deleted", "incoming", host.MarkerName, "btrmesh-reserve", "lost+found",
+}
+
+// checkContents accepts a missing or empty directory, or a vault that was hosted or has been copied there.
+func checkContents(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return control.Errorf(control.CodeBadDestination, "%v.", err)
+	}
+	var names []string
+	for _, entry := range entries {
+		if entry.Name() != "lost+found" {
+			names = append(names, entry.Name())
+		}
+	}
+	hasOthers := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(repositoryEntries, name) })
+	isVault := slices.Contains(names, host.MarkerName) || slices.Contains(names, "keys") && !hasOthers
+	if len(names) > 0 && !isVault {
+		return control.Errorf(control.CodeBadDestination, "%s is not empty, and holds no vault. Choose a new or empty directory.", dir)
+	}
+	return nil
+}
+
+// store needs svc.changing.
+func (svc *Service) store(record state.Guest, change string) error {
+	if err := svc.Store.Update(func(tx *state.Tx) error { return tx.PutGuest(record) }); err != nil {
+		return fmt.Errorf("store guest %s: %w", record.Name, err)
+	}
+	svc.put(record)
+	event.GuestChanged(record.Name, change).Publish(svc.Log)
+	svc.Changed()
+	return nil
+}
+
+// Guest returns the guest with a name.
+func (svc *Service) Guest(ctx context.Context, name string) (Guest, error) {
+	g, ok := svc.find(func(g state.Guest) bool { return g.Name == name })
+	if !ok {
+		return Guest{}, fail.GuestNotFound(name)
+	}
+	return g.describe(ctx), nil
+}
+
+// Limit changes the terms of a guest. A smaller quota deletes nothing.
+func (svc *Service) Limit(ctx context.Context, name string, terms Terms, isDry bool) (Guest, error) {
+	svc.changing <- struct{}{}
+	defer func() { <-svc.changing }()
+	g, err := svc.Guest(ctx, name)
+	if err != nil {
+		return Guest{}, err
+	}
+	if err := terms.applyTo(&g.Guest); err != nil || isDry {
+		return g, err
+	}
+	svc.update(name, func(g *guest) { g.expired = time.Time{} })
+	return g, svc.store(g.Guest, "limits changed")
+}
+
+// End forgets a guest and closes its connections. Its files stay.
+func (svc *Service) End(ctx context.Context, name string, isDry bool) (Guest, error) {
+	svc.changing <- struct{}{}
+	defer func() { <-svc.changing }()
+	g, err := svc.Guest(ctx, name)
+	if err != nil || isDry {
+		return g, err
+	}
+	if err := svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteGuest(name) }); err != nil {
+		return Guest{}, fmt.Errorf("delete guest %s: %w", name, err)
+	}
+	svc.update(name, func(g *guest) {
+		for c := range g.conns {
+			c.hangUp()
+		}
+		delete(svc.guests, name)
+	})
+	event.GuestChanged(name, "ended").Publish(svc.Log)
+	svc.Changed()
+	return g, nil
+}

@@ -1,0 +1,136 @@
+package policy
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/wallclock"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// firstContactTime is how long after pairing or a restart a working member may still be unconnected.
+const firstContactTime = 15 * time.Second
+
+// observation is the input of one reconciliation.
+type observation struct {
+	placement.World
+	tasks  []placement.Task
+	shares map[btrfs.UUID]localShare
+	unseen []certs.ID // members that are not yet known to be online or offline
+}
+
+type localShare struct {
+	btrfs.Share
+	pool     *pools.Pool // closed; only its name and UUID are used
+	original btrfs.UUID  // the subvolume that btrmesh restored it from, if any
+	promoted bool        // a replica in the pool says so
+	live     bool        // a rollback made it, or it was promoted, even if that replica has been deleted since
+}
+
+// observe gathers everything but sizes and free space, which need the disks and the network.
+func (svc *Service) observe(ctx context.Context, r records) *observation {
+	o := svc.observeMembers(r)
+	inv := svc.Inventory.Current()
+	svc.Pools.Each(ctx, func(pool *pools.Pool) error {
+		contents, err := svc.readPool(ctx, pool, r.tasks)
+		if err != nil {
+			return err // a partial list would break up sets
+		}
+		for _, s := range contents.shares {
+			o.shares[s.UUID] = s
+		}
+		o.Shares = append(o.Shares, contents.describeShares(inv)...)
+		o.ReadOnly = append(o.ReadOnly, contents.describeReadOnly()...)
+		for share, deleted := range contents.deleted {
+			if deleted {
+				o.MovedAway = append(o.MovedAway, share)
+			}
+		}
+		for _, t := range contents.tasks {
+			if t.Phase != task.Archived {
+				o.tasks = append(o.tasks, svc.observeTask(t.Task, inv))
+			}
+		}
+		return nil
+	})
+	return o
+}
+
+// observeMembers returns an observation without shares and tasks.
+func (svc *Service) observeMembers(r records) *observation {
+	o := &observation{World: placement.World{Now: svc.Now(), Source: svc.Me}, shares: map[btrfs.UUID]localShare{}}
+	o.Holders = []placement.Holder{{ID: svc.Me, Online: true, Trust: state.TrustGiven}}
+	trust := svc.trust(r)
+	others := svc.Peers.Others()
+	online := 0
+	for _, m := range others {
+		seen := svc.Peers.Get(m.ID)
+		stored := r.peer(m.ID)
+		h := placement.Holder{
+			ID: m.ID, Online: seen.Online || svc.Peers.Connected(m.ID), Draining: stored.Draining, Trust: trust[m.ID],
+			NamedByRecovery: stored.NamedByRecovery, Successor: stored.Successor,
+			LastSeen: cmp.Or(stored.LastSeen, wallclock.FromMonotonic(svc.Started, o.Now)),
+		}
+		if !seen.Seen.IsZero() {
+			h.LastSeen = o.Now.Add(-seen.Absence()) // a jump of the clock must not replace a holder
+		}
+		if h.Online {
+			online++
+		} else if seen.Back.IsZero() && o.Now.Sub(h.LastSeen) < firstContactTime {
+			o.unseen = append(o.unseen, m.ID)
+		}
+		o.Holders = append(o.Holders, h)
+	}
+	o.ConnectedFor = svc.noteConnection(2*online >= len(others), time.Now())
+	return o
+}
+
+// noteConnection returns how long this appliance has been connected to at least half of the others.
+func (svc *Service) noteConnection(connected bool, now time.Time) time.Duration {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if !connected {
+		svc.connectedSince = time.Time{}
+		return 0
+	}
+	svc.connectedSince = cmp.Or(svc.connectedSince, now)
+	return now.Sub(svc.connectedSince)
+}
+
+func (svc *Service) observeTask(t state.Task, inv *inventory.Inventory) placement.Task {
+	held, _ := inv.Copy(svc.Inventory.Task(t).Route())
+	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
+	observed := placement.Task{
+		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,
+		Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "",
+		Confirmed: held.State == inventory.Intact && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
+	}
+	if t.Failures > 0 && svc.isRefusedByTarget(t) {
+		observed.RefusedSince = t.FailingSince
+	}
+	return observed
+}
+
+// isRefusedByTarget reports whether the last run of t failed for a reason that another target would not have.
+func (svc *Service) isRefusedByTarget(t state.Task) bool {
+	last, err := state.Read(svc.Store, func(tx *state.Tx) (state.Run, error) {
+		last, _, err := tx.LastRun(t.Name)
+		return last, err
+	})
+	sourceFull := last.Args["full"] != ""
+	return err == nil && !sourceFull && slices.Contains([]string{
+		control.CodeNoSpace, control.CodeQuotaExceeded, control.CodeNotGranted,
+		control.CodePoolNotFound, control.CodePoolAbsent, control.CodeServiceOff,
+	}, last.Code)
+}

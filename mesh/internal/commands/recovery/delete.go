@@ -1,0 +1,86 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Delete deletes a replica that no task needs. It reports whether it is the
+// last copy of a share. btrfs frees the space within about a minute.
+func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (isLastCopy bool, err error) {
+	asked := svc.Now()
+	svc.Inventory.Expire()
+	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
+	if err != nil {
+		return false, err
+	}
+	if err := svc.neededBy(r, inv, asked); err != nil {
+		return false, err
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
+	if err != nil {
+		return false, err
+	}
+	defer leave()
+	snapshots := svc.Catalog.In(pool)
+	doomed := []inventory.Copy{svc.Inventory.Describe(r, asked)}
+	deletion, err := snapshots.PlanReplicaDeletion(ctx, r.Replica, func(share btrfs.UUID) bool {
+		return health.ConfirmedElsewhere(inv, share, doomed, asked)
+	})
+	if err != nil {
+		return false, err
+	}
+	if refusal := deletion.Refusal(); refusal != nil {
+		return false, catalog.Explain(r.Address, refusal)
+	}
+	isLastCopy = slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
+	if dry {
+		return isLastCopy, nil
+	}
+	if err := snapshots.DeleteReplica(ctx, deletion); err != nil {
+		return false, catalog.Explain(r.Address, err)
+	}
+	event.ReplicaDeleted(r.Name, r.Pool.Name, int64(len(r.Snapshots))).Publish(svc.Log)
+	return isLastCopy, svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })
+}
+
+// neededBy returns an error that names what still needs a replica: a task that
+// writes or relays it, or a promoted share that needs it as its first parent. A
+// source that has not reported since asked may still be writing it.
+func (svc *Service) neededBy(r inventory.Replica, inv *inventory.Inventory, asked time.Time) error {
+	own, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return err
+	}
+	for _, t := range own {
+		if t.Enabled && t.ReceivedFrom == r.ID.Source && t.Received() == r.Share && t.Pool == r.ID.Pool {
+			return fail.ReplicaRelayed(r.Address, svc.Peers.NameOf(t.Target), t.Name)
+		}
+	}
+	source, isMember := inv.Member(r.ID.Source)
+	writer, _ := inv.Writer(r.Route())
+	name := cmp.Or(writer.Name, r.Newest().Task)
+	_, receiving := svc.Runs.Get(runs.Key{Side: state.Receive, Peer: r.ID.Source, Task: name})
+	replicated := func(t state.Task) bool { return t.ShareUUID == r.Promoted.UUID && t.LastCommitted != "" }
+	switch {
+	case isMember && source.At.Before(asked):
+		return fail.SourceUnreachable(r.Address, r.From)
+	case receiving || writer.Phase.Runs():
+		return fail.ReplicaInUse(r.Address, r.From, name)
+	case isMember && r.Promoted != nil && !slices.ContainsFunc(own, replicated):
+		return fail.ReplicaIsParent(r.Address, r.Promoted.Share, r.From, cmp.Or(r.Record.EverySeconds, 300))
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/pools"
+)
+
+var errNameTaken = errors.New("another share has its name")
+
+// locate chooses the pool of s and looks for the share in it. It returns the obstacle, if there is one.
+func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, fallback string) error {
+	if s.outer = p.restorerOf(s); s.outer != nil {
+		s.pool = s.outer.pool
+		return nil
+	}
+	if returned, found := svc.returnedCopy(s); found {
+		s.pool = svc.Pools.Of(returned.ID.Pool, returned.PoolName)
+		s.name = returned.Promotion.Name
+		s.present = returned.Promotion.Subvolume
+		return nil
+	}
+	candidates := seq.Filter(svc.Pools.List(), func(v pools.View) bool {
+		return !slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Pool == v.UUID })
+	})
+	names := []string{s.shelves[0].Task.PoolName, fallback}
+	if s.shelves[0].IsRelayed() { // its task names the pool of the relay
+		slices.Reverse(names)
+	}
+	for _, t := range s.tasks { // a recovery that has begun stays in its pool
+		names = append([]string{t.PoolName}, names...)
+	}
+	if len(candidates) == 1 && fallback == "" {
+		names = append(names, candidates[0].Name)
+	}
+	for _, name := range names {
+		if i := slices.IndexFunc(candidates, func(v pools.View) bool { return v.Name == name }); i >= 0 {
+			s.pool = candidates[i]
+			return svc.findPresent(ctx, s)
+		}
+	}
+	if fallback != "" {
+		return control.Usage("pool %s holds its replica; choose another pool with --pool", fallback)
+	}
+	return control.Usage("choose a pool for it with --pool")
+}
+
+// returnedCopy returns the local replica through which a failback has brought s here.
+func (svc *Service) returnedCopy(s *lostShare) (inventory.Copy, bool) {
+	for _, c := range svc.Inventory.ReportOf(svc.Me).Copies {
+		if c.State == inventory.Promoted && c.ID.Source != svc.Me && c.ShareID == s.chosen.ShareID() {
+			return c, true
+		}
+	}
+	return inventory.Copy{}, false
+}
+
+// restorerOf returns the planned share that has s as a part, or nil.
+func (p *recoveryPlan) restorerOf(s *lostShare) *lostShare {
+	for _, outer := range p.shares {
+		for _, part := range outer.parts {
+			isOwn := slices.ContainsFunc(s.history, func(snap model.Snapshot) bool { return snap.Origin == part.Snapshot.Origin })
+			if part.State == nesting.Found && isOwn && path.Join(outer.name, part.Path) == s.name {
+				return outer
+			}
+		}
+	}
+	return nil
+}
+
+func (svc *Service) findPresent(ctx context.Context, s *lostShare) error {
+	pool, leave, err := svc.Pools.Look(ctx, s.pool)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	named, nameErr := pool.Share(ctx, s.name)
+	if nameErr == nil && len(s.tasks) > 0 {
+		id, err := svc.Catalog.In(pool).ShareID(ctx, named.UUID)
+		if err != nil {
+			return fmt.Errorf("identify %s: %w", s.name, err)
+		}
+		if id == s.chosen.ShareID() {
+			s.present = named.UUID
+		}
+	}
+	for _, t := range s.tasks {
+		if _, err := pool.ShareByUUID(ctx, t.ShareUUID); err == nil {
+			s.present = t.ShareUUID
+		} else if nameErr == nil && shares.WasRestoredFor(t.Task, named) {
+			s.present = named.UUID
+		}
+	}
+	switch {
+	case !s.present.IsZero():
+	case !filepath.IsLocal(s.name) || errors.Is(nameErr, fs.ErrInvalid):
+		return control.Usage("its name is not valid")
+	case nameErr == nil:
+		return fmt.Errorf("%w; rename or delete %s", errNameTaken, named.Path)
+	}
+	return nil
+}

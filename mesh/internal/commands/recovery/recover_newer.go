@@ -1,0 +1,57 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/internal/facts/inventory"
+)
+
+// NewerSnapshot is a snapshot with work that a recovered share may lack.
+type NewerSnapshot struct {
+	Name string
+	In   inventory.Copy
+	Task string // restores it
+}
+
+// findNewer looks for work that a share which is already here lacks, in the replicas that no task continues yet.
+func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare) error {
+	pool, leave, err := svc.Pools.Look(ctx, s.pool)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	share, err := pool.ShareByUUID(ctx, s.present)
+	if err != nil {
+		return fmt.Errorf("inspect %s: %w", s.name, err)
+	}
+	restoration, _, err := svc.Catalog.In(pool).Restoration(share)
+	if err != nil {
+		return fmt.Errorf("read the origin of %s: %w", s.name, err)
+	}
+	live := model.Position{Subvolume: s.present, Sequence: math.MaxUint64, Exact: true, Forks: restoration.Forks}
+	var commits model.Commits
+	for _, t := range s.tasks {
+		if t.shelf == nil {
+			continue
+		}
+		states := model.Positions(p.historyOf([]*shelf{t.shelf}))
+		if !t.Recovering { // the share continues this replica
+			states = append(states, live)
+		}
+		commits = append(commits, states)
+	}
+	for _, t := range s.tasks {
+		if t.shelf == nil || !t.Recovering {
+			continue
+		}
+		newest, _, found := nesting.Newest(p.historyOf([]*shelf{t.shelf}), true)
+		if found && newest.Share != s.present && !commits.Compare(live, newest.Position()).Covers() {
+			s.newer = append(s.newer, NewerSnapshot{Name: newest.Name, In: t.shelf.Copy, Task: t.Name})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/state"
+)
+
+// askAll lists the replicas of this appliance on all members.
+func (svc *Service) askAll(ctx context.Context, p *recoveryPlan) {
+	f := p.finder
+	appliances := []certs.ID{svc.Me}
+	for _, m := range svc.Peers.Others() {
+		appliances = append(appliances, m.ID)
+	}
+	svc.ask(ctx, f, appliances)
+	for _, s := range f.shelves {
+		// The removal of a replaced appliance may not have arrived here yet.
+		if replaced := cmp.Or(s.Sender, s.Task.Share.Appliance); s.Copy.ID.Source == svc.Me && replaced != svc.Me {
+			delete(f.gaps, replaced)
+		}
+		if s.Owner == svc.Me && s.Origin != svc.Me {
+			delete(f.gaps, s.Origin)
+		}
+	}
+	f.shelves = slices.DeleteFunc(f.shelves, func(s *shelf) bool {
+		// A relay of the replaced appliance forwarded a share that is still another member's.
+		isForeign := s.IsRelayed() && s.Owner != svc.Me && svc.Members.Has(s.Owner)
+		if isForeign && s.Copy.Inherited {
+			p.note(Notice{
+				Kind: RelayOfMember, Share: s.ShareName(), Appliance: svc.Peers.NameOf(s.Copy.ID.Holder), Lost: svc.Peers.NameOf(s.Owner),
+				Successor: svc.Name(),
+			})
+		}
+		return isForeign || (s.Task.Kind != lifecycle.Replicate && !s.IsRelayed())
+	})
+}
+
+// inferPolicies gives a task that its holder had not heard of yet the policy of its set. Without a
+// policy it would leave the set.
+func inferPolicies(shelves []*shelf) {
+	bySet := map[btrfs.UUID]string{}
+	for _, s := range shelves {
+		bySet[s.Set] = cmp.Or(bySet[s.Set], s.Task.Policy)
+	}
+	for _, s := range shelves {
+		if s.Guessed && !s.Set.IsZero() {
+			s.Task.Policy = bySet[s.Set]
+		}
+	}
+}
+
+// groupByShare returns one lostShare for each share with a usable snapshot, sorted by name.
+func (p *recoveryPlan) groupByShare(known []state.Task) []*lostShare {
+	f := p.finder
+	var shares []*lostShare
+	for _, s := range f.shelves {
+		isContinued := slices.ContainsFunc(known, func(t state.Task) bool { return s.isWrittenBy(t) && !t.Recovering })
+		if (s.Unlisted && isContinued) || !slices.ContainsFunc(f.records(s), model.Snapshot.IsUnmodified) {
+			continue
+		}
+		shares = addToShare(shares, s)
+	}
+	for _, s := range shares {
+		p.rank(s)
+		s.name = s.shelves[0].ShareName()
+	}
+	slices.SortStableFunc(shares, func(a, b *lostShare) int { return cmp.Compare(a.name, b.name) })
+	return shares
+}
+
+// addToShare adds a replica to its share. It joins the shares that the replica shows to be one.
+func addToShare(shares []*lostShare, added *shelf) []*lostShare {
+	joined := &lostShare{}
+	var others []*lostShare
+	for _, s := range shares {
+		if slices.ContainsFunc(s.shelves, added.copiesSameShare) {
+			joined.shelves = append(joined.shelves, s.shelves...)
+		} else {
+			others = append(others, s)
+		}
+	}
+	joined.shelves = append(joined.shelves, added)
+	return append(others, joined)
+}
+
+// copiesSameShare reports whether two replicas with loaded snapshots are of one share. Without IDs, their lineages
+// differ if a task was added after the share had been replaced with a restore.
+func (s *shelf) copiesSameShare(other *shelf) bool {
+	newest := func(at *shelf) model.Snapshot { return at.snapshots[len(at.snapshots)-1].Snapshot }
+	if newest(s).IsOfSameShare(newest(other)) {
+		return true
+	}
+	hasEnded := func(at *shelf) bool { return at.Copy.State == inventory.Promoted || at.Task.IsGivenUp() }
+	isNamesake := s.ShareName() == other.ShareName() && s.Task.PoolName == other.Task.PoolName
+	if !isNamesake || hasEnded(s) || hasEnded(other) {
+		return false
+	}
+	return descendsFrom(newest(s), newest(other).Share) || descendsFrom(newest(other), newest(s).Share)
+}
+
+// historyOf merges the snapshots of the lineage of s in some of its replicas.
+func (p *recoveryPlan) historyOf(shelves []*shelf) []model.Snapshot {
+	var histories [][]model.Snapshot
+	for _, s := range shelves {
+		isEarlierShare := func(snap model.Snapshot) bool { return snap.Lineage != s.Lineage && snap.Share != s.Copy.Share }
+		histories = append(histories, slices.DeleteFunc(p.finder.records(s), isEarlierShare))
+	}
+	return model.Merge(histories...)
+}
+
+// rank chooses the snapshot of s and orders its replicas: first those that have it intact, then by the
+// position of their newest snapshots. Direct copies precede relayed ones.
+func (p *recoveryPlan) rank(s *lostShare) {
+	s.history = p.historyOf(s.shelves)
+	s.chosen, _, _ = nesting.Newest(s.history, p.accept.Damage)
+	position := map[btrfs.UUID]int{}
+	for i, snap := range s.history {
+		position[snap.Origin] = i
+	}
+	hasChosen := func(at *shelf, intact bool) bool {
+		return slices.ContainsFunc(at.snapshots, func(snap places.Snapshot) bool {
+			return snap.Origin == s.chosen.Origin && (snap.IsIntact() || !intact)
+		})
+	}
+	newest := func(at *shelf) int { return position[at.snapshots[len(at.snapshots)-1].Origin] }
+	slices.SortStableFunc(s.shelves, func(a, b *shelf) int {
+		return cmp.Or(
+			seq.TrueFirst(hasChosen(a, true), hasChosen(b, true)), seq.TrueFirst(hasChosen(a, false), hasChosen(b, false)),
+			seq.TrueFirst(!a.IsRelayed(), !b.IsRelayed()), cmp.Compare(newest(b), newest(a)))
+	})
+}
+
+// needsRecovery reports whether s has work left and is meant to come back.
+func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.Task) bool {
+	hasTask := slices.ContainsFunc(known, func(t state.Task) bool {
+		return slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Lineage == shares.Lineage(t) })
+	})
+	isUnfinished := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering })
+	if !isUnfinished && (hasTask || len(s.tasks) > 0) {
+		return false
+	}
+	direct := seq.Filter(s.shelves, func(at *shelf) bool { return !at.IsRelayed() })
+	if len(direct) == 0 {
+		direct = s.shelves
+	}
+	promoted := seq.Filter(s.shelves, func(at *shelf) bool { return at.Copy.State == inventory.Promoted })
+	_, hasReturned := svc.returnedCopy(s)
+	switch {
+	case len(promoted) > 0 && !hasReturned:
+		p.note(Notice{Kind: LeftOutPromoted, Share: s.name, Appliance: svc.Peers.NameOf(promoted[0].Copy.ID.Holder), Successor: svc.Name()})
+		return false
+	case !slices.ContainsFunc(direct, func(at *shelf) bool { return !at.Task.IsGivenUp() }):
+		p.note(Notice{Kind: LeftOutArchived, Share: s.name})
+		return false
+	}
+	return true
+}

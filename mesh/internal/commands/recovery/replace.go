@@ -1,0 +1,145 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/certs"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/state"
+)
+
+// Replace removes a lost appliance from the mesh and, unless successor is zero, passes on its local replicas and
+// the grants for their pools. The successor may also read the relayed copies of its shares. Replace returns the names
+// of the replicas. Repeating it completes an interrupted call.
+func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dryRun bool) ([]string, error) {
+	isMember := svc.Members.Has(lost.ID)
+	if isMember && svc.Peers.Get(lost.ID).Unreachable {
+		return nil, control.Usage("%s still answers other members. Shut it down before you replace it.", lost.Name).
+			Hint(shell.Command("btrmesh ping %s", lost.Name))
+	}
+	if isMember && svc.Peers.Get(lost.ID).Online {
+		if _, err := svc.Contact.Ping(ctx, lost); err == nil {
+			return nil, control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
+		}
+	}
+	all, err := svc.Inventory.ListInPools(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list replicas: %w", err)
+	}
+	replicas := seq.Filter(all.Items, func(r inventory.Replica) bool { return r.ID.Source == lost.ID })
+	relayed := seq.Filter(all.Items, func(r inventory.Replica) bool { return r.ID.Source != lost.ID && svc.IsRelayedFrom(r, lost) })
+	names := []string{}
+	for _, r := range replicas {
+		renamed := r.ID
+		renamed.Source = successor.ID
+		if slices.ContainsFunc(all.Items, func(other inventory.Replica) bool { return other.ID == renamed }) {
+			return nil, control.Usage("%s already has its own replica called %s in pool %s.", successor.Name, r.Share, r.Pool.Name)
+		}
+	}
+	for _, r := range slices.Concat(replicas, relayed) {
+		names = append(names, r.Share)
+	}
+	if dryRun {
+		return names, nil
+	}
+	if isMember {
+		event.ApplianceRemoved(lost.Name, lost.ID.Short(), true, nil).Publish(svc.Log)
+		if err := svc.Members.Remove(true, lost.ID); err != nil {
+			return nil, err
+		}
+	}
+	if successor.ID.IsZero() {
+		return names, nil
+	}
+	for _, r := range replicas {
+		if err := svc.reassign(ctx, r, successor.ID); err != nil {
+			return nil, err
+		}
+	}
+	for _, r := range relayed {
+		if err := svc.bequeath(r, successor.ID); err != nil {
+			return nil, err
+		}
+	}
+	return names, svc.Tasks.PassStandIns(ctx, lost.ID, successor)
+}
+
+// IsRelayedFrom reports whether r is a relayed copy of a share of the given appliance, or passed to it.
+func (svc *Service) IsRelayedFrom(r inventory.Replica, appliance state.Peer) bool {
+	origin := svc.Holders.OriginOf(r)
+	if origin.IsZero() && r.Record.Heir.IsZero() { // the relay never reported, so only the name tells
+		return strings.HasSuffix(r.Share, "@"+appliance.Name)
+	}
+	return origin == appliance.ID || r.Record.Heir == appliance.ID
+}
+
+// bequeath lets the successor of its origin read a relayed replica, which stays with the relay that writes it.
+func (svc *Service) bequeath(r inventory.Replica, successor certs.ID) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		record, _, err := tx.Replica(r.ID.Source, r.ID.Pool, r.Share)
+		if err != nil {
+			return fmt.Errorf("read the record of %s: %w", r.Address, err)
+		}
+		record.Source = r.ID.Source
+		record.Pool = r.ID.Pool
+		record.PoolName = r.Pool.Name
+		record.Share = r.Share
+		record.Heir = successor
+		return tx.PutReplica(record)
+	})
+}
+
+// reassign copies the records of a replica before it changes the pool, so that known damage is not forgotten.
+func (svc *Service) reassign(ctx context.Context, r inventory.Replica, successor certs.ID) error {
+	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	err = svc.Store.Update(func(tx *state.Tx) error {
+		record := r.Record
+		record.Source, record.Pool, record.PoolName, record.Share = successor, r.ID.Pool, r.Pool.Name, r.Share
+		return errors.Join(tx.PutReplica(record), svc.passGrant(tx, r, successor), tasks.PassRelays(tx, r, successor))
+	})
+	if err != nil {
+		return err
+	}
+	if err := pool.Reassign(ctx, r.Replica, successor.String()); err != nil {
+		return err
+	}
+	return svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })
+}
+
+// passGrant gives the successor access to the pool of r, with the limits that its predecessor had.
+func (svc *Service) passGrant(tx *state.Tx, r inventory.Replica, successor certs.ID) error {
+	if successor == svc.Me {
+		return nil
+	}
+	former, inherited, err := tx.GrantFor(r.ID.Source, r.ID.Pool)
+	if err != nil {
+		return err
+	}
+	present, granted, err := tx.GrantFor(successor, r.ID.Pool)
+	if err != nil {
+		return err
+	}
+	if granted && (!inherited || former.IsForAll() && present.IsForAll()) {
+		return nil
+	}
+	grant := former.For(successor)
+	grant.Pool, grant.PoolName, grant.Given = r.ID.Pool, r.Pool.Name, svc.Now()
+	if granted && !present.IsForAll() { // it keeps its own terms, but cannot prune the history sooner
+		grant = present
+		grant.MinKeep = max(present.MinKeep, former.MinKeep)
+	}
+	return errors.Join(tx.PutGrant(grant), tx.DeleteGrant(r.ID.Source, r.ID.Pool))
+}

@@ -1,0 +1,276 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// savedPinDuration is how long the state before a reversion stays pinned.
+const savedPinDuration = 30 * 24 * time.Hour
+
+// savedPin returns the pin for the state that a plan replaces.
+func (svc *Service) savedPin(p *revertPlan) model.Pin {
+	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + string(p.kind), CreatedAt: svc.Now()}
+	if !p.keepSaved {
+		pin.Until = pin.CreatedAt.Add(savedPinDuration)
+	}
+	return pin
+}
+
+// begin pins the present state of a staged plan and records its reversion.
+func (svc *Service) begin(ctx context.Context, p *revertPlan) (attempt, error) {
+	if err := p.checkIdle(ctx); err != nil {
+		return attempt{}, err
+	}
+	snapshots := svc.Catalog.In(p.pool)
+	root := p.root().snapshot
+	r := model.Reversion{Kind: p.kind, Snapshot: root.Name, Taken: root.Taken, Source: p.source, Parts: p.parts()}
+	var tree []source.Subvolume
+	for _, step := range seq.Filter(p.steps, (*revertStep).isLive) {
+		tasks, err := svc.bind(step.live)
+		if err != nil {
+			return attempt{}, err
+		}
+		tree = append(tree, source.Subvolume{Share: step.live.Share, Task: tasks[0]})
+	}
+	pin := svc.savedPin(p)
+	if p.replaces != nil {
+		pin.Note = interruptedNote(*p.replaces)
+	}
+	var pinned []btrfs.Snapshot
+	err := svc.Source.Save(ctx, p.pool, tree, func(saved []btrfs.Snapshot) error {
+		if err := svc.pinAll(p.pool, saved, pin); err != nil {
+			return err
+		}
+		pinned = saved
+		r.Saved = saved[0].Name
+		for i, step := range p.steps {
+			var left model.Provenance
+			if n := slices.IndexFunc(saved, func(s btrfs.Snapshot) bool { return s.ShareUUID == step.live.UUID }); n >= 0 {
+				r.Parts[i].Saved = saved[n].UUID
+				provenance, err := snapshots.ProvenanceOf(saved[n])
+				if err != nil {
+					return err
+				}
+				left = provenance
+			}
+			if step.changes() {
+				r.Parts[i].Rollback, r.Parts[i].Forks = p.positionAfter(step, left)
+				r.Parts[i].Lineage = step.snapshot.Lineage
+				r.Parts[i].ID = step.snapshot.ShareID()
+			}
+		}
+		if p.replaces != nil {
+			r = keepingSaved(r, *p.replaces)
+		}
+		reversions, err := snapshots.Reversions()
+		if err != nil {
+			return err
+		}
+		last, _ := reversions.Of(r.Root())
+		r.FirstSaved = r.FirstSavedAfter(last)
+		return snapshots.NoteReversion(r)
+	})
+	if err != nil {
+		t := tree[0].Task
+		return attempt{}, svc.Contact.Explainer(t.Target, t).Explain(err)
+	}
+	pin.Note = interruptedNote(r)
+	return attempt{Reversion: r, pool: p.pool, tree: tree, pin: pin, saved: pinned}, nil
+}
+
+func interruptedNote(r model.Reversion) string {
+	return model.NoteInterruptedState + describeKind(r.Kind)
+}
+
+func (svc *Service) pinAll(pool *pools.Pool, snapshots []btrfs.Snapshot, pin model.Pin) error {
+	for _, snap := range snapshots {
+		if err := svc.Catalog.In(pool).AddPin(snap.UUID, pin); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// positionAfter returns what the later snapshots of a subvolume say about its history. left is the provenance of
+// its present state.
+func (p *revertPlan) positionAfter(step *revertStep, left model.Provenance) (model.Rollback, model.Forks) {
+	to := step.snapshot
+	rollback := model.Rollback{
+		To: to.Origin, Share: to.Share, Sequence: to.Provenance.Sequence, Left: left.Sequence, BeforeAlarm: p.beforeAlarm,
+	}
+	switch {
+	case !step.isLive():
+		return rollback, model.ForksOfRestore(to, step.declined)
+	case !p.kind.IsTakeover():
+		return rollback, left.Forks
+	}
+	// The other appliance continued this subvolume's history, so only the work since then is given up.
+	rollback.Share = step.live.UUID
+	rollback.Sequence = left.Sequence
+	for _, fork := range to.Provenance.Forks {
+		if fork.Share == step.live.UUID {
+			rollback.Sequence = fork.Sequence
+		}
+	}
+	return rollback, left.Forks.Joining(to)
+}
+
+// keepingSaved returns r with the saved state of the unfinished reversion that it replaces, because the present
+// state is only half restored.
+func keepingSaved(r, unfinished model.Reversion) model.Reversion {
+	r.Saved = unfinished.Saved
+	for i, part := range r.Parts {
+		if earlier, found := unfinished.Part(part.Share); found {
+			r.Parts[i].Saved = earlier.Saved
+		}
+	}
+	return r
+}
+
+// carryOut does the work of a recorded reversion. It may be repeated after any interruption.
+func (svc *Service) carryOut(ctx context.Context, a *attempt, p progress) error {
+	pool := a.pool
+	r := a.Reversion
+	root, err := pool.ShareByUUID(ctx, r.Root())
+	if err != nil {
+		return fmt.Errorf("find the share: %w", err)
+	}
+	for _, part := range r.Parts {
+		name := path.Join(root.Name, part.Path)
+		if err := svc.revertPart(ctx, a, part, name, p); err != nil {
+			return unfinished(pool, r, root.Name, err)
+		}
+	}
+	if r.Kind == model.RolledBack {
+		if err := a.countAltered(ctx); err != nil {
+			return unfinished(pool, r, root.Name, err)
+		}
+		r.Parts = a.Parts
+	}
+	r.Finished = true
+	if err := svc.Catalog.In(pool).NoteReversion(r); err != nil {
+		return unfinished(pool, r, root.Name, err)
+	}
+	event.ShareReverted(root.Name, pool.Name, string(r.Kind), r.Snapshot, r.Saved).Publish(svc.Log)
+	if err := svc.sendResult(ctx, pool, root.Name, r); err != nil { // the next run takes a snapshot instead
+		svc.Log.Warn("no snapshot taken of the restored share", "kind", r.Kind, "share", root.Name, "err", err)
+	}
+	return nil
+}
+
+func (svc *Service) revertPart(ctx context.Context, a *attempt, part model.RevertedPart, name string, p progress) error {
+	live, err := a.pool.ShareByUUID(ctx, part.Share)
+	if part.Share.IsZero() || errors.Is(err, fs.ErrNotExist) {
+		return svc.createPart(ctx, a.pool, a.Reversion, part, name)
+	}
+	if err != nil {
+		return err
+	}
+	if a.Kind.IsTakeover() {
+		if err := svc.reclaim(ctx, a.pool, a.Reversion, part, live); err != nil {
+			return err
+		}
+	}
+	if part.To.IsZero() {
+		return nil
+	}
+	saved, err := snapshotOf(a.saved, live)
+	if err != nil {
+		return err
+	}
+	_, err = a.pool.Revert(ctx, btrfs.RevertRequest{
+		Share: live, To: part.To, Keep: placeholders(a.Parts, part.Path), Progress: p.percent(name, "restored"),
+		Saved:     saved,
+		SaveAgain: func() (btrfs.UUID, error) { return svc.pinAgain(ctx, a, live) },
+		Left:      func(file string) { a.left = append(a.left, path.Join(part.Path, file)) },
+	})
+	return err
+}
+
+// createPart creates a nested subvolume that the share lacks, unless an earlier attempt has done so.
+func (svc *Service) createPart(ctx context.Context, pool *pools.Pool, r model.Reversion, part model.RevertedPart, name string) (err error) {
+	if _, err := pool.Share(ctx, name); err == nil || part.To.IsZero() {
+		return nil
+	}
+	from, err := pool.Subvolume(part.To)
+	if err != nil {
+		return fmt.Errorf("find the snapshot of %s: %w", name, err)
+	}
+	assembly, err := pool.Assemble()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, assembly.Close()) }()
+	created, err := assembly.Add(ctx, receive.Received{ID: from.ID, UUID: from.UUID, Dir: r.Snapshot}, ".")
+	if err != nil {
+		return err
+	}
+	restoration := model.Restoration{
+		ID: part.ID, Of: part.Rollback.Share, Lineage: part.Lineage, Forks: part.Forks,
+		Promoted: r.Kind.IsTakeover(), InPlace: !r.Kind.IsTakeover(),
+	}
+	if err := svc.Catalog.In(pool).NoteRestore(created, restoration); err != nil {
+		return err
+	}
+	if r.Kind.IsTakeover() {
+		if err := markReplica(ctx, pool, r, part, created, name); err != nil {
+			return err
+		}
+	}
+	return assembly.Publish(ctx, name)
+}
+
+// sendResult takes a snapshot of the reverted share and has its tasks send it. Until then, the newest snapshot
+// would be the state that was given up.
+func (svc *Service) sendResult(ctx context.Context, pool *pools.Pool, root string, r model.Reversion) error {
+	shares, err := svc.boundShares(ctx, pool)
+	if err != nil {
+		return err
+	}
+	var tree []source.Subvolume
+	var senders [][]state.Task
+	for _, part := range r.Parts {
+		s, hasTask := shares[path.Join(root, part.Path)]
+		if !hasTask || s.namesake {
+			continue
+		}
+		tasks, err := svc.bind(s)
+		if err != nil {
+			return err
+		}
+		tree = append(tree, source.Subvolume{Share: s.Share, Task: tasks[0]})
+		senders = append(senders, seq.Filter(tasks, func(t state.Task) bool { return t.Enabled }))
+	}
+	if len(tree) == 0 {
+		return nil
+	}
+	return svc.Source.Save(ctx, pool, tree, func(taken []btrfs.Snapshot) error {
+		hasAlarm := func(s source.Subvolume) bool { return svc.hasMassChange(s.Task.Name) }
+		if r.Kind == model.RolledBack && slices.ContainsFunc(tree, hasAlarm) {
+			if err := svc.pinAll(pool, taken, baselinePin(svc.Now())); err != nil {
+				return err
+			}
+		}
+		for i, snap := range slices.Backward(taken) { // parts first, so that they are sent first
+			if err := svc.Source.Send(ctx, pool, snap, senders[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

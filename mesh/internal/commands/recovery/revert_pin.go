@@ -1,0 +1,100 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/pools"
+)
+
+// maxExtraPins limits how often one attempt pins a share again because programs write to it.
+const maxExtraPins = 20
+
+// attempt is one execution of a recorded reversion.
+type attempt struct {
+	model.Reversion
+	pool  *pools.Pool
+	tree  []source.Subvolume // its live subvolumes
+	pin   model.Pin          // for further snapshots of tree
+	saved []btrfs.Snapshot   // the pinned state that it starts from
+
+	extra []string // names of the further snapshots
+	left  []string // see btrfs.RevertRequest.Left; relative to the share
+}
+
+// pinTree pins the present state of the subvolumes of an attempt.
+func (svc *Service) pinTree(ctx context.Context, a *attempt) (pinned []btrfs.Snapshot, err error) {
+	err = svc.Source.Save(ctx, a.pool, a.tree, func(saved []btrfs.Snapshot) error {
+		pinned = saved
+		return svc.pinAll(a.pool, saved, a.pin)
+	})
+	return pinned, err
+}
+
+// pinAgain pins what programs have written during an attempt, and returns the new snapshot of one subvolume.
+func (svc *Service) pinAgain(ctx context.Context, a *attempt, live btrfs.Share) (btrfs.UUID, error) {
+	if len(a.extra) == maxExtraPins {
+		return btrfs.UUID{}, errors.New("programs keep writing to the share; stop them first")
+	}
+	saved, err := svc.pinTree(ctx, a)
+	if err != nil {
+		return btrfs.UUID{}, err
+	}
+	a.extra = append(a.extra, saved[0].Name)
+	return snapshotOf(saved, live)
+}
+
+// snapshotOf returns the local UUID of the snapshot of a subvolume among saved.
+func snapshotOf(saved []btrfs.Snapshot, live btrfs.Share) (btrfs.UUID, error) {
+	i := slices.IndexFunc(saved, func(s btrfs.Snapshot) bool { return s.ShareUUID == live.UUID })
+	if i < 0 {
+		return btrfs.UUID{}, fmt.Errorf("%s has no task that could keep its present state", live.Name)
+	}
+	return saved[i].UUID, nil
+}
+
+// interimPins names the snapshots that were pinned while a reversion of the share was unfinished, if there are any.
+func (f *finder) interimPins(r model.Reversion) []Notice {
+	var names []string
+	for _, e := range f.own {
+		isInterim := e.Share == r.Root() && e.Provenance.Unfinished && isNamedBefore(r.Saved, e.Name)
+		if isInterim && slices.ContainsFunc(e.Pins, model.Pin.SavesState) {
+			names = append(names, e.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []Notice{{Kind: InterimPins, Names: names, Snapshot: r.Saved}}
+}
+
+// readInterimPins is like interimPins, for the snapshots that the pool has now.
+func (svc *Service) readInterimPins(ctx context.Context, pool *pools.Pool, r model.Reversion) ([]Notice, error) {
+	f := svc.newFinder(ctx)
+	if err := svc.readOwn(ctx, f, pool); err != nil {
+		return nil, err
+	}
+	return f.interimPins(r), nil
+}
+
+// notices says what became of the writes during an attempt.
+func (a *attempt) notices() []Notice {
+	var notices []Notice
+	if len(a.extra) > 0 {
+		notices = append(notices, Notice{Kind: WritesPinned, Names: a.extra})
+	}
+	if len(a.left) > 0 {
+		notices = append(notices, Notice{Kind: WritesLeft, Names: slices.Compact(slices.Sorted(slices.Values(a.left)))})
+	}
+	for _, part := range a.Parts {
+		if part.Altered > 0 {
+			notices = append(notices, Notice{Kind: ChangedSinceRollback, Part: partName(part.Path), Snapshot: a.Snapshot, Count: int(part.Altered)})
+		}
+	}
+	return notices
+}

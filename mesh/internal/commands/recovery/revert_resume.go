@@ -1,0 +1,138 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/pools"
+)
+
+// unfinished returns the error for a reversion that has stopped half-way.
+func unfinished(pool *pools.Pool, r model.Reversion, share string, cause error) error {
+	e := control.Errorf(control.CodeRestoreIncomplete, "the %s of %s stopped half-way: %s.", describeKind(r.Kind), share, Reason(cause))
+	return e.Fact("the previous state is pinned as snapshot %s, and the share is not replicated until this is finished", r.Saved).
+		Hint(resumeHint(pool, share))
+}
+
+// ResumeReversions finishes the rollbacks and failbacks that a crash has interrupted. It leaves one that has failed
+// since the daemon started to the owner, because each attempt pins another snapshot.
+func (svc *Service) ResumeReversions(ctx context.Context) error {
+	var interrupted []Target
+	svc.Pools.Each(ctx, func(pool *pools.Pool) error { // an unreadable pool has its own warning
+		reversions, err := svc.Catalog.In(pool).Reversions()
+		if err != nil || pool.ReadOnly() {
+			return err
+		}
+		for _, r := range reversions {
+			gone, err := svc.Catalog.In(pool).ForgetReversion(r)
+			if err != nil {
+				return err
+			}
+			if _, attempted := svc.attempted.Load(r.Root()); gone || r.Finished || attempted {
+				continue
+			}
+			share, err := pool.ShareByUUID(ctx, r.Root())
+			if err != nil {
+				return err
+			}
+			interrupted = append(interrupted, Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name})
+		}
+		return nil
+	})
+	var failures []error
+	for _, target := range interrupted {
+		work := svc.Rollback(RollbackRequest{Shares: []Target{target}, Resume: true})
+		work.job.Subject = "interrupted " + work.job.Subject // a repeated command waits for it instead of failing
+		o, err := work.Start(ctx)
+		if err == nil {
+			err = o.Wait(ctx)
+		}
+		failures = append(failures, err)
+	}
+	return errors.Join(failures...)
+}
+
+// finish carries out a reversion that this daemon has begun or resumed.
+func (svc *Service) finish(ctx context.Context, a *attempt, p progress) error {
+	note := func(result error) {
+		for _, part := range a.Parts {
+			svc.attempted.Store(part.Share, result)
+		}
+	}
+	note(nil)
+	err := svc.carryOut(ctx, a, p)
+	note(err)
+	return err
+}
+
+// Stopped returns the error that ended the last attempt to revert a subvolume. It is nil while one is running.
+func (svc *Service) Stopped(share btrfs.UUID) error {
+	result, _ := svc.attempted.Load(share)
+	err, _ := result.(error)
+	return err
+}
+
+// resume finishes an interrupted reversion. Programs may have written to the share since, so it first pins the
+// present state too.
+func (svc *Service) resume(ctx context.Context, pool *pools.Pool, r model.Reversion, p progress, dry bool) (Change, error) {
+	shares, err := svc.boundShares(ctx, pool)
+	if err != nil {
+		return Change{}, err
+	}
+	root, err := pool.ShareByUUID(ctx, r.Root())
+	if err != nil {
+		return Change{}, fmt.Errorf("find the share: %w", err)
+	}
+	byUUID := map[btrfs.UUID]boundShare{} // a part may have been renamed
+	for _, s := range shares {
+		byUUID[s.UUID] = s
+	}
+	var tree []source.Subvolume
+	for _, part := range r.Parts {
+		s, hasTask := byUUID[part.Share]
+		if !hasTask {
+			continue
+		}
+		if err := pool.CheckIdle(ctx, s.Share); err != nil && !part.To.IsZero() {
+			return Change{}, unfinished(pool, r, root.Name, err)
+		}
+		tree = append(tree, source.Subvolume{Share: s.Share, Task: s.tasks[0]})
+	}
+	change := describeRecorded(pool, root, r)
+	if dry {
+		return change, nil
+	}
+	if len(tree) == 0 {
+		return Change{}, unfinished(pool, r, root.Name, errors.New("it has no task that could keep its present state"))
+	}
+	now := svc.Now()
+	pin := model.Pin{Kind: model.PinManual, Note: interruptedNote(r), CreatedAt: now, Until: now.Add(savedPinDuration)}
+	a := &attempt{Reversion: r, pool: pool, tree: tree, pin: pin}
+	a.saved, err = svc.pinTree(ctx, a)
+	if err != nil {
+		return Change{}, unfinished(pool, r, root.Name, err)
+	}
+	svc.Log.Warn("pinned a half-restored share before resuming", "kind", r.Kind, "share", root.Name, "snapshot", a.saved[0].Name)
+	interim, err := svc.readInterimPins(ctx, pool, r)
+	if err != nil {
+		return Change{}, unfinished(pool, r, root.Name, err)
+	}
+	err = svc.finish(ctx, a, p)
+	change.Notices = append(a.notices(), interim...)
+	return change, err
+}
+
+// describeRecorded returns the Change of a reversion, as far as its record tells it.
+func describeRecorded(pool *pools.Pool, root btrfs.Share, r model.Reversion) Change {
+	changed := slices.DeleteFunc(slices.Clone(r.Parts[1:]), func(part model.RevertedPart) bool { return part.To.IsZero() })
+	return Change{
+		Share: root.Name, Pool: pool.Name, Path: root.Path, Nested: len(changed), Snapshot: r.Snapshot, Taken: r.Taken,
+		InPlace: true, Saved: r.Saved, Unchanged: r.Finished,
+	}
+}

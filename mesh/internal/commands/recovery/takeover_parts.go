@@ -1,0 +1,145 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/state"
+)
+
+// includeHandedOver makes b choose every subvolume that the source has handed over inside the share of r. The last
+// snapshot of the share may not list them all, for example if an earlier release took it.
+func (svc *Service) includeHandedOver(b *builder, r inventory.Replica) {
+	outer, _ := svc.Inventory.Current().Writer(r.Route())
+	if !outer.Phase.InHandover() {
+		return
+	}
+	var handedOver []model.Part
+	for _, t := range svc.Inventory.ReportOf(r.ID.Source).Tasks {
+		rel, isInside := inside(outer.ShareName, t.ShareName)
+		sameWay := t.Pool == outer.Pool && t.Target == outer.Target && t.TargetPool == outer.TargetPool
+		exists := t.Drift == "" || t.Drift == inventory.Diverged
+		if isInside && sameWay && exists && t.Phase.InHandover() {
+			handedOver = append(handedOver, model.Part{Path: rel, Share: t.Share.Subvolume})
+		}
+	}
+	slices.SortFunc(handedOver, func(a, b model.Part) int { return cmp.Compare(a.Path, b.Path) })
+	choose := b.choose
+	b.choose = func() (choice, error) {
+		c, err := choose()
+		if err != nil || !c.root.Provenance.ListsParts {
+			return c, err
+		}
+		root := c.root
+		root.Provenance.Parts = slices.Concat(root.Provenance.Parts, handedOver) // the first entry of a path counts
+		c.parts = nesting.Parts(root, b.finder, nesting.Options{Newest: true, AcceptDamage: b.accept.Damage})
+		return c, nil
+	}
+}
+
+// spareUnsentParts returns c without the parts that would replace a subvolume which the source never had. A failover
+// has put an empty placeholder in its place. It fails if files were saved there, unless the owner accepts that.
+func (t *takingOver) spareUnsentParts(
+	ctx context.Context, p *revertPlan, r inventory.Replica, c choice, shares map[string]boundShare, root string,
+) (choice, error) {
+	own, err := t.Catalog.In(p.pool).SourceSnapshots(ctx)
+	if err != nil {
+		return choice{}, fmt.Errorf("list the snapshots in pool %s: %w", p.pool.Name, err)
+	}
+	c.parts = slices.Clone(c.parts)
+	for i, part := range c.parts {
+		if part.State != nesting.Found {
+			continue
+		}
+		name := path.Join(root, part.Path)
+		live, err := p.pool.Share(ctx, name)
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) {
+			continue
+		}
+		if err != nil {
+			return choice{}, fmt.Errorf("inspect %s: %w", name, err)
+		}
+		isSame := slices.ContainsFunc(shares[name].tasks, func(own state.Task) bool { return t.table.Of(own).ID == part.Snapshot.ShareID() })
+		// If it was sent, the owner has replaced it there on purpose.
+		if isSame || descendsFrom(part.Snapshot, live.UUID) || t.wasSent(own, shares, name) {
+			continue
+		}
+		c.parts[i].State = nesting.Excluded
+		if err := t.reportPlaceholder(ctx, p, r, part, name); err != nil {
+			return choice{}, err
+		}
+	}
+	return c, nil
+}
+
+// descendsFrom reports whether a snapshot continues the history of a subvolume.
+func descendsFrom(s model.Snapshot, subvolume btrfs.UUID) bool {
+	isFork := func(fork model.Fork) bool { return fork.Share == subvolume }
+	return s.Lineage == subvolume || slices.ContainsFunc(s.Provenance.Forks, isFork)
+}
+
+// wasSent reports whether the source had a nested subvolume as a part of the share around it. A copy that began after
+// the failover does not count.
+func (t *takingOver) wasSent(own []catalog.Entry, shares map[string]boundShare, name string) bool {
+	inner := shares[name]
+	if inner.namesake || len(t.sentBy(inner)) == 0 {
+		return false
+	}
+	isSource := func(place model.Place) bool { return place.Appliance == t.req.Source.ID.String() }
+	isInner := func(part model.Part) bool {
+		return part.Share == inner.UUID && !slices.ContainsFunc(part.ExcludedAt, isSource)
+	}
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		bases := t.sentBy(shares[dir])
+		for _, e := range own {
+			listsInner := !e.Provenance.ListsParts || slices.ContainsFunc(e.Provenance.RequiredParts(), isInner)
+			if listsInner && slices.Contains(bases, e.Origin) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// sentBy returns the origins of the last snapshots of a subvolume that reached the source.
+func (t *takingOver) sentBy(s boundShare) []btrfs.UUID {
+	var bases []btrfs.UUID
+	for _, own := range s.tasks {
+		if own.Target == t.req.Source.ID && !own.Base.IsZero() {
+			bases = append(bases, own.Base)
+		}
+	}
+	return bases
+}
+
+// reportPlaceholder fails, or adds a notice to p, if a part that is left out has files.
+func (t *takingOver) reportPlaceholder(ctx context.Context, p *revertPlan, root inventory.Replica, part nesting.Part, name string) error {
+	address := name + "@" + root.From
+	if stored, found := p.finder.storedReplica(root, part.Share); found {
+		address = stored.Address
+		files, err := p.pool.CountChanges(ctx, btrfs.CountRequest{After: stored.Newest().UUID})
+		if err != nil {
+			return fmt.Errorf("count the files of %s: %w", address, err)
+		}
+		if files.Added == 0 {
+			return nil
+		}
+	}
+	if !t.req.Accept.Missing {
+		return control.Errorf(control.CodePartMissing, "%s never had the nested subvolume %s, and has saved other files in its place.",
+			root.From, name).Fact("with --allow-missing, %s stays as it is, and those files stay in the replica %s", name, address)
+	}
+	p.notices = append(p.notices, Notice{Kind: PartUnrelated, Part: part.Path, Appliance: root.From, Names: []string{address}})
+	return nil
+}

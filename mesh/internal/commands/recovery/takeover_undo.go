@@ -1,0 +1,249 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// UndoFailover returns the work of ending a failover without a failback. The shares become read-only with whatever was
+// written to them, and their home resumes its replication. No names mean all shares that stand in for home.
+func (svc *Service) UndoFailover(home state.Peer, names []string) ShareWork {
+	job := newJob("undo", names, home.ID)
+	return ShareWork{svc: svc, job: job, do: func(ctx context.Context, p progress, dry bool) (Changes, error) {
+		done, err := svc.takeTurn(ctx, p, dry)
+		if err != nil {
+			return Changes{}, err
+		}
+		defer done()
+		trees, err := svc.selectStandIns(ctx, home, names)
+		if err != nil {
+			return Changes{}, err
+		}
+		p.step("asking %s", home.Name)
+		report, err := svc.Inventory.Ask(ctx, home.ID)
+		if err != nil {
+			return Changes{}, svc.Contact.Explainer(home.ID, state.Task{}).Explain(err)
+		}
+		var result Changes
+		for _, tree := range trees {
+			p.step("%s: ending the failover", tree[0].name)
+			change := Change{Share: tree[0].name, Pool: tree[0].pool.Name, Nested: len(tree) - 1, Unchanged: tree[0].isUndone}
+			if !change.Unchanged {
+				change.Err = svc.undoTree(ctx, tree, home, report, &change, dry)
+			}
+			result.Shares = append(result.Shares, change)
+		}
+		return result, result.failure()
+	}}
+}
+
+// standIn is a local subvolume that stands in for one on another appliance. It may have been deleted.
+type standIn struct {
+	name      string
+	subvolume btrfs.UUID
+	id        btrfs.UUID
+	pool      pools.View
+	replica   *inventory.Replica // that was promoted to it, or nil
+	task      inventory.Task     // to its home; zero if it has none
+	isUndone  bool
+}
+
+// selectStandIns returns the requested shares, each followed by its parts.
+func (svc *Service) selectStandIns(ctx context.Context, home state.Peer, names []string) ([][]standIn, error) {
+	all, err := svc.standInsFor(ctx, home.ID)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(all, func(a, b standIn) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), seq.TrueFirst(b.isUndone, a.isUndone))
+	})
+	var trees [][]standIn
+	for _, s := range all {
+		i := slices.IndexFunc(trees, func(tree []standIn) bool {
+			return tree[0].pool.UUID == s.pool.UUID && nesting.Contains(tree[0].name, s.name) && (s.isUndone || !tree[0].isUndone)
+		})
+		switch {
+		case i < 0:
+			trees = append(trees, []standIn{s})
+		case !s.isUndone:
+			trees[i] = append(trees[i], s)
+		}
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(trees, func(tree []standIn) bool { return tree[0].name == name }) {
+			return nil, control.Errorf(control.CodeShareNotFound, "%s is not a whole share that stands in for %s.", name, home.Name).
+				Hint("btrmesh status")
+		}
+	}
+	if len(trees) == 0 {
+		return nil, control.Errorf(control.CodeShareNotFound, "no share stands in for %s.", home.Name).Hint("btrmesh status")
+	}
+	return seq.Filter(trees, func(tree []standIn) bool { return len(names) == 0 || slices.Contains(names, tree[0].name) }), nil
+}
+
+// standInsFor includes the promoted subvolumes that have no task yet. It omits those that a failback has taken home.
+func (svc *Service) standInsFor(ctx context.Context, home certs.ID) ([]standIn, error) {
+	report, err := svc.Inventory.Ask(ctx, svc.Me)
+	if err != nil {
+		return nil, err
+	}
+	replicas, err := svc.Inventory.ListInPools(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list replicas: %w", err)
+	}
+	var all []standIn
+	promoted := map[btrfs.UUID]*inventory.Replica{}
+	for _, r := range seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.ID.Source == home && r.Promoted != nil }) {
+		promoted[r.Promoted.UUID] = &r
+		if !slices.ContainsFunc(report.Tasks, func(t inventory.Task) bool { return t.Share.Subvolume == r.Promoted.UUID }) {
+			all = append(all, standIn{name: r.Promoted.Share, subvolume: r.Promoted.UUID, id: r.NewestEntry().ShareID(), pool: r.Pool, replica: &r})
+		}
+	}
+	for _, t := range report.Tasks {
+		replica := promoted[t.Share.Subvolume]
+		hasReturned := t.Role == shares.HandedOver && replica == nil
+		if t.StandIn && t.Target == home && !hasReturned {
+			all = append(all, standIn{
+				name: t.ShareName, subvolume: t.Share.Subvolume, id: t.ID, pool: svc.Pools.Of(t.Pool, t.PoolName),
+				replica: replica, task: t, isUndone: t.Role == shares.Copy && replica == nil,
+			})
+		}
+	}
+	return all, nil
+}
+
+// originalOf returns the task with which a report's appliance sent the share of s here, if it still has that share.
+func (svc *Service) originalOf(s standIn, report inventory.Report) (inventory.Task, bool) {
+	for _, t := range report.Tasks {
+		isSame := t.ID == s.id || t.ShareName == s.name
+		if s.replica != nil {
+			isSame = t.Route() == s.replica.Route()
+		}
+		exists := !t.IsGone() && t.Drift != inventory.Unreadable && (t.Phase != task.Archived || t.ShareExists)
+		if t.Target == svc.Me && isSame && exists {
+			return t, true
+		}
+	}
+	return inventory.Task{}, false
+}
+
+// undoTree ends the failover of one share. The share itself comes last, so repeating an interrupted call completes it.
+func (svc *Service) undoTree(
+	ctx context.Context, tree []standIn, home state.Peer, report inventory.Report, change *Change, dry bool,
+) error {
+	root := tree[0]
+	if _, exists := svc.originalOf(root, report); !exists {
+		return control.Errorf(control.CodeShareNotFound, "%s does not have %s, so it would be live nowhere.", home.Name, root.name).
+			Hint(shell.Command("to move it there: sudo btrmesh handover %s --to %s", root.name, home.Name))
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, root.pool.UUID, root.pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	live := make([]btrfs.Share, len(tree))
+	for i, s := range tree {
+		if live[i], err = svc.idleSubvolume(ctx, pool, s); err != nil {
+			return err
+		}
+	}
+	change.Path = live[0].Path
+	for i, s := range slices.Backward(tree) {
+		if !dry {
+			if err := svc.standDown(ctx, pool, s, live[i]); err != nil {
+				return fmt.Errorf("end the failover of %s: %w", s.name, err)
+			}
+		}
+		notices, err := workLeftIn(ctx, pool, s, live[i])
+		if err != nil {
+			return err
+		}
+		change.Notices = append(change.Notices, notices...)
+		original, _ := svc.originalOf(s, report)
+		isOldRelease := original.ID.IsZero() && original.Phase == task.Retired
+		switch {
+		case i == 0 && original.Phase.InHandover():
+			change.Notices = append(change.Notices, Notice{Kind: HomeHandedOver, Appliance: home.Name, Task: original.Name})
+		case isOldRelease || original.Role == shares.Copy:
+			change.Notices = append(change.Notices, Notice{Kind: HomeStopped, Appliance: home.Name, Task: original.Name})
+		}
+	}
+	return nil
+}
+
+// idleSubvolume returns the subvolume of s, or zero if that is gone. It fails if the subvolume cannot be made read-only now.
+func (svc *Service) idleSubvolume(ctx context.Context, pool *pools.Pool, s standIn) (btrfs.Share, error) {
+	if s.task.Drift == inventory.Reverting || s.task.Drift == inventory.RolledBack {
+		return btrfs.Share{}, control.Errorf(control.CodeShareInUse, "%s is being restored.", s.name).Hint("sudo btrmesh sync")
+	}
+	live, err := pool.ShareByUUID(ctx, s.subvolume)
+	if errors.Is(err, fs.ErrNotExist) {
+		return btrfs.Share{}, nil
+	}
+	if err != nil {
+		return btrfs.Share{}, fmt.Errorf("find %s: %w", s.name, err)
+	}
+	err = pool.CheckIdle(ctx, live)
+	if busy, isBusy := errors.AsType[*btrfs.InUseError](err); isBusy {
+		return btrfs.Share{}, errInUse(live.Name, busy)
+	}
+	return live, err
+}
+
+func (svc *Service) standDown(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Share) error {
+	exists := !live.UUID.IsZero()
+	if exists {
+		if err := pool.Freeze(ctx, live); err != nil {
+			return err
+		}
+	}
+	if err := svc.Tasks.StandDown(s.subvolume, exists); err != nil {
+		return err
+	}
+	if s.replica == nil {
+		return nil
+	}
+	return pool.EndPromotion(ctx, s.replica.Replica)
+}
+
+// workLeftIn returns a notice if a stand-in has, or may have had, files that its home lacks.
+func workLeftIn(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Share) ([]Notice, error) {
+	if live.UUID.IsZero() {
+		if s.task.Remnant == "" {
+			return nil, nil
+		}
+		return []Notice{{Kind: RemnantLeft, Names: []string{s.name}, Task: s.task.Name, Snapshot: s.task.Remnant}}, nil
+	}
+	notice := Notice{Kind: WorkLeft, Names: []string{cmp.Or(live.Path, live.Name)}}
+	if s.replica == nil {
+		return []Notice{notice}, nil
+	}
+	files, err := pool.PlanRevert(ctx, btrfs.RevertRequest{Share: live, To: s.replica.Newest().UUID, Keep: live.Nested})
+	if errors.As(err, new(*btrfs.NestedConflictError)) {
+		return []Notice{notice}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("compare %s with its replica: %w", live.Name, err)
+	}
+	notice.Count = int(files.Replaced + files.Removed)
+	if notice.Count == 0 {
+		return nil, nil
+	}
+	return []Notice{notice}, nil
+}

@@ -1,0 +1,354 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Request describes the share that a restore creates.
+type Request struct {
+	Snapshot Selector
+	As       string
+	Accept   Tolerance
+}
+
+// Outcome is the result of an operation of this package. It accompanies an error if shares were created.
+type Outcome struct {
+	Snapshot string // that a task restore used
+	Notices  []Notice
+}
+
+// RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.
+func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) (*operation.Handle[Outcome], error) {
+	if req.As == "" {
+		return nil, control.Usage("give the name of the restored share with --as.")
+	}
+	j := operation.Job{
+		Kind: "restore", Subject: restoreSubject(t), Options: req.Accept,
+		Description: fmt.Sprintf("the restore of %s as %q", cmp.Or(req.Snapshot.Text, "the newest snapshot"), req.As),
+		CancelHint:  shell.Command("sudo btrmesh task cancel %s", t.Name),
+	}
+	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
+		return svc.restoreTask(ctx, t, req, o)
+	})
+}
+
+// RunningRestore returns the running restore of a task, or nil.
+func (svc *Service) RunningRestore(t state.Task) *operation.Handle[Outcome] {
+	return operation.Find[Outcome](svc.Operations, restoreSubject(t))
+}
+
+func restoreSubject(t state.Task) string { return "task " + t.Name }
+
+func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, o *operation.Operation) (Outcome, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	pool, leave, err := svc.Pools.Use(ctx, svc.Pools.Of(t.Pool, t.PoolName), cancel)
+	if err != nil {
+		return Outcome{}, err
+	}
+	defer leave()
+	_, exists, err := svc.restoredPart(ctx, pool, req.As)
+	if err != nil {
+		return Outcome{}, err
+	}
+	if !exists {
+		if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
+			return Outcome{}, err
+		}
+	}
+	f, err := svc.findCopiesOf(ctx, pool, t)
+	if err != nil {
+		return Outcome{}, err
+	}
+	f.wanted = req.Snapshot.Text
+	req.Accept = req.Accept.withUncopied()
+	b := svc.builderOfTask(pool, f, t, req, progress{o})
+	if exists {
+		result, err := b.confirm(ctx, false)
+		return Outcome{Snapshot: result.root.Name, Notices: result.notices}, err
+	}
+	result, err := b.build(ctx)
+	if err != nil {
+		return Outcome{}, err
+	}
+	if req.As == t.Share {
+		result.notices = append(result.notices, b.continueReplicas(ctx, result, progress{o})...)
+	}
+	outcome := Outcome{Snapshot: result.root.Name, Notices: append(result.notices, taskNotices(f, result)...)}
+	if err := result.incomplete(req.As); err != nil {
+		return outcome, err
+	}
+	if gaps := svc.gapsHidingNewer(f, result); len(gaps) > 0 {
+		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
+			req.As, result.root.Name)
+		return outcome, withGaps(e, gaps).Hint(shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name))
+	}
+	return outcome, nil
+}
+
+// builderOfTask prepares the restore of a task's share from the copies that f knows.
+func (svc *Service) builderOfTask(pool *pools.Pool, f *finder, t state.Task, req Request, p progress) *builder {
+	return &builder{
+		Service: svc, finder: f, pool: pool, as: req.As, subject: t.Share, accept: req.Accept,
+		choose: func() (choice, error) { return svc.chooseForTask(f, t, req) },
+		fetched: func(ctx context.Context, s model.Snapshot, got receive.Received) error {
+			if !req.Snapshot.IsNewest() && !f.needsBase(s) {
+				return nil
+			}
+			return svc.keepAsBase(ctx, pool, f, t, s, got)
+		},
+		progress: func(at string, bytes func() int64) {
+			if at != "." {
+				p.step("%s", path.Join(t.Share, at))
+			}
+			p.count(bytes)
+		},
+	}
+}
+
+// findCopiesOf asks the places that should have copies of the shares of some tasks, or of the subvolumes in them,
+// and all others that are online.
+func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, asked ...state.Task) (*finder, error) {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return nil, err
+	}
+	f := svc.newFinder(ctx)
+	f.tasks = slices.Clone(asked)
+	for _, other := range table.Tasks {
+		isAsked := slices.ContainsFunc(asked, func(t state.Task) bool { return t.Name == other.Name })
+		if !isAsked && other.Pool == asked[0].Pool && lifecycle.KindOf(other).OfShare() {
+			f.tasks = append(f.tasks, other)
+		}
+	}
+	if err := svc.readOwn(ctx, f, pool); err != nil {
+		return nil, err
+	}
+	expected := map[certs.ID]bool{}
+	isInside := func(other state.Task) bool {
+		return slices.ContainsFunc(asked, func(t state.Task) bool { return nesting.Contains(t.Share, other.Share) })
+	}
+	for _, member := range f.tasksWhere(isInside) {
+		expected[member.Target] = true
+		for _, c := range svc.Inventory.Current().CopiesOf(member.ShareUUID) {
+			expected[c.ID.Holder] = true
+		}
+	}
+	appliances := []certs.ID{svc.Me}
+	for _, m := range svc.Peers.Others() {
+		if expected[m.ID] || svc.Peers.Get(m.ID).IsAlive() {
+			appliances = append(appliances, m.ID)
+		}
+	}
+	svc.ask(ctx, f, appliances)
+	if err := svc.addPromoted(ctx, f, table); err != nil {
+		return nil, err
+	}
+	// The tasks' own replicas are tried first.
+	isOwn := func(s *shelf) bool { return slices.ContainsFunc(asked, s.isWrittenBy) }
+	slices.SortStableFunc(f.shelves, func(a, b *shelf) int { return seq.TrueFirst(isOwn(a), isOwn(b)) })
+	return f, nil
+}
+
+// addPromoted adds the local replicas that have the history of the shares of f from before their failover.
+func (svc *Service) addPromoted(ctx context.Context, f *finder, table shares.Table) error {
+	replicas, err := svc.Inventory.ListInPools(ctx)
+	if err != nil {
+		return fmt.Errorf("list replicas: %w", err)
+	}
+	for _, r := range seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.ID.Source != svc.Me }) {
+		c := svc.Inventory.Describe(r, svc.Now())
+		i := slices.IndexFunc(f.tasks, func(t state.Task) bool { return svc.Inventory.Task(t).Of(table.Of(t)).Continues(c) })
+		if i >= 0 {
+			svc.addLocal(f, r, r).continuedBy = f.tasks[i].ShareUUID
+		}
+	}
+	return nil
+}
+
+func (f *finder) siblingsOf(t state.Task) []state.Task {
+	return f.tasksWhere(func(other state.Task) bool { return other.ShareUUID == t.ShareUUID })
+}
+
+func (svc *Service) chooseForTask(f *finder, t state.Task, req Request) (choice, error) {
+	history := f.history(t.ShareUUID, f.siblingsOf(t))
+	c, found := f.choose(history, req.Snapshot, req.Accept)
+	gaps := svc.gapsOfShare(f, f.siblingsOf(t), func(btrfs.UUID) bool { return false })
+	listHint := shell.Command("btrmesh snapshot list %s", t.Name)
+	switch {
+	case len(gaps) > 0 && !found:
+		e := control.Errorf(control.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",
+			describeWanted(req.Snapshot), t.Share)
+		return choice{}, withGaps(e, gaps).Hint(listHint)
+	case len(gaps) > 0 && !req.Snapshot.Before.IsZero() && !followsBases(history, c.root, f.siblingsOf(t)):
+		e := control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", gaps[0].Appliance)
+		return choice{}, e.Hint(listHint)
+	case found:
+		return c, nil
+	case !req.Snapshot.Before.IsZero():
+		e := fail.NoSnapshotBefore(req.Snapshot.Text)
+		if len(history) > 0 {
+			e = e.Fact("the oldest is %s", history[0].Name)
+		}
+		return choice{}, e
+	case t.LocalOnly:
+		return choice{}, control.Errorf(control.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.",
+			t.Name, cmp.Or(req.Snapshot.Text, t.LastCommitted)).Hint(listHint)
+	default:
+		return choice{}, fail.SnapshotNotFound(t.Name, req.Snapshot.Text, newestNames(history))
+	}
+}
+
+func describeWanted(which Selector) string {
+	if which.IsNewest() {
+		return "a snapshot"
+	}
+	return "snapshot " + which.Text
+}
+
+// maxNamedSnapshots limits the snapshot names in an error.
+const maxNamedSnapshots = 40
+
+func newestNames(history []model.Snapshot) []string {
+	var names []string
+	for _, s := range slices.Backward(history) {
+		if s.IsUnmodified() && len(names) < maxNamedSnapshots {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// followsBases reports whether no target has acknowledged a snapshot after s.
+func followsBases(history []model.Snapshot, s model.Snapshot, tasks []state.Task) bool {
+	position := func(origin btrfs.UUID) int {
+		return slices.IndexFunc(history, func(other model.Snapshot) bool { return other.Origin == origin })
+	}
+	return !slices.ContainsFunc(tasks, func(t state.Task) bool {
+		base := position(t.Base)
+		return !t.Base.IsZero() && (base < 0 || base > position(s.Origin))
+	})
+}
+
+// gapsOfShare returns the gaps in the places that have copies from the given tasks, except for the places
+// whose newest snapshot isKnown accepts.
+func (svc *Service) gapsOfShare(f *finder, tasks []state.Task, isKnown func(origin btrfs.UUID) bool) []model.Gap {
+	var gaps []model.Gap
+	inv := svc.Inventory.Current()
+	for _, t := range tasks {
+		hasNothingElse := t.Base.IsZero() || (isKnown(t.Base) && (t.Begun.IsZero() || isKnown(t.Begun)))
+		if !t.LocalOnly && !hasNothingElse {
+			gaps = append(gaps, f.gapsAt(t.Target, t.TargetPool)...)
+		}
+		for _, c := range inv.CopiesOf(t.ShareUUID) {
+			if c.ID.Source != svc.Me && !isKnown(c.Snapshot) {
+				gaps = append(gaps, f.gapsAt(c.ID.Holder, c.PoolName)...)
+			}
+		}
+	}
+	return sortGaps(gaps)
+}
+
+// gapsHidingNewer returns the places that were not searched and may have something newer than a restore of
+// the newest state used.
+func (svc *Service) gapsHidingNewer(f *finder, result built) []model.Gap {
+	if result.named {
+		return nil
+	}
+	var gaps []model.Gap
+	for _, one := range result.placed {
+		// The pool that takes the snapshots always keeps the newest, so nothing elsewhere is newer.
+		tasks := f.tasksOf(one.snapshot)
+		isNewestTaken := one.copy.shelf == nil && one.copy.Origin == one.copy.Local && result.passed == ""
+		if isNewestTaken {
+			continue
+		}
+		history := f.history(one.snapshot.Share, tasks)
+		isKnown := func(origin btrfs.UUID) bool {
+			return slices.ContainsFunc(history, func(s model.Snapshot) bool { return s.Origin == origin })
+		}
+		gaps = append(gaps, svc.gapsOfShare(f, tasks, isKnown)...)
+	}
+	return sortGaps(gaps)
+}
+
+// taskNotices returns what the tasks of a restored share add to its notices.
+func taskNotices(f *finder, result built) []Notice {
+	var notices []Notice
+	for _, one := range result.placed {
+		tasks := f.tasksOf(one.snapshot)
+		if len(tasks) == 0 {
+			continue
+		}
+		t := tasks[0]
+		if flags := btrfs.InodeFlags(t.InodeFlags); one.copy.shelf != nil && flags.Warning() != "" {
+			notices = append(notices, Notice{Kind: FlagsLost, Part: t.Share, Flags: flags})
+		}
+		if one.madeFrom.IsZero() {
+			notices = append(notices, Notice{Kind: NotAnAncestor, Task: t.Name})
+		}
+	}
+	return notices
+}
+
+// needsBase reports whether the tasks of a fetched snapshot have no usable parent for their next runs.
+func (f *finder) needsBase(s model.Snapshot) bool {
+	tasks := f.tasksOf(s)
+	hasParent := len(tasks) > 0 && slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Source.HeldBy(tasks[0].Name) })
+	replacesDamaged := slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Origin == s.Origin })
+	return !hasParent || replacesDamaged
+}
+
+// keepAsBase makes the tasks of a fetched snapshot hold it as a parent, because their targets may have it
+// too. That also spares a repeated restore the transfer.
+func (svc *Service) keepAsBase(
+	ctx context.Context, pool *pools.Pool, f *finder, asked state.Task, s model.Snapshot, got receive.Received,
+) error {
+	tasks := slices.DeleteFunc(f.tasksOf(s), func(t state.Task) bool { return t.Phase == task.Archived && t.Name != asked.Name })
+	if len(tasks) == 0 {
+		return nil
+	}
+	names := []string{tasks[0].Name}
+	for _, t := range tasks[1:] {
+		if t.Enabled {
+			names = append(names, t.Name)
+		}
+	}
+	return svc.holdBase(ctx, pool, s, got, names...)
+}
+
+// holdBase makes tasks hold a fetched snapshot.
+func (svc *Service) holdBase(ctx context.Context, pool *pools.Pool, s model.Snapshot, got receive.Received, tasks ...string) error {
+	snap, err := svc.Catalog.In(pool).HoldCopy(ctx, catalog.Entry{Snapshot: s, Received: got}, tasks[0])
+	if err != nil {
+		return fmt.Errorf("keep snapshot %s: %w", s.Name, err)
+	}
+	for _, name := range tasks[1:] {
+		if err := pool.HoldSnapshot(ctx, snap, name); err != nil {
+			return fmt.Errorf("keep snapshot %s for %s: %w", s.Name, name, err)
+		}
+	}
+	return nil
+}

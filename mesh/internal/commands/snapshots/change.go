@@ -1,0 +1,165 @@
+package snapshots
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// Limits of a pin.
+const (
+	maxNoteBytes  = 200
+	maxPinSeconds = 100 * 365 * 24 * 3600
+)
+
+// Change is the result of creating, pinning, unpinning, acknowledging or deleting snapshots.
+type Change struct {
+	Snapshots  []string
+	Unchanged  bool
+	Pin        *model.Pin
+	Objections []Objection // to a deletion
+}
+
+// PinTerms are the options of a new pin.
+type PinTerms struct {
+	ForSeconds int64 // 0: no expiry
+	Note       string
+}
+
+// change opens the pool of s and calls do with the local snapshots.
+func (svc *Service) change(ctx context.Context, s Subject, do func(*pools.Pool, []catalog.Item) (Change, error)) (Change, error) {
+	at := svc.poolOf(s)
+	pool, leave, err := svc.Pools.Writable(ctx, at.UUID, at.Name)
+	if err != nil {
+		return Change{}, err
+	}
+	defer leave()
+	list, err := svc.read(ctx, pool, s)
+	if err != nil {
+		return Change{}, err
+	}
+	return do(pool, list)
+}
+
+// find returns the item of list that given selects among all snapshots of s. If only a target has it, the
+// error suggests running the command verb there.
+func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given, verb string) (catalog.Item, error) {
+	all, err := svc.list(ctx, s)
+	if err != nil {
+		return catalog.Item{}, err
+	}
+	chosen, err := svc.choose(given, all.Items)
+	if err != nil {
+		return catalog.Item{}, err
+	}
+	if i := slices.IndexFunc(list, func(item catalog.Item) bool { return item.Name == chosen.Name }); i >= 0 {
+		return list[i], nil
+	}
+	held := chosen.Copies[0]
+	holder := svc.Peers.NameOf(held.Holder)
+	return catalog.Item{}, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
+		chosen.Name, s.Name, holder, held.Pool).
+		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder, verb, held.Replica, chosen.Name))
+}
+
+func (svc *Service) newPin(kind model.PinKind, terms PinTerms) (model.Pin, error) {
+	pin := model.Pin{Kind: kind, Note: terms.Note, CreatedAt: svc.Now()}
+	switch {
+	case len(terms.Note) > maxNoteBytes:
+		return model.Pin{}, control.Usage("the note is longer than %d bytes.", maxNoteBytes)
+	case terms.ForSeconds < 0 || terms.ForSeconds > maxPinSeconds:
+		return model.Pin{}, control.Usage("a pin can expire after at most 100 years.")
+	case terms.ForSeconds > 0:
+		pin.Until = pin.CreatedAt.Add(time.Duration(terms.ForSeconds) * time.Second)
+	}
+	return pin, nil
+}
+
+// Create takes a snapshot for the enabled tasks of a share and requests their runs. It pins the snapshot
+// unless terms is nil.
+func (svc *Service) Create(ctx context.Context, s Subject, terms *PinTerms) (Change, error) {
+	var pin *model.Pin
+	if terms != nil {
+		wanted, err := svc.newPin(model.PinManual, *terms)
+		if err != nil {
+			return Change{}, err
+		}
+		pin = &wanted
+	}
+	if s.Replica != nil || !lifecycle.KindOf(s.Tasks[0]).OfShare() {
+		return Change{}, control.Usage("%s is a replica. Create snapshots on its source.", s.Name)
+	}
+	enabled := seq.Filter(s.Tasks, func(t state.Task) bool { return t.Enabled })
+	if len(enabled) == 0 {
+		return Change{}, fail.TaskDisabled(s.Tasks[0].Name)
+	}
+	return svc.change(ctx, s, func(pool *pools.Pool, before []catalog.Item) (Change, error) {
+		snap, err := svc.Capture(ctx, pool, enabled[0])
+		if err != nil {
+			return Change{}, svc.Contact.Explainer(enabled[0].Target, enabled[0]).Explain(err)
+		}
+		if pin != nil {
+			if err := svc.Catalog.In(pool).AddPin(snap.UUID, *pin); err != nil {
+				return Change{}, err
+			}
+		}
+		if err := svc.Send(ctx, pool, snap, enabled); err != nil {
+			return Change{}, err
+		}
+		existed := slices.ContainsFunc(before, func(item catalog.Item) bool { return item.Local == snap.UUID })
+		return Change{Snapshots: []string{snap.Name}, Unchanged: existed, Pin: pin}, nil
+	})
+}
+
+// Pin pins the local copy of a snapshot. kind is model.PinManual or model.PinPath.
+func (svc *Service) Pin(ctx context.Context, s Subject, snapshot string, kind model.PinKind, terms PinTerms) (Change, error) {
+	pin, err := svc.newPin(kind, terms)
+	if err != nil {
+		return Change{}, err
+	}
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
+		item, err := svc.find(ctx, s, list, snapshot, "pin")
+		if err != nil {
+			return Change{}, err
+		}
+		old, _ := item.Pin(kind)
+		pin.Note = cmp.Or(pin.Note, old.Note)
+		if kind == model.PinPath && old.Until.After(pin.Until) { // another reader relies on it
+			pin.CreatedAt = old.CreatedAt
+			pin.Until = old.Until
+		}
+		if err := svc.Catalog.In(pool).AddPin(item.Local, pin); err != nil {
+			return Change{}, err
+		}
+		return Change{Snapshots: []string{item.Name}, Pin: &pin}, nil
+	})
+}
+
+// Unpin removes all pins from the local copy of a snapshot.
+func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
+		item, err := svc.find(ctx, s, list, snapshot, "unpin")
+		if err != nil {
+			return Change{}, err
+		}
+		change := Change{Snapshots: []string{item.Name}, Unchanged: len(item.Pins) == 0}
+		if dry {
+			return change, nil
+		}
+		if err := svc.noteAcknowledged(pool, s, []catalog.Item{item}); err != nil {
+			return Change{}, err
+		}
+		return change, svc.Catalog.In(pool).Unpin(item.Local)
+	})
+}

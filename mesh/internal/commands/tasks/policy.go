@@ -1,0 +1,227 @@
+package tasks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Placement is a copy that a policy or a drain needs.
+type Placement struct {
+	Pool     *pools.Pool // closed; only its name and UUID are used
+	Share    btrfs.Share
+	Original btrfs.UUID // the subvolume that Share was restored from, if any
+
+	Target     certs.ID
+	TargetPool string
+	Unplugged  bool // the target pool is not mounted
+	Settings   task.Settings
+
+	// See state.Task.
+	Policy   string
+	Set      btrfs.UUID
+	Replaces certs.ID
+}
+
+// Place adds the task for a placement, or revives an archived one for the same copy.
+//
+// Place, Regroup and Revise are steps of a batch, which the caller ends with Store.FlushMirror.
+func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error {
+	all, err := svc.storedTasks(batch)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	if i := slices.IndexFunc(all, p.revives); i >= 0 {
+		return svc.revive(ctx, all[i], p)
+	}
+	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
+		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged, Batch: batch,
+		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
+	}, false)
+	return err
+}
+
+// revives reports whether t is an archived task for the copy that p describes.
+func (p Placement) revives(t state.Task) bool {
+	samePlace := t.Target == p.Target && t.TargetPool == p.TargetPool
+	sameShare := t.ShareUUID == p.Share.UUID || IsRestoredInPlace(t, p.Share, p.Original)
+	return t.Phase == task.Archived && lifecycle.KindOf(t) == lifecycle.Replicate && samePlace && sameShare
+}
+
+// IsRestoredInPlace reports whether share, which was restored from original, has taken the place of the share of t.
+func IsRestoredInPlace(t state.Task, share btrfs.Share, original btrfs.UUID) bool {
+	return !original.IsZero() && t.ShareUUID == original && (t.Share == share.Name || t.Replica() == share.Name)
+}
+
+func (p Placement) adopt(t *state.Task) {
+	existing := t.KeepTarget
+	t.Policy = p.Policy
+	t.Set = p.Set
+	t.Replaces = p.Replaces
+	t.Settings = p.Settings
+	t.KeepTarget = keepBoth(p.Settings.KeepTarget, existing) // a policy must not prune a history that it finds
+}
+
+func (svc *Service) revive(ctx context.Context, archived state.Task, p Placement) error {
+	if err := svc.claimPool(ctx, archived); err != nil {
+		return err
+	}
+	name := archived.Name
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		tx.DeferMirror()
+		t, err := tx.NamedTask(name)
+		if err != nil {
+			return err
+		}
+		if t.ShareUUID != p.Share.UUID {
+			if t, err = shares.Bind(tx, name, shares.Successor(p.Share)); err != nil {
+				return err
+			}
+		}
+		p.adopt(&t)
+		if err := svc.checkNotReplaced(tx, t); err != nil {
+			return err
+		}
+		if _, err := svc.command(tx, &t, lifecycle.Enable); err != nil {
+			return err
+		}
+		return tx.PutTask(t)
+	})
+	if err != nil {
+		return err
+	}
+	event.TaskSwitched(name, true).Publish(svc.Log)
+	svc.WakeUp()
+	return nil
+}
+
+// keepBoth returns retention rules that keep the snapshots of both a and b.
+func keepBoth(a, b string) string {
+	first, _ := plan.ParseKeep(a) // stored settings are valid
+	second, _ := plan.ParseKeep(b)
+	return first.Union(second).String()
+}
+
+// Regroup moves a task to another set; see state.Task.Set.
+func (svc *Service) Regroup(name string, set btrfs.UUID) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		tx.DeferMirror()
+		return tx.ChangeTask(name, func(t *state.Task) { t.Set = set })
+	})
+}
+
+// Settle records that a task no longer replaces a drained copy.
+func (svc *Service) Settle(name string) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(name, func(t *state.Task) { t.Replaces = certs.ID{} })
+	})
+}
+
+// Revision is what the edit or removal of a policy does to one of its tasks.
+type Revision struct {
+	Task     string
+	Commands []lifecycle.Event
+	Changed  []setting.Setting // take their values from Settings
+	Settings task.Settings
+	Release  bool // the task leaves the policy
+}
+
+// SettingsOf returns the settings that t has after the revision.
+func (r Revision) SettingsOf(t state.Task) task.Settings {
+	for _, s := range r.Changed {
+		s.Copy(&t.Settings, r.Settings)
+	}
+	return t.Settings
+}
+
+// Revise applies all revisions or none, and returns the revised tasks. It cancels the runs of those that it archives.
+func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error) {
+	revised := make([]state.Task, len(revisions))
+	err := svc.Store.Change(dry, func(tx *state.Tx) error {
+		tx.DeferMirror()
+		for i, r := range revisions {
+			t, err := tx.NamedTask(r.Task)
+			if err != nil {
+				return err
+			}
+			if err := svc.revise(tx, &t, r); err != nil {
+				return err
+			}
+			if err := tx.PutTask(t); err != nil {
+				return err
+			}
+			revised[i] = t
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if dry {
+		return revised, nil
+	}
+	for _, t := range revised {
+		if t.Phase == task.Archived {
+			svc.cancelRun(t.Name)
+		}
+	}
+	svc.WakeUp()
+	return revised, nil
+}
+
+func (svc *Service) revise(tx *state.Tx, t *state.Task, r Revision) error {
+	for _, command := range r.Commands {
+		if _, err := svc.command(tx, t, command); err != nil {
+			return err
+		}
+	}
+	if r.Release {
+		t.Policy = ""
+	}
+	t.Settings = r.SettingsOf(*t)
+	return setting.Check(&t.Settings)
+}
+
+// cancelRun cancels the run of a task, if it has one.
+func (svc *Service) cancelRun(name string) {
+	if live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); running {
+		live.Cancel(runs.ErrCancelled)
+	}
+}
+
+// Pruning counts the snapshots that a new retention does not keep.
+type Pruning struct {
+	Source int64
+	Target *int64 // nil if the target could not be asked
+	Unkept []snapshots.Unkept
+}
+
+// Pruning counts the snapshots that revisions make tasks delete. It returns nil unless they reduce retention.
+func (svc *Service) Pruning(ctx context.Context, tasks []state.Task, revisionOf func(state.Task) Revision) (*Pruning, error) {
+	changes := make([]snapshots.Edit, len(tasks))
+	for i, t := range tasks {
+		changes[i] = snapshots.Edit{Task: t, Settings: revisionOf(t).SettingsOf(t)}
+	}
+	return svc.pruning(ctx, changes...)
+}
+
+func (svc *Service) pruning(ctx context.Context, changes ...snapshots.Edit) (*Pruning, error) {
+	counts, err := svc.Snapshots.Pruning(ctx, changes)
+	if err != nil {
+		return nil, err
+	}
+	return (*Pruning)(counts), nil
+}

@@ -1,0 +1,65 @@
+package tasks
+
+import (
+	"fmt"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/state"
+)
+
+// StoreRecovered stores a task that a recovery has planned, without starting it. id is that of its share.
+func StoreRecovered(tx *state.Tx, t *state.Task, id btrfs.UUID) error {
+	all, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	if err := shares.Attach(tx, t, btrfs.Share{UUID: t.ShareUUID, Name: t.Share}, id, all); err != nil {
+		return err
+	}
+	return tx.PutTask(*t)
+}
+
+// StartRecovered ends the recovery of a task, and enables it if it was enabled. An unconfirmed task waits for the
+// owner's trust instead. full means that it has no parent for its first run.
+func (svc *Service) StartRecovered(tx *state.Tx, name string, wasEnabled, full bool) error {
+	return tx.ChangeTask(name, func(t *state.Task) {
+		t.Recovering = false
+		t.FullRequested = full
+		t.FullByRestore = full
+		t.ResumeOnTrust = wasEnabled && t.Unconfirmed
+		if wasEnabled && !t.Unconfirmed {
+			lifecycle.Record(t, lifecycle.Enable, svc.Now())
+		}
+	})
+}
+
+// RequestFull makes the next run of a task send all of a restored share.
+func (svc *Service) RequestFull(name string) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(name, func(t *state.Task) {
+			t.FullRequested = t.Enabled
+			t.FullByRestore = true
+		})
+	})
+}
+
+// PassRelays makes the tasks that relay r follow it to the successor of its source.
+func PassRelays(tx *state.Tx, r inventory.Replica, successor certs.ID) error {
+	tasks, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	for _, t := range tasks {
+		if t.ReceivedFrom == r.ID.Source && t.Pool == r.ID.Pool && t.Received() == r.Share {
+			t.ReceivedFrom = successor
+			if err := tx.PutTask(t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

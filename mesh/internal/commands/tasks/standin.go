@@ -1,0 +1,160 @@
+package tasks
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/peers"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// ResumeSuperseded resumes the replication of the shares whose failover has ended without a failback.
+func (svc *Service) ResumeSuperseded(ctx context.Context) error {
+	isSuperseded := func(t inventory.Task) bool { return t.Role == shares.Superseded }
+	if !slices.ContainsFunc(svc.Inventory.ReportOf(svc.Me).Tasks, isSuperseded) || len(svc.resumable(svc.Inventory.Current())) == 0 {
+		return nil
+	}
+	return svc.ResumeSupersededNow(ctx)
+}
+
+// ResumeSupersededNow is like ResumeSuperseded, but does not wait for the news to arrive.
+func (svc *Service) ResumeSupersededNow(ctx context.Context) error {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(table.Tasks, func(t state.Task) bool { return table.Of(t).Role == shares.Superseded }) {
+		return nil
+	}
+	asked := svc.Now()
+	svc.Inventory.Expire()
+	inv, err := svc.Inventory.Refresh(ctx, peers.SurveyTime)
+	if err != nil {
+		return err
+	}
+	var ended []state.Task
+	for _, t := range svc.resumable(inv) {
+		if target, isMember := inv.Member(t.Target); !isMember || !target.At.Before(asked) {
+			ended = append(ended, state.Task{Name: t.Name})
+		}
+	}
+	resumed, err := svc.changeAll(ended, false, func(tx *state.Tx, all []state.Task) error {
+		for i := range all {
+			if _, err := svc.command(tx, &all[i], lifecycle.Enable); err != nil {
+				return err
+			}
+			all[i].RunRequested = svc.Now()
+		}
+		return nil
+	})
+	for _, t := range resumed {
+		event.TaskSwitched(t.Name, true).Publish(svc.Log)
+	}
+	svc.WakeUp()
+	return err
+}
+
+// resumable returns the retired tasks whose failover has ended. A part waits for the share around it.
+func (svc *Service) resumable(inv *inventory.Inventory) []inventory.Task {
+	me, _ := inv.Member(svc.Me)
+	retired := seq.Filter(me.Tasks, func(t inventory.Task) bool { return t.Phase == task.Retired && t.Kind == lifecycle.Replicate })
+	waiting := seq.Filter(retired, func(t inventory.Task) bool { return !health.FailoverHasEnded(inv, t) })
+	return seq.Filter(retired, func(t inventory.Task) bool {
+		return !slices.ContainsFunc(waiting, func(outer inventory.Task) bool {
+			return outer.Pool == t.Pool && nesting.Contains(outer.ShareName, t.ShareName)
+		})
+	})
+}
+
+// SetHome records for which appliance the share of a task stands in, or that it belongs here if home is zero.
+func (svc *Service) SetHome(name string, home certs.ID) error {
+	_, err := svc.modify(name, false, func(tx *state.Tx, t *state.Task) (bool, error) { return false, shares.SetHome(tx, t, home) })
+	return err
+}
+
+// StandDown stops the tasks of a subvolume that no longer stands in for its home. If the subvolume exists, the task to
+// its home is only disabled, so that the next failover can resume it.
+func (svc *Service) StandDown(subvolume btrfs.UUID, exists bool) error {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return err
+	}
+	stopped, err := svc.changeAll(shares.TasksOf(table.Tasks, subvolume), false, func(tx *state.Tx, all []state.Task) error {
+		for i := range all {
+			t := &all[i]
+			stop := lifecycle.Archive
+			if exists && t.Target == table.Of(*t).Home {
+				stop = lifecycle.Disable
+			}
+			if t.Phase.InHandover() {
+				lifecycle.Record(t, lifecycle.TakeBack, svc.Now())
+			}
+			if _, err := svc.command(tx, t, stop); err != nil {
+				return err
+			}
+			if err := shares.Note(tx, t, shares.StandDown); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	for _, t := range stopped {
+		svc.cancelRun(t.Name)
+	}
+	svc.WakeUp()
+	return err
+}
+
+// PassStandIns makes the shares that stand in for a lost appliance stand in for its successor, and sends them there.
+func (svc *Service) PassStandIns(ctx context.Context, lost certs.ID, successor state.Peer) error {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return err
+	}
+	homeward := seq.Filter(table.Tasks, func(t state.Task) bool { return t.Target == lost && table.Of(t).Home == lost })
+	if len(homeward) == 0 || successor.ID == svc.Me {
+		return nil
+	}
+	info, err := svc.Contact.InfoOf(ctx, successor)
+	if err != nil { // the runs report a pool that it lacks
+		svc.Log.Warn("pools of the successor not listed", "peer", successor.Name, "err", err)
+	}
+	defer svc.WakeUp()
+	_, err = svc.changeAll(homeward, false, func(tx *state.Tx, all []state.Task) error {
+		for i := range all {
+			t := &all[i]
+			retarget(t, successor.ID)
+			if len(info.Pools) == 1 {
+				t.TargetPool = info.Pools[0].Name
+			}
+			if err := shares.SetHome(tx, t, successor.ID); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// retarget points t at an appliance that has none of its snapshots.
+func retarget(t *state.Task, target certs.ID) {
+	t.Target = target
+	t.TargetDisk = btrfs.UUID{}
+	t.Base = btrfs.UUID{}
+	t.LastCommitted = ""
+	t.CommittedAt = time.Time{}
+	t.FreshAt = time.Time{}
+	t.Failures = 0
+	t.NextTry = time.Time{}
+}

@@ -1,0 +1,120 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/state/task"
+)
+
+// DiskState says what a rotating disk is doing.
+type DiskState string
+
+// The states of a disk.
+const (
+	DiskReady    DiskState = "ready"    // all its copies are current and nothing uses it, so it can be unplugged
+	DiskInUse    DiskState = "in_use"   // its copies are current, but a run is due or the daemon reads it
+	DiskUpdating DiskState = "updating" // it is mounted and lacks a current copy
+	DiskAway     DiskState = "away"     // it is not mounted
+	DiskUnknown  DiskState = "unknown"  // its appliance has not reported recently
+)
+
+// Disk is a pool that tasks allow to be away.
+type Disk struct {
+	Holder certs.ID
+	Pool   string
+	State  DiskState
+	Tasks  []inventory.Task // that allow it
+
+	AsOf    time.Time     // the time of its oldest copy; zero if it has none
+	Allowed time.Duration // by the task that expects it first
+	DueAt   time.Time     // by when it must have been updated again
+	Overdue bool
+}
+
+// tolerance returns how old a copy on a rotating disk may get. It can be one interval old when the disk leaves.
+func tolerance(s task.Settings) time.Duration {
+	return time.Duration(s.AwaySeconds)*time.Second + Interval(s)
+}
+
+// IsOverdue reports whether a copy on a rotating disk is older than its task allows.
+func IsOverdue(age time.Duration, s task.Settings) bool { return age > tolerance(s) }
+
+// Disks assesses the rotating disks. A disk counts as seen only once it has caught up, so a short visit
+// does not postpone its warning.
+func Disks(inv *inventory.Inventory, now time.Time) []Disk {
+	type place struct {
+		holder certs.ID
+		pool   string
+	}
+	writers := map[place][]inventory.Task{}
+	for _, t := range inv.Tasks() {
+		if t.Phase.Runs() {
+			at := place{t.Target, t.TargetPool}
+			writers[at] = append(writers[at], t)
+		}
+	}
+	var disks []Disk
+	for at, tasks := range writers {
+		holder, isMember := inv.Member(at.holder)
+		if !isMember || !slices.ContainsFunc(tasks, func(t inventory.Task) bool { return t.Settings.MayBeAway() }) {
+			continue
+		}
+		d := Disk{Holder: at.holder, Pool: at.pool, State: diskState(inv, holder, tasks, now)}
+		for _, t := range tasks {
+			if t.Settings.MayBeAway() {
+				d.add(t, copyTime(inv, t))
+			}
+		}
+		d.Overdue = now.After(d.DueAt)
+		disks = append(disks, d)
+	}
+	slices.SortFunc(disks, func(a, b Disk) int { return cmp.Or(cmp.Compare(a.Pool, b.Pool), a.Holder.Compare(b.Holder)) })
+	return disks
+}
+
+// add accounts for a task whose copy is as of the given time, which is zero if it has none.
+func (d *Disk) add(t inventory.Task, asOf time.Time) {
+	if !asOf.IsZero() && (d.AsOf.IsZero() || asOf.Before(d.AsOf)) {
+		d.AsOf = asOf
+	}
+	if due := cmp.Or(asOf, t.CreatedAt).Add(tolerance(t.Settings)); len(d.Tasks) == 0 || due.Before(d.DueAt) {
+		d.DueAt = due
+		d.Allowed = time.Duration(t.Settings.AwaySeconds) * time.Second
+	}
+	d.Tasks = append(d.Tasks, t)
+}
+
+// copyTime returns when the copy of t last equalled its share. A holder that has lost its database
+// cannot report the copies on a disk that is away, so the source's record serves then.
+func copyTime(inv *inventory.Inventory, t inventory.Task) time.Time {
+	if c, exists := inv.Copy(t.Route()); exists {
+		return inv.AsOf(c)
+	}
+	return t.AsOf
+}
+
+// diskState judges the pool that tasks write into.
+func diskState(inv *inventory.Inventory, holder inventory.Member, tasks []inventory.Task, now time.Time) DiskState {
+	isBehind := func(t inventory.Task) bool {
+		c, _ := inv.Copy(t.Route())
+		isCurrent := c.State == inventory.Intact && !c.Offline && Lateness(now.Sub(inv.AsOf(c)), t.Settings) == OK
+		return !isCurrent || t.Failing
+	}
+	pool, _ := holder.Pool(tasks[0].TargetPool)
+	switch {
+	case !holder.Online || now.Sub(holder.KnownAt()) > MaxReportAge:
+		return DiskUnknown
+	case slices.ContainsFunc(tasks, inv.IsAway):
+		return DiskAway
+	case slices.ContainsFunc(tasks, isBehind):
+		return DiskUpdating
+	case pool.Busy || slices.ContainsFunc(tasks, func(t inventory.Task) bool { return t.Due }):
+		return DiskInUse
+	default:
+		return DiskReady
+	}
+}

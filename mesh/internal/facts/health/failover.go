@@ -1,0 +1,89 @@
+package health
+
+import (
+	"slices"
+
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/state/task"
+)
+
+// FailoverHasEnded reports whether the share of t has left for its target, is still expected on its source, and is known to be
+// in use nowhere else. Work that has come back and awaits a failback keeps the failover open.
+func FailoverHasEnded(inv *inventory.Inventory, t inventory.Task) bool {
+	hasLeft := (t.Role == shares.Superseded && t.Phase == task.Retired) || t.Phase == task.HandedOver
+	if !hasLeft {
+		return false
+	}
+	twins := seq.Filter(inv.Tasks(), func(other inventory.Task) bool { return mayBeTwin(t, other) })
+	isUndone := slices.ContainsFunc(twins, func(twin inventory.Task) bool { return twin.Role == shares.Copy })
+	exists := t.Drift == "" || t.Drift == inventory.Diverged
+	if isMissed := t.IsGone() && isUndone; !exists && !isMissed {
+		return false
+	}
+	if isPromoted(inv, t) || slices.ContainsFunc(twins, isInUse) || awaitsFailback(inv, t) {
+		return false
+	}
+	target, isMember := inv.Member(t.Target)
+	if !isMember {
+		return true
+	}
+	if !target.Covers(t.TargetPool) {
+		return false
+	}
+	_, hasReplica := inv.Copy(t.Route())
+	isDeleted := slices.ContainsFunc(twins, func(twin inventory.Task) bool { return twin.Role == shares.Deleted })
+	if t.Phase == task.HandedOver {
+		return !isDeleted
+	}
+	// Without the replica, the stand-in may have lost its disk, and the owner may yet restore the share there.
+	return hasReplica || isDeleted || isUndone
+}
+
+// mayBeTwin reports whether other may belong to another subvolume of the share of t. The IDs differ if an earlier
+// release made the failover.
+func mayBeTwin(t, other inventory.Task) bool {
+	if other.Share == t.Share || !other.Kind.OfShare() {
+		return false
+	}
+	return other.ID == t.ID || (other.Share.Appliance == t.Target && other.ShareName == t.ShareName)
+}
+
+func isInUse(t inventory.Task) bool {
+	if t.Phase == task.Archived {
+		return t.ShareExists
+	}
+	return !shares.HasMoved(t.Role) && !t.IsGone()
+}
+
+func isPromoted(inv *inventory.Inventory, t inventory.Task) bool {
+	return slices.ContainsFunc(inv.CopiesOf(t.Share.Subvolume), func(c inventory.Copy) bool { return c.State == inventory.Promoted })
+}
+
+// awaitsFailback reports whether the target of t has made a copy of the share, and has then handed it over or was lost.
+func awaitsFailback(inv *inventory.Inventory, t inventory.Task) bool {
+	return slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool {
+		isOfShare := c.ShareID == t.ID || (c.ID.Source == t.Target && string(c.ID.Key) == t.ShareName)
+		if !isOfShare || c.Share == t.Share.Subvolume || slices.Contains(t.Former, c.Share) || c.State == inventory.Promoted {
+			return false
+		}
+		writer, hasWriter := inv.Writer(c.Route())
+		return !hasWriter || writer.Phase == task.HandedOver
+	})
+}
+
+// LiveTwin returns a task of the share for which that of t stands in, if both are live and no promotion shows that.
+func LiveTwin(inv *inventory.Inventory, t inventory.Task) (inventory.Task, bool) {
+	isLive := func(t inventory.Task) bool { return t.Role == shares.Live && t.Phase.Runs() && !t.IsGone() }
+	if !t.StandIn || !isLive(t) {
+		return inventory.Task{}, false
+	}
+	home, _ := inv.Member(t.Target)
+	for _, own := range home.Tasks {
+		if own.ID == t.ID && !own.ID.IsZero() && isLive(own) && !isPromoted(inv, own) {
+			return own, true
+		}
+	}
+	return inventory.Task{}, false
+}

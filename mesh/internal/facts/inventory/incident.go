@@ -1,0 +1,73 @@
+package inventory
+
+import (
+	"slices"
+
+	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/state"
+)
+
+// A source and its places each raise an alarm about the same mass change. The owner need not tell the source twice.
+
+// TasksOf returns the tasks of one appliance.
+func (inv *Inventory) TasksOf(source certs.ID) []Task {
+	return seq.Filter(inv.tasks, func(t Task) bool { return t.Share.Appliance == source })
+}
+
+// withSettled moves the alarms of t that the owner has acknowledged in a place from Alarms to Settled. all are the tasks
+// of its appliance.
+func (inv *Inventory) withSettled(t Task, all []Task) Task {
+	alarms := t.Alarms
+	t.Alarms = nil
+	for _, a := range alarms {
+		settles := func(writer Task) bool {
+			return writer.Share == t.Share && inv.routed[writer.Route()].settles(a, writer)
+		}
+		if slices.ContainsFunc(all, settles) {
+			t.Settled = append(t.Settled, a)
+		} else {
+			t.Alarms = append(t.Alarms, a)
+		}
+	}
+	return t
+}
+
+// settles reports whether the owner has acknowledged in c the change for which its source raised an alarm.
+func (c Copy) settles(a model.Alarm, writer Task) bool {
+	acknowledged := c.Acknowledged
+	// An earlier release shows it only by having the change and no alarm.
+	isEarlierRelease := c.Guard == model.GuardSetting{} && c.ObservedAt.After(writer.CommittedAt)
+	if isEarlierRelease && c.MassChange.Snapshot == "" {
+		acknowledged = model.Point{Share: c.Share, Sequence: c.Sequence}
+	}
+	if acknowledged.Share == writer.Share.Subvolume { // a restored share continues the sequence of its pool
+		acknowledged.Share = a.SeenAt.Share
+	}
+	return acknowledged.Reaches(a.SeenAt)
+}
+
+// IsAcknowledged reports whether the owner has already acknowledged, on this appliance, the mass change for which a place
+// raised an alarm about one of its shares.
+func (svc *Service) IsAcknowledged(a model.Alarm) bool {
+	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Acknowledged, a.Repeats) })
+}
+
+// GuardOf returns the setting by which the guard judges a local replica, given the replica's own.
+func (svc *Service) GuardOf(id ReplicaID, own model.GuardSetting) (model.GuardSetting, error) {
+	return state.Read(svc.Store, func(tx *state.Tx) (model.GuardSetting, error) {
+		grant, _, err := tx.GrantFor(id.Source, id.Pool)
+		return own.Over(model.GuardSetting{Threshold: model.Threshold(grant.GuardPercent), Off: grant.GuardOff}), err
+	})
+}
+
+// describeGuard sets c.Guard and c.Acknowledged for r.
+func (svc *Service) describeGuard(c *Copy, r Replica) {
+	setting, err := svc.GuardOf(r.ID, r.Guard)
+	if err != nil { // the source then uses the default threshold
+		svc.Log.Warn("grant not read", "replica", r.Address, "err", err)
+	}
+	c.Guard = setting
+	c.Acknowledged = r.Acknowledged
+}

@@ -1,0 +1,362 @@
+package inventory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/support/clock"
+	"btrmesh/mesh/internal/support/contact"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream"
+)
+
+// reuseFor is how long a member's report answers further refreshes, so that many
+// open pages cost the mesh no more than one.
+const reuseFor = time.Second
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Clock   *clock.Watch
+	Fresh   *runs.Fresh
+	Runs    *runs.Set
+	Steps   *runs.Steps
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Contact *contact.Service
+	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
+
+	// InheritedTasks returns the tasks of the former writer of a vault, by the name of its pool.
+	InheritedTasks func(pool string) []Task
+
+	// These read the status lists of a member that cannot send a report.
+	LegacyTasks    func(context.Context, certs.ID) (model.Listing[control.Task], error)
+	LegacyReplicas func(context.Context, certs.ID) (model.Listing[control.Replica], error)
+}
+
+// Service keeps the inventory of one appliance. It is safe for concurrent use.
+type Service struct {
+	Deps
+
+	firstCopies firstCopies
+	watchers    watchers
+	changed     chan struct{} // see Changed
+	fetched     chan struct{} // signals an addition to unwatched
+
+	requests singleflight.Group
+	saving   chan struct{} // semaphore that orders the writes of reports
+	mu       sync.Mutex
+	reports  map[certs.ID]Report
+	expired  time.Time                    // reports requested before this time are not reused
+	outgoing map[certs.ID][]encodedReport // long reports that members are reading page by page
+	changes  map[string]changeCheck       // by task
+	intent   Intent
+
+	watches   map[certs.ID]*watch
+	unwatched map[certs.ID]bool // members whose report has just been fetched
+	unsaved   map[certs.ID]bool // see saveCommits
+}
+
+// Intent is the part of the local report that comes from policies.
+type Intent struct {
+	Goals   []Goal
+	Skipped []btrfs.UUID // shares that are left out on purpose
+}
+
+// SetIntent sets the Intent for later reports.
+func (svc *Service) SetIntent(intent Intent) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.intent = intent
+}
+
+// IsExcluded reports whether the policies leave out a local share on purpose.
+func (svc *Service) IsExcluded(share btrfs.UUID) bool {
+	return slices.Contains(svc.currentIntent().Skipped, share)
+}
+
+func (svc *Service) currentIntent() Intent {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.intent
+}
+
+// New returns an empty inventory.
+func New(d Deps) *Service {
+	return &Service{
+		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
+		saving: make(chan struct{}, 1), changed: make(chan struct{}, 1), fetched: make(chan struct{}, 1),
+		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{}, unsaved: map[certs.ID]bool{},
+	}
+}
+
+// Current returns the last report of every member without any I/O on pools or
+// the network.
+func (svc *Service) Current() *Inventory {
+	members := []Member{{ID: svc.Me, Online: true, Report: svc.ReportOf(svc.Me)}}
+	for _, m := range svc.Peers.Others() {
+		members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: svc.withAccepted(svc.latest(m.ID))})
+	}
+	return Of(members...)
+}
+
+// ReportOf returns the last report of an appliance, or the zero Report.
+func (svc *Service) ReportOf(id certs.ID) Report {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.reports[id]
+}
+
+// CopyAt returns the last report of the copy at the end of a route. It is cheaper than indexing Current.
+func (svc *Service) CopyAt(r Route) (Copy, bool) {
+	copies := svc.ReportOf(r.Target).Copies
+	for i := range slices.Backward(copies) { // as in Inventory.Copy, the last one counts
+		if copies[i].ID.Key == r.Key && copies[i].Route() == r {
+			return copies[i], true
+		}
+	}
+	return Copy{}, false
+}
+
+// Expire makes the next Refresh ask every member again. It dates back the reports that lie in the future
+// after a correction of the clock, so that none passes for an answer to that Refresh.
+func (svc *Service) Expire() {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.expired = svc.Now()
+	for id, report := range svc.reports {
+		svc.reports[id] = report.backdated(svc.expired)
+	}
+}
+
+// Refresh reads the local pools and asks the online members for their reports.
+// A member that does not answer within the timeout keeps its last report.
+func (svc *Service) Refresh(ctx context.Context, timeout time.Duration) (*Inventory, error) {
+	asking, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if _, err := svc.Ask(ctx, svc.Me); err != nil {
+		return nil, err
+	}
+	svc.askMembers(asking, timeout, svc.Peers.Others())
+	return svc.Current(), nil
+}
+
+// Update is like Refresh, but does not read the local pools, and asks only the members whose reports no
+// watch confirms.
+func (svc *Service) Update(ctx context.Context, timeout time.Duration) *Inventory {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	unconfirmed := slices.DeleteFunc(svc.Peers.Others(), func(m certs.Member) bool {
+		_, isWatched := svc.watchedReport(m.ID)
+		return isWatched
+	})
+	if len(unconfirmed) > 0 {
+		svc.Expire()
+		svc.askMembers(ctx, timeout, unconfirmed)
+	}
+	return svc.Current()
+}
+
+// askMembers asks the reachable members that have not just reported. ctx ends after timeout.
+func (svc *Service) askMembers(ctx context.Context, timeout time.Duration, members []certs.Member) {
+	svc.mu.Lock()
+	expired := svc.expired
+	svc.mu.Unlock()
+
+	var g errgroup.Group
+	g.SetLimit(peers.SurveyWidth)
+	for _, m := range members {
+		at := svc.ReportOf(m.ID).At
+		recent := at.After(expired) && svc.Now().Sub(at).Abs() < reuseFor
+		reachable := svc.Peers.Get(m.ID).Online || svc.Peers.Connected(m.ID)
+		if recent || !reachable {
+			continue
+		}
+		g.Go(func() error {
+			// Callers with different timeouts do not share a request: a page must not wait for the monitor.
+			_, err, _ := svc.requests.Do(fmt.Sprint(m.ID, timeout, expired), func() (any, error) { return svc.Ask(ctx, m.ID) })
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		svc.Log.Debug("a member did not report", "err", err)
+	}
+}
+
+// Ask has an appliance, which may be this one, read its pools now. It records and
+// returns the report.
+func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err error) {
+	if id == svc.Me {
+		report, err = svc.scan(ctx)
+	} else {
+		report, err = svc.fetch(ctx, id)
+	}
+	if err != nil {
+		return Report{}, err
+	}
+
+	svc.mu.Lock()
+	previous := svc.reports[id]
+	report.carryOver(previous, func(r Route) bool { return svc.reports[r.Source].writes(r) })
+	overtaken := previous.At.After(report.At) && !previous.At.After(svc.Now())
+	if !overtaken {
+		svc.reports[id] = report
+	}
+	if report.Version != 0 {
+		svc.unwatched[id] = true
+		notify(svc.fetched)
+	}
+	svc.mu.Unlock()
+
+	if !overtaken {
+		svc.saveIfChanged(id, previous, report)
+	}
+	return report, nil
+}
+
+// LearnTask asks a source for its report unless the last one has the task. A recovery needs the task's
+// settings and policy, even if the source is lost before the next periodic report.
+func (svc *Service) LearnTask(ctx context.Context, source certs.ID, task string) {
+	if source == svc.Me || slices.ContainsFunc(svc.ReportOf(source).Tasks, func(t Task) bool { return t.Name == task }) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.SurveyTime)
+	defer cancel()
+	defer svc.Expire() // the source may not have recorded the run yet
+	if _, err := svc.Ask(ctx, source); err != nil {
+		svc.Log.Debug("a member did not report", "err", err)
+	}
+}
+
+// NoteCommit records the acknowledgement of a run in the report of its target. It
+// is the holder's own statement, and the last one if the holder goes offline now. The next Announce stores it.
+func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
+	id := ReplicaID{Source: svc.Me, Holder: t.Target, Pool: t.TargetDisk, Key: ReplicaKey(t.Replica())}
+	var lacking pools.VaultEvidence
+	if t.Target == svc.Me {
+		lacking = svc.Pools.Of(t.TargetDisk, t.TargetPool).Evidence
+	}
+	svc.mu.Lock()
+	previous := svc.reports[t.Target]
+	report := previous
+	report.Version = 0 // the target has not sent this
+	report.Copies = slices.Clone(report.Copies)
+	i := slices.IndexFunc(report.Copies, func(c Copy) bool { return c.ID == id })
+	if i < 0 {
+		i = len(report.Copies)
+		report.Copies = append(report.Copies, Copy{ID: id, Address: t.Replica() + "@" + svc.Name(), PoolName: t.TargetPool, State: Intact})
+	}
+	c := &report.Copies[i]
+	c.setNewest(model.Snapshot{Origin: t.Base, Share: t.ShareUUID, Name: t.LastCommitted, Provenance: sent})
+	c.AsOf = t.FreshAt
+	c.ObservedAt = t.CommittedAt
+	c.Offline = false
+	c.discount(lacking)
+	svc.reports[t.Target] = report
+	isNew := i == len(previous.Copies)
+	if isNew || !sameCopyShape(previous.Copies[i], *c) {
+		svc.unsaved[t.Target] = true
+	}
+	svc.mu.Unlock()
+}
+
+// saveCommits stores the reports whose shape NoteCommit has changed.
+func (svc *Service) saveCommits() {
+	svc.mu.Lock()
+	ids := slices.Collect(maps.Keys(svc.unsaved))
+	svc.mu.Unlock()
+	for _, id := range ids {
+		if err := svc.save(id); err != nil {
+			svc.Log.Warn("report not stored", "peer", id.Short(), "err", err)
+		}
+	}
+}
+
+func (svc *Service) saveIfChanged(id certs.ID, previous, report Report) {
+	if sameShape(previous, report) {
+		return
+	}
+	if err := svc.save(id); err != nil {
+		svc.Log.Warn("report not stored", "peer", id.Short(), "err", err)
+	}
+}
+
+// Load reads the stored reports. One that cannot be read is treated as unknown.
+func (svc *Service) Load() {
+	stored, err := state.Read(svc.Store, (*state.Tx).Reports)
+	reports := map[certs.ID]Report{}
+	for _, s := range stored {
+		report, decodeErr := decode(s.Data)
+		if decodeErr == nil {
+			reports[s.Appliance] = report
+		}
+		err = errors.Join(err, decodeErr)
+	}
+	if err != nil {
+		svc.Log.Warn("stored reports not read", "err", err)
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.reports = reports
+	svc.intent = Intent{Goals: reports[svc.Me].Goals, Skipped: reports[svc.Me].Skipped}
+}
+
+// Save stores the current reports, including the times that Ask does not write.
+func (svc *Service) Save() error {
+	svc.mu.Lock()
+	ids := slices.Collect(maps.Keys(svc.reports))
+	svc.mu.Unlock()
+	var err error
+	for _, id := range ids {
+		err = errors.Join(err, svc.save(id))
+	}
+	return err
+}
+
+func (svc *Service) save(id certs.ID) error {
+	svc.saving <- struct{}{}
+	defer func() { <-svc.saving }()
+	svc.mu.Lock()
+	delete(svc.unsaved, id)
+	svc.mu.Unlock()
+	data, err := encode(svc.latest(id))
+	if err != nil {
+		return err
+	}
+	return svc.Store.SaveReport(state.Report{Appliance: id, Data: data})
+}
+
+// PromotedFrom returns the source of each subvolume that was made from a local replica, as of the last report.
+func (svc *Service) PromotedFrom() map[btrfs.UUID]certs.ID {
+	sources := map[btrfs.UUID]certs.ID{}
+	for _, c := range svc.ReportOf(svc.Me).Copies {
+		if c.State == Promoted {
+			sources[c.Promotion.Subvolume] = c.ID.Source
+		}
+	}
+	return sources
+}

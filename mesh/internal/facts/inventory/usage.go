@@ -1,0 +1,38 @@
+package inventory
+
+import (
+	"errors"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Usage is the stored state that refers to appliances and pools.
+type Usage struct {
+	Site     string // of this appliance
+	Peers    []state.Peer
+	Tasks    []state.Task // without the archived ones
+	Replicas []state.Replica
+	Grants   []state.Grant
+}
+
+// ReadUsage reads a Usage. One corrupt record must not hide the status of the others, so it returns the
+// readable records beside any error.
+func ReadUsage(tx *state.Tx) (Usage, error) {
+	me, meErr := tx.Appliance()
+	peers, peersErr := tx.Peers()
+	tasks, tasksErr := tx.Tasks()
+	replicas, replicasErr := tx.Replicas()
+	grants, grantsErr := tx.Grants()
+	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Phase == task.Archived })
+	u := Usage{Site: me.Site, Peers: peers, Tasks: tasks, Replicas: replicas, Grants: grants}
+	return u, errors.Join(meErr, peersErr, tasksErr, replicasErr, grantsErr)
+}
+
+// UsesPool reports whether a grant or an enabled task refers to a pool.
+func (u Usage) UsesPool(id btrfs.UUID) bool {
+	return slices.ContainsFunc(u.Grants, func(g state.Grant) bool { return g.Pool == id }) ||
+		slices.ContainsFunc(u.Tasks, func(t state.Task) bool { return t.Enabled && t.Pool == id })
+}

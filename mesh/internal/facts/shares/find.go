@@ -1,0 +1,238 @@
+package shares
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Origins tells whether btrmesh restored a subvolume of one pool, and from which share.
+type Origins interface {
+	Restoration(btrfs.Share) (model.Restoration, bool, error)
+}
+
+// Pool finds the subvolumes of the shares in an open pool. It changes nothing.
+type Pool struct {
+	Disk    *pools.Pool
+	Store   *state.Store
+	Origins Origins
+}
+
+// Found is the subvolume that the share of a task has now.
+type Found struct {
+	match
+	Record  state.Share  // as it is stored
+	renamed state.Rename // zero unless the recorded subvolume has a new name
+}
+
+// Find returns the subvolume of the share of t. If there is none, the error is a *runs.ShareGoneError.
+func (p Pool) Find(ctx context.Context, t state.Task) (Found, error) {
+	t, record, err := p.reread(t)
+	if err != nil {
+		return Found{}, err
+	}
+	named, nameErr := p.Disk.Share(ctx, record.Name)
+	isInPlace := nameErr == nil && named.UUID == cmp.Or(record.Subvolume, named.UUID)
+	if isInPlace && record.Renamed.From == "" {
+		return Found{match: match{named, Same}, Record: record}, nil
+	}
+	if nameErr != nil && !errors.Is(nameErr, fs.ErrNotExist) {
+		return Found{}, &runs.ShareGoneError{Share: record.Name, Err: nameErr}
+	}
+	m, err := p.search(ctx, t, record)
+	if err != nil {
+		return Found{}, fmt.Errorf("look for %s: %w", record.Name, err)
+	}
+	if m.Relation == Gone {
+		return Found{}, &runs.ShareGoneError{Share: record.Name, Err: cmp.Or(nameErr, runs.ErrNamesake)}
+	}
+	found := Found{match: m, Record: record}
+	if m.Relation == Same && m.Subvolume.Name != record.Name {
+		found.renamed, err = p.describeRename(ctx, record)
+	}
+	return found, err
+}
+
+// IsGone reports whether an error of Find means that the share has no subvolume.
+func IsGone(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) || errors.Is(err, runs.ErrNamesake)
+}
+
+// reread returns t as it is stored, and its record. A run of another task may have moved both since t was read.
+func (p Pool) reread(t state.Task) (_ state.Task, record state.Share, err error) {
+	err = p.Store.View(func(tx *state.Tx) error {
+		stored, isStored, err := tx.Task(t.Name)
+		if err != nil {
+			return err
+		}
+		if isStored {
+			t = stored
+		}
+		record, err = Of(tx, t)
+		return err
+	})
+	return t, record, err
+}
+
+// search reconciles the share of t together with those that can affect the result.
+func (p Pool) search(ctx context.Context, t state.Task, record state.Share) (match, error) {
+	d := disk{
+		byUUID: map[btrfs.UUID]btrfs.Share{}, byName: map[string]btrfs.Share{},
+		ancestry: map[btrfs.UUID][]ancestor{}, lastChange: map[btrfs.UUID]uint64{},
+	}
+	all := []known{knownOf(record, t)}
+	if err := p.observe(ctx, all[0], d); err != nil {
+		return match{}, err
+	}
+	if hasCandidate := len(d.ancestry) > 0; hasCandidate {
+		var err error
+		if all, err = p.observeOthers(ctx, t, record, d); err != nil {
+			return match{}, err
+		}
+	}
+	m := reconcile(all, d)[record.Subvolume]
+	own, exists := d.byUUID[record.Subvolume]
+	staysBehind := lifecycle.PhaseOf(t).InHandover() && (own.ReadOnly || m.Subvolume.Name != record.Name)
+	switch {
+	case staysBehind && exists:
+		return match{own, Same}, nil
+	case staysBehind:
+		return match{Relation: Gone}, nil
+	}
+	return m, nil
+}
+
+func knownOf(record state.Share, tasks ...state.Task) known {
+	k := known{Share: record}
+	for _, t := range tasks {
+		k.places = append(k.places, placeOf(t))
+		for _, name := range []string{record.Renamed.From, t.Replica()} {
+			if record.Renamed.From != "" && !slices.Contains(k.names(), name) {
+				k.earlierNames = append(k.earlierNames, name)
+			}
+		}
+	}
+	return k
+}
+
+// observeOthers returns the share of t, and the others that have or had one of the subvolumes or names in d. It adds
+// their subvolumes to d.
+func (p Pool) observeOthers(ctx context.Context, t state.Task, record state.Share, d disk) ([]known, error) {
+	table, err := state.Read(p.Store, Read)
+	if err != nil {
+		return nil, err
+	}
+	isSeen := func(subvolume btrfs.UUID) bool { return d.byUUID[subvolume].ID != 0 }
+	groups := map[btrfs.UUID][]state.Task{}
+	own := []state.Task{t}
+	for _, other := range table.Tasks {
+		s := table.Of(other)
+		_, hasName := d.byName[s.Name]
+		switch {
+		case other.Pool != t.Pool || other.Phase == task.Archived || other.Name == t.Name:
+		case s.Subvolume == record.Subvolume:
+			if !carriesRole(other) {
+				own = append(own, other)
+			}
+		case hasName || isSeen(s.Subvolume) || slices.ContainsFunc(s.Former, isSeen):
+			groups[s.Subvolume] = append(groups[s.Subvolume], other)
+		}
+	}
+	all := []known{knownOf(record, own...)}
+	for _, tasks := range groups {
+		all = append(all, knownOf(table.Of(tasks[0]), tasks...))
+	}
+	for _, k := range all {
+		if err := p.observe(ctx, k, d); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// observe adds to d the subvolume of k, those that have its names, and those around them.
+func (p Pool) observe(ctx context.Context, k known, d disk) error {
+	own, err := p.Disk.ShareByUUID(ctx, k.Subvolume)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err == nil {
+		info, err := p.Disk.Subvolume(own.UUID)
+		if err != nil {
+			return err
+		}
+		d.byUUID[own.UUID] = own
+		d.lastChange[own.UUID] = info.CTransID
+	}
+	for _, name := range append(k.names(), nesting.Parents(cmp.Or(own.Name, k.Name))...) {
+		named, err := p.Disk.Share(ctx, name)
+		if IsGone(err) || errors.Is(err, fs.ErrInvalid) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		d.byName[name] = named
+		d.byUUID[named.UUID] = named
+		if named.UUID == k.Subvolume || !slices.Contains(k.names(), name) {
+			continue
+		}
+		if d.ancestry[named.UUID], err = p.ancestryOf(named.UUID); err != nil {
+			return fmt.Errorf("trace the origin of %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (p Pool) ancestryOf(uuid btrfs.UUID) ([]ancestor, error) {
+	var chain []ancestor
+	for !uuid.IsZero() {
+		info, err := p.Disk.Subvolume(uuid)
+		isDeleted := errors.Is(err, fs.ErrNotExist)
+		if err != nil && !isDeleted {
+			return nil, err
+		}
+		restored, isRestored, err := p.Origins.Restoration(btrfs.Share{UUID: uuid})
+		if err != nil {
+			return nil, err
+		}
+		link := ancestor{uuid: uuid, isLast: isDeleted || !info.ReceivedUUID.IsZero()}
+		if isSalvaged := !isDeleted && info.ParentUUID.IsZero(); isRestored && !isSalvaged {
+			link.restored = &restored
+		}
+		chain = append(chain, link)
+		if link.isLast {
+			break
+		}
+		uuid = info.ParentUUID
+	}
+	return chain, nil
+}
+
+func (p Pool) describeRename(ctx context.Context, record state.Share) (state.Rename, error) {
+	info, err := p.Disk.Subvolume(record.Subvolume)
+	if err != nil {
+		return state.Rename{}, fmt.Errorf("read subvolume %s: %w", record.Name, err)
+	}
+	all, err := p.Disk.Shares.Shares(ctx)
+	if err != nil {
+		return state.Rename{}, fmt.Errorf("list shares: %w", err)
+	}
+	rename := state.Rename{From: record.Name, LastChange: info.CTransID}
+	for _, other := range all {
+		rename.NewestID = max(rename.NewestID, other.ID)
+	}
+	return rename, nil
+}

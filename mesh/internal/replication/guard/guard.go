@@ -1,0 +1,145 @@
+// Package guard keeps the history of a share when most of its files are deleted or encrypted.
+//
+// It compares each received snapshot with the previous one and with a few baselines from the last day,
+// which it keeps from retention. It relies only on the target's own disks and clock. A source applies the
+// same rules to its own snapshots, so that the alarm does not depend on a place being there.
+package guard
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/pools"
+)
+
+// maxWait limits the wait for another review of the same replica, so that runs do not pile up behind
+// the comparison of a full copy.
+const maxWait = time.Minute
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
+
+	Inventory *inventory.Service
+}
+
+// Service guards the shares and replicas of an appliance. It is safe for concurrent use.
+type Service struct {
+	Deps
+
+	started time.Time
+	turns   operation.Turns // by replica or subvolume
+
+	mu         sync.Mutex
+	last       map[inventory.ReplicaID]outcome
+	sourceErrs map[btrfs.UUID]error // by subvolume
+}
+
+// New returns a Service.
+func New(d Deps) *Service {
+	return &Service{Deps: d, started: d.Now(), last: map[inventory.ReplicaID]outcome{}, sourceErrs: map[btrfs.UUID]error{}}
+}
+
+// outcome is the result of a review.
+type outcome struct {
+	newest btrfs.UUID // local UUID of the last snapshot that it covered
+	err    error
+}
+
+// Review examines the snapshots of a replica that are new and writes the pins that they call for. It
+// returns the replica as reviewed, without snapshots if it does not exist. Retention may run only on
+// that listing, and not after an error.
+func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.ReplicaID) (receive.Replica, error) {
+	waiting, cancel := context.WithTimeoutCause(ctx, maxWait, errors.New("the guard is still checking an earlier snapshot"))
+	defer cancel()
+	key := sha256.Sum256(slices.Concat(id.Source[:], id.Pool[:], []byte(id.Key)))
+	done, err := svc.turns.Take(waiting, btrfs.UUID(key[:]))
+	if err != nil {
+		return receive.Replica{}, err
+	}
+	defer done()
+	replica, found, err := pool.Find(ctx, id.Source.String(), string(id.Key))
+	if err != nil || !found {
+		return receive.Replica{}, err
+	}
+	own, _, err := svc.Catalog.In(pool).GuardSetting(replica)
+	if err != nil {
+		return receive.Replica{}, err
+	}
+	setting, err := svc.Inventory.GuardOf(id, own)
+	if err != nil {
+		return receive.Replica{}, err
+	}
+	err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: setting.Threshold, rotating: setting.Rotating}.run(ctx)
+	if err != nil && setting.Off {
+		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
+		err = nil
+	}
+	if ctx.Err() == nil {
+		svc.remember(id, outcome{replica.Snapshots[len(replica.Snapshots)-1].UUID, err})
+	}
+	if err != nil {
+		return receive.Replica{}, fmt.Errorf("check %s for mass changes: %w", id.Key, err)
+	}
+	return replica, nil
+}
+
+func (svc *Service) remember(id inventory.ReplicaID, o outcome) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.last[id] = o
+}
+
+func (svc *Service) lastOutcome(id inventory.ReplicaID) outcome {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.last[id]
+}
+
+// Failure returns the error of the last review of a replica.
+func (svc *Service) Failure(id inventory.ReplicaID) error { return svc.lastOutcome(id).err }
+
+// CatchUp repeats the reviews that failed or that a crash interrupted. The source may never run again.
+// It also ends the alarms of source snapshots that the owner has acknowledged in another place.
+func (svc *Service) CatchUp(ctx context.Context) error {
+	replicas, err := svc.Inventory.List(ctx) // an unread pool has its own warning
+	if err != nil {
+		return err
+	}
+	failures := []error{svc.endSettled(ctx)}
+	for _, r := range replicas.Items {
+		last := svc.lastOutcome(r.ID)
+		reviewed := last.err == nil && last.newest == r.Newest().UUID
+		if reviewed || !r.Newest().Guarded || !r.Pool.Usable(true) {
+			continue
+		}
+		if err := svc.reviewAgain(ctx, r); err != nil {
+			failures = append(failures, err)
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func (svc *Service) reviewAgain(ctx context.Context, r inventory.Replica) error {
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	_, err = svc.Review(ctx, pool, r.ID)
+	return err
+}

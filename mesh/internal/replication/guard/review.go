@@ -1,0 +1,236 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/pools"
+)
+
+// review examines the new snapshots of one replica.
+type review struct {
+	Deps
+	pool      *pools.Pool
+	replica   receive.Replica
+	threshold model.Threshold
+	rotating  bool // only the previous snapshot is a baseline
+}
+
+// run reviews the snapshots that follow the last one with a tally, oldest first.
+func (r review) run(ctx context.Context) error {
+	intact := seq.Filter(r.replica.Snapshots, func(s receive.Received) bool { return s.Problem == "" })
+	first := len(intact)
+	for ; first > 0 && intact[first-1].Guarded; first-- {
+		if t, err := readTally(r.pool, r.replica, intact[first-1]); err != nil {
+			return err
+		} else if t != nil {
+			break
+		}
+	}
+	for i := first; i < len(intact); i++ {
+		t, err := r.examine(ctx, intact[:i], intact[i])
+		if err != nil {
+			return fmt.Errorf("snapshot %s: %w", intact[i].Dir, err)
+		}
+		if err := writeTally(r.pool, r.replica, intact[i], t); err != nil {
+			// The pins are in place, and a full pool needs retention to run.
+			r.Log.Warn("change counts not stored", "share", r.replica.Share, "err", err)
+		}
+	}
+	return nil
+}
+
+// tallyOf returns the stored tally of a snapshot, or else counts it as the first of its replica.
+func (r review) tallyOf(ctx context.Context, snap receive.Received) (tally, error) {
+	stored, err := readTally(r.pool, r.replica, snap)
+	if err != nil {
+		return tally{}, err
+	}
+	if stored != nil {
+		return *stored, nil
+	}
+	all, err := r.pool.CountChanges(ctx, btrfs.CountRequest{After: snap.UUID})
+	return tally{Changes: all, Files: all.Added, Chain: snap.UUID}, err
+}
+
+// examine counts the changes of snap and pins earlier snapshots as needed.
+func (r review) examine(ctx context.Context, earlier []receive.Received, snap receive.Received) (tally, error) {
+	if len(earlier) == 0 {
+		return r.tallyOf(ctx, snap)
+	}
+	previous := earlier[len(earlier)-1]
+	before, err := r.tallyOf(ctx, previous)
+	if err != nil {
+		return tally{}, err
+	}
+	incremental := snap.Parent == previous.Snapshot
+	changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: previous.UUID, After: snap.UUID, Incremental: incremental})
+	if err != nil {
+		return tally{}, err
+	}
+	t := tally{Changes: changes, Files: before.Files + changes.Added - changes.Deleted, Chain: snap.UUID}
+	if incremental {
+		t.Chain = before.Chain
+	}
+	if r.threshold == 0 {
+		return t, nil
+	}
+	t.Lost = map[btrfs.UUID]int64{previous.UUID: lost(changes)}
+	for watched, count := range before.Lost {
+		t.Lost[watched] = count + lost(changes)
+	}
+	baselines, err := r.measure(ctx, earlier, snap, t)
+	if err != nil {
+		return tally{}, err
+	}
+	clear(t.Lost)
+	for _, b := range baselines {
+		t.Lost[b.snapshot] = b.lost
+	}
+	return t, r.pin(ctx, baselines, snap)
+}
+
+func lost(c btrfs.Changes) int64 { return c.Modified + c.Deleted }
+
+// measure returns the baselines for snap. The sums in t.Lost count a file once per run, so a sum that
+// reaches the threshold is replaced by a direct comparison.
+func (r review) measure(ctx context.Context, earlier []receive.Received, snap receive.Received, t tally) ([]baseline, error) {
+	entries, err := r.Catalog.In(r.pool).ReplicaEntries(r.replica)
+	if err != nil {
+		return nil, err
+	}
+	watchedSince := map[btrfs.UUID]time.Time{}
+	damage := map[btrfs.UUID]model.Damage{}
+	for _, e := range entries {
+		damage[e.Local] = e.Damage
+		if pin, watched := e.Pin(model.PinBaseline); watched && !r.rotating {
+			watchedSince[e.Local] = pin.CreatedAt
+		}
+	}
+	var baselines []baseline
+	for i := range earlier {
+		b := baseline{snapshot: earlier[i].UUID, since: watchedSince[earlier[i].UUID], damage: damage[earlier[i].UUID]}
+		isPrevious := i == len(earlier)-1
+		if b.since.IsZero() && !isPrevious {
+			continue
+		}
+		then, err := r.tallyOf(ctx, earlier[i])
+		if err != nil {
+			return nil, err
+		}
+		sum, known := t.Lost[b.snapshot]
+		b.files, b.lost = then.Files, sum
+		if !isPrevious && (!known || r.threshold.IsReached(sum, b.files)) {
+			request := btrfs.CountRequest{Before: b.snapshot, After: snap.UUID, Incremental: then.Chain == t.Chain}
+			exact, err := r.pool.CountChanges(ctx, request)
+			if err != nil {
+				return nil, err
+			}
+			b.lost = lost(exact)
+		}
+		if !isPrevious && r.threshold.IsReached(b.lost, b.files) {
+			if b.grown, err = r.measureGrown(ctx, b, entries, snap, t); err != nil {
+				return nil, err
+			}
+		}
+		baselines = append(baselines, b)
+	}
+	return baselines, nil
+}
+
+// measureGrown returns the value of b.grown for snap, whose tally is t.
+func (r review) measureGrown(ctx context.Context, b baseline, entries []catalog.Entry, snap receive.Received, t tally) (*baseline, error) {
+	last, then, err := r.lastWithoutLoss(b.snapshot, entries)
+	if err != nil || last.IsZero() {
+		return nil, err
+	}
+	changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: last, After: snap.UUID, Incremental: then.Chain == t.Chain})
+	if err != nil {
+		return nil, err
+	}
+	return &baseline{snapshot: last, files: then.Files, lost: lost(changes)}, nil
+}
+
+// lastWithoutLoss returns the newest snapshot before the first loss since a baseline, if it can take an alarm.
+func (r review) lastWithoutLoss(watched btrfs.UUID, entries []catalog.Entry) (last btrfs.UUID, then tally, err error) {
+	start := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == watched })
+	for _, e := range entries[start+1:] {
+		t, err := readTally(r.pool, r.replica, e.Received)
+		if err != nil || t == nil {
+			return last, then, err
+		}
+		if count, known := t.Lost[watched]; !known || count > 0 {
+			break
+		}
+		if pin, isPinned := e.Pin(model.PinGuard); e.IsIntact() && (!isPinned || pin.Alarm) {
+			last = e.Local
+			then = *t
+		}
+	}
+	return last, then, nil
+}
+
+// pin stores the decision about baselines and ends the watch of those that reached the threshold.
+func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Received) error {
+	pool := r.Catalog.In(r.pool)
+	entries, err := pool.ReplicaEntries(r.replica)
+	if err != nil {
+		return err
+	}
+	byLocal := map[btrfs.UUID]model.Snapshot{}
+	for _, e := range entries {
+		byLocal[e.Local] = e.Snapshot
+	}
+	pins := decide(r.threshold, baselines, countAlarms(entries), r.Now())
+	if slices.ContainsFunc(pins, func(pin newPin) bool { return pin.Alarm }) {
+		position := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == snap.UUID })
+		recovered, err := r.isRecovery(ctx, entries[:position+1])
+		if err != nil {
+			return err
+		}
+		if recovered {
+			pins = withoutAlarm(pins)
+		}
+	}
+	for _, pin := range pins {
+		if pin.Kind == model.PinBaseline && r.rotating {
+			continue
+		}
+		if _, exists := byLocal[pin.Snapshot].Pin(pin.Kind); exists { // a review is repeated after a crash
+			continue
+		}
+		stored := pin.seenIn(byLocal[snap.UUID])
+		isOwnShare := r.replica.Source == r.Inventory.Me.String()
+		if isOwnShare && r.Inventory.IsAcknowledged(model.Alarm{PinnedAt: byLocal[pin.Snapshot].Point(), SeenAt: stored.SeenAt}) {
+			stored.Alarm = false // the disk or vault was away at the time
+		}
+		if err := pool.AddPin(pin.Snapshot, stored); err != nil {
+			return err
+		}
+	}
+	for _, b := range baselines {
+		if b.since.IsZero() || !r.threshold.IsReached(b.lost, b.files) {
+			continue
+		}
+		if err := pool.RemovePin(b.snapshot, model.PinBaseline); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func countAlarms(history []catalog.Entry) (count int) {
+	for _, e := range history {
+		if pin, _ := e.Pin(model.PinGuard); pin.Alarm {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,60 @@
+package guard
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/catalog"
+)
+
+// maxGuardPins limits the guard's pins in one replica, up to which a rollback is accepted without an alarm.
+const maxGuardPins = 4 * model.MaxAlarms
+
+// isRecovery reports whether the last snapshot of entries brings back the files of a snapshot that the guard
+// has pinned. The source must declare a rollback or a restore, and a comparison must confirm it.
+func (r review) isRecovery(ctx context.Context, entries []catalog.Entry) (bool, error) {
+	snap := entries[len(entries)-1]
+	earlier := entries[:len(entries)-1]
+	pinned := seq.Filter(earlier, func(e catalog.Entry) bool {
+		_, isPinned := e.Pin(model.PinGuard)
+		return isPinned && e.IsUnmodified()
+	})
+	if !declaresReturn(snap, earlier) || len(pinned) >= maxGuardPins {
+		return false, nil
+	}
+	received := btrfs.Share{Name: snap.Name, ID: snap.Received.ID, UUID: snap.Local}
+	for _, e := range pinned {
+		then, err := r.tallyOf(ctx, e.Received)
+		if err != nil {
+			return false, err
+		}
+		// A file that was brought back has a new inode, so only a comparison by name and content recognises it.
+		differences, err := r.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: received, To: e.Local})
+		if err != nil {
+			return false, err
+		}
+		if !r.threshold.IsReached(differences.Restored+differences.Replaced, then.Files) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// declaresReturn reports whether snap is the first after a rollback in place, or the first of a restored share.
+func declaresReturn(snap catalog.Entry, earlier []catalog.Entry) bool {
+	rollback := snap.Provenance.Rollback
+	isKnownRollback := slices.ContainsFunc(earlier, func(e catalog.Entry) bool { return e.Provenance.Rollback == rollback })
+	isKnownShare := slices.ContainsFunc(earlier, func(e catalog.Entry) bool { return e.Share == snap.Share })
+	isRestored := len(snap.Provenance.Forks) > 0
+	return (!rollback.To.IsZero() && !isKnownRollback) || (isRestored && !isKnownShare)
+}
+
+// withoutAlarm returns the pins for a recovery: only the state that it replaces is kept, in case the source lied.
+func withoutAlarm(pins []newPin) []newPin {
+	newest := pins[len(pins)-1]
+	newest.Alarm = false
+	return []newPin{newest}
+}

@@ -1,0 +1,178 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+)
+
+// ReviewSource examines the new snapshots of a live subvolume and writes the pins that they call for. list returns
+// its snapshots, oldest first, once they have their records.
+func (svc *Service) ReviewSource(ctx context.Context, pool *pools.Pool, share btrfs.UUID, list func() ([]catalog.Entry, error)) error {
+	done, err := svc.turns.Take(ctx, share)
+	if err != nil {
+		return err
+	}
+	defer done()
+	history, err := list()
+	if err != nil {
+		return err
+	}
+	err = svc.reviewHistory(ctx, pool, seq.Filter(history, catalog.Entry.IsUnmodified))
+	if ctx.Err() == nil {
+		svc.mu.Lock()
+		defer svc.mu.Unlock()
+		svc.sourceErrs[share] = err
+	}
+	return err
+}
+
+// SourceFailure returns the error of the last review of a live subvolume.
+func (svc *Service) SourceFailure(share btrfs.UUID) error {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.sourceErrs[share]
+}
+
+func (svc *Service) reviewHistory(ctx context.Context, pool *pools.Pool, history []catalog.Entry) error {
+	for i := firstUnreviewed(history, svc.started); i < len(history); i++ {
+		snap := &history[i]
+		review, err := svc.judge(ctx, pool, history[:i], *snap)
+		if err != nil {
+			return fmt.Errorf("check snapshot %s for a mass change: %w", snap.Name, err)
+		}
+		snap.Review = &review
+		if err := svc.Catalog.In(pool).SetReview(snap.Local, review); err != nil {
+			// The pins are in place, and a full pool needs retention to run.
+			svc.Log.Warn("change counts not stored", "snapshot", snap.Name, "err", err)
+		}
+	}
+	return nil
+}
+
+// firstUnreviewed returns the position at which the review of a history continues. Of the snapshots that an earlier
+// release took, the targets have judged all but the backlog.
+func firstUnreviewed(history []catalog.Entry, started time.Time) int {
+	for i, e := range slices.Backward(history) {
+		if e.Review != nil {
+			return i + 1
+		}
+	}
+	first := slices.IndexFunc(history, func(e catalog.Entry) bool { return e.IsUnsent() || !e.Taken.Before(started) })
+	if first < 0 {
+		first = len(history)
+	}
+	return max(first-1, 0)
+}
+
+// isOfRollback reports whether a rollback or failback made snap differ from previous, or took snap in order to replace it.
+func isOfRollback(previous, snap model.Snapshot) bool {
+	isReplaced := snap.Provenance.Unfinished || slices.ContainsFunc(snap.Pins, model.Pin.SavesState)
+	return isReplaced || snap.Provenance.Rollback != previous.Provenance.Rollback
+}
+
+// judge counts the changes of snap and pins earlier snapshots as needed.
+func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catalog.Entry, snap catalog.Entry) (model.Review, error) {
+	var previous catalog.Entry
+	if len(earlier) > 0 {
+		previous = earlier[len(earlier)-1]
+	}
+	if previous.Review == nil || isOfRollback(previous.Snapshot, snap.Snapshot) {
+		all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: snap.Local})
+		return model.Review{Files: all.Added, Series: snap.Local}, err
+	}
+	changes, err := pool.CountChanges(ctx, btrfs.CountRequest{Before: previous.Local, After: snap.Local})
+	if err != nil {
+		return model.Review{}, err
+	}
+	review := *previous.Review
+	review.Files += changes.Added - changes.Deleted
+	review.Lost += lost(changes)
+	if lost(changes) == 0 || review.Lost < model.MinLostFiles {
+		return review, nil
+	}
+	baselines := keptBaselines(earlier, review, snap.Taken)
+	tripped, err := svc.tripped(ctx, pool, baselines, snap)
+	if err != nil || len(tripped) == 0 {
+		return review, err
+	}
+	return model.Review{Files: review.Files, Series: snap.Local}, svc.raise(pool, earlier, alarmPins(tripped, svc.Now()), snap)
+}
+
+// keptBaselines chooses the baselines of a new snapshot among the earlier ones, because a source keeps none for that
+// purpose. The last is the previous snapshot. The losses of the others are upper bounds.
+func keptBaselines(earlier []catalog.Entry, review model.Review, now time.Time) []baseline {
+	var baselines []baseline
+	for i, e := range earlier {
+		if e.Review == nil || e.Review.Series != review.Series {
+			continue
+		}
+		b := baseline{snapshot: e.Local, files: e.Review.Files, lost: review.Lost - e.Review.Lost}
+		if i == len(earlier)-1 {
+			return append(baselines, b)
+		}
+		next := earlier[i+1]
+		hasOnlyGrown := next.Review != nil && next.Review.Lost == e.Review.Lost
+		isRecent := now.Sub(next.Taken) <= baselineLife
+		if isRecent && !hasOnlyGrown && needsBaseline(append(baselines, b), next.Taken) {
+			b.since = next.Taken
+			baselines = append(baselines, b)
+		}
+	}
+	return baselines
+}
+
+// tripped returns the baselines since which snap has lost enough for an alarm, with their exact losses.
+func (svc *Service) tripped(ctx context.Context, pool *pools.Pool, baselines []baseline, snap catalog.Entry) ([]baseline, error) {
+	setting, _ := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, snap.Share)
+	for i, b := range baselines {
+		if b.since.IsZero() || !b.trips(setting) {
+			continue
+		}
+		exact, err := pool.CountChanges(ctx, btrfs.CountRequest{Before: b.snapshot, After: snap.Local})
+		if err != nil {
+			return nil, err
+		}
+		baselines[i].lost = lost(exact)
+	}
+	tripped := seq.Filter(baselines, func(b baseline) bool { return b.trips(setting) })
+	if len(tripped) == 0 {
+		return nil, nil
+	}
+	svc.Inventory.Expire() // the owner may just have made an exception
+	inv, err := svc.Inventory.Refresh(ctx, peers.SurveyTime)
+	if err != nil {
+		return nil, err
+	}
+	current, leaveToPlaces := sourceSetting(inv, svc.Inventory.Me, snap.Share)
+	if leaveToPlaces {
+		return nil, nil
+	}
+	return seq.Filter(tripped, func(b baseline) bool { return b.trips(current) }), nil
+}
+
+// raise stores the pins of the mass change that snap shows, and adds them to earlier.
+func (svc *Service) raise(pool *pools.Pool, earlier []catalog.Entry, pins []newPin, snap catalog.Entry) error {
+	if countAlarms(earlier) >= model.MaxAlarms {
+		return nil
+	}
+	for _, pin := range pins {
+		e := &earlier[slices.IndexFunc(earlier, func(e catalog.Entry) bool { return e.Local == pin.Snapshot })]
+		if _, exists := e.Pin(model.PinGuard); exists { // a review is repeated after a crash
+			continue
+		}
+		if err := svc.Catalog.In(pool).AddPin(e.Local, pin.seenIn(snap.Snapshot)); err != nil {
+			return err
+		}
+		e.Pins = append(e.Pins, pin.Pin)
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package places
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/vaultjobs"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/state"
+)
+
+// vault is a vault of this appliance. Its replicas are listed with those in the local pools.
+type vault struct{ local }
+
+func (h vault) Fetch(ctx context.Context, order Order, use func(receive.Received) error) error {
+	from := order.Replica.Copy
+	v, err := h.Vaults.OfPool(from.PoolName)
+	if err != nil {
+		return err
+	}
+	stored, err := h.find(ctx, Selector{Pool: from.PoolName, Key: string(from.ID.Key), Source: h.Me})
+	if err != nil {
+		return h.Contact.Explainer(h.Me, state.Task{TargetPool: from.PoolName}).Explain(err)
+	}
+	i := slices.IndexFunc(stored.Entries, func(e catalog.Entry) bool { return e.Origin == order.Origin })
+	if i < 0 {
+		return errors.Join(fail.SnapshotNotFound(order.Replica.Task.Name, order.Name, nil), ErrNoSnapshot)
+	}
+	wanted := stored.Entries[i]
+	defer h.Catalog.InUse.Acquire(wanted.Local)()
+	download := vaultpool.Download{Snapshot: wanted.Local}
+	if !operation.IsUnlimited(ctx) {
+		download.Pace = vaultjobs.Pace(h.Limits.Task(order.Replica.Task.Name))
+	}
+	spec := specFor(v, wanted.Received, order)
+	if base, own, found := h.baseFor(ctx, stored, order); found {
+		defer h.Catalog.InUse.Acquire(base.Local)()
+		defer h.Catalog.InUse.Acquire(own.UUID)()
+		download.Base = base.Local
+		spec.Parent = base.Origin
+		spec.Own = []btrfs.Snapshot{own}
+	}
+	got, err := v.Receive(ctx, download, order.Into, spec)
+	if err != nil {
+		return explainDownload(v, order, err)
+	}
+	temporary, _, err := order.Into.Find(ctx, spec.Source, spec.Share)
+	if err != nil {
+		return err
+	}
+	return useOnce(ctx, order.Into, temporary, got, use)
+}
+
+// specFor describes the temporary replica that receives a snapshot. Its source is no appliance, so it counts as no copy.
+func specFor(v *vaultpool.Vault, wanted receive.Received, order Order) receive.Spec {
+	spec := receive.Spec{Subject: wanted.Subject}
+	spec.Source = "vault-" + v.View().UUID.String()
+	spec.SourceName = "vault"
+	spec.Parent = btrfs.UUID{}
+	spec.Guarded = false
+	if order.Progress != nil {
+		var applied atomic.Int64
+		spec.Progress = applied.Store
+		order.Progress(applied.Load)
+	}
+	return spec
+}
+
+// baseFor returns the newest intact snapshot of a replica of which the destination pool has an unmodified original.
+func (h vault) baseFor(ctx context.Context, r inventory.Replica, order Order) (base catalog.Entry, own btrfs.Snapshot, found bool) {
+	if !order.Increment {
+		return base, own, false
+	}
+	local, err := order.Into.Snapshots.Snapshots(ctx)
+	if err != nil {
+		h.Log.Warn("local snapshots not listed; downloading the whole snapshot", "pool", order.Into.Name, "err", err)
+	}
+	for _, e := range slices.Backward(r.Entries) {
+		i := slices.IndexFunc(local, func(snap btrfs.Snapshot) bool { return snap.Origin == e.Origin })
+		if i < 0 || !e.IsIntact() || e.Origin == order.Origin {
+			continue
+		}
+		if isUnmodified, err := order.Into.IsAsTaken(ctx, local[i]); err == nil && isUnmodified {
+			return e, local[i], true
+		}
+	}
+	return base, own, false
+}
+
+func explainDownload(v *vaultpool.Vault, order Order, err error) error {
+	failed := control.Errorf(control.CodeRunFailed, "snapshot %s cannot be restored from vault %s: %s.",
+		order.Name, v.Name(), err)
+	switch {
+	case errors.Is(err, vaultpool.ErrNoSnapshot):
+		return errors.Join(failed, ErrNoSnapshot)
+	case vaultpool.IsDamage(err):
+		return errors.Join(failed, ErrUnreadable)
+	case errors.As(err, new(*control.Error)), errors.Is(err, context.Canceled):
+		return fmt.Errorf("restore %s: %w", order.Name, err)
+	}
+	return failed
+}
+
+// reportFor returns the report that has the task of a replica. A vault knows the tasks of the appliance that it was
+// taken over from.
+func (svc *Service) reportFor(r inventory.Replica, sender certs.ID) inventory.Report {
+	name, isVault := model.VaultOf(r.Pool.Name)
+	v := svc.Vaults.Named(name)
+	if !isVault || v == nil {
+		return svc.Inventory.ReportOf(sender)
+	}
+	own := svc.Inventory.ReportOf(svc.Me)
+	setup := v.WithInherited(vaultpool.Setup{Tasks: own.Tasks, Policies: own.Policies})
+	return inventory.Report{Tasks: setup.Tasks, Policies: setup.Policies}
+}

@@ -1,0 +1,54 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// review has the guard examine the new snapshots of a subvolume. It must precede their retention.
+func (svc *Service) review(ctx context.Context, pool *pools.Pool, share btrfs.UUID) error {
+	return svc.Guard.ReviewSource(ctx, pool, share, func() ([]catalog.Entry, error) {
+		done, err := svc.poolTurns.Take(ctx, pool.UUID)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		return svc.Catalog.In(pool).TakenOf(ctx, share)
+	})
+}
+
+// review is like Service.review for the share of a run. A failure has its own warning, and does not stop the run. It
+// suspends retention only if that could delete a snapshot which no target has judged.
+func (s *sending) review(ctx context.Context) (mayPrune bool) {
+	if s.isForwarding() {
+		return true
+	}
+	err := s.svc.review(ctx, s.pool, s.share.UUID)
+	if err == nil {
+		return true
+	}
+	s.svc.Log.Warn("snapshots not checked", "task", s.task.Name, "err", err)
+	isUnsent := func(snap btrfs.Snapshot) bool { return catalog.InBacklog(snap, s.task.Name) }
+	return !s.task.LocalOnly && !slices.ContainsFunc(s.here, isUnsent)
+}
+
+// SnapshotUnsent adds the present state of a share to the backlog of a task that cannot send, so that the guard sees it.
+// A snapshot of its set that was taken after since suffices.
+func (svc *Service) SnapshotUnsent(ctx context.Context, t state.Task, since time.Time) error {
+	if lifecycle.KindOf(t) != lifecycle.Replicate || lifecycle.PhaseOf(t) != task.Active {
+		return nil
+	}
+	if err := svc.maintainBacklog(ctx, backlogJob{task: t.Name, snapshot: true, since: since}); err != nil {
+		return fmt.Errorf("snapshot %s: %w", t.Share, err)
+	}
+	return nil
+}

@@ -1,0 +1,302 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// record stores the provenance of a new snapshot. taken has, by share, the snapshots that were taken together
+// with it. A failure is only logged, because the data is worth more than its record: the snapshot is then
+// sent like one of an earlier release, and the next run replaces it.
+func (svc *Service) record(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, snap btrfs.Snapshot, taken map[btrfs.UUID]btrfs.UUID,
+) {
+	provenance, err := svc.provenanceOf(ctx, pool, t, share, taken)
+	if err == nil {
+		err = svc.Catalog.In(pool).Record(ctx, snap, provenance)
+	}
+	if err != nil {
+		svc.Log.Warn("snapshot not recorded", "task", t.Name, "snapshot", snap.Name, "err", err)
+	}
+}
+
+func (svc *Service) provenanceOf(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, taken map[btrfs.UUID]btrfs.UUID,
+) (model.Provenance, error) {
+	forks, err := svc.Catalog.In(pool).Forks(ctx, t)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	parts, err := svc.partsOf(ctx, pool, share)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	reversions, err := svc.Catalog.In(pool).Reversions()
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	last, _ := reversions.Last(share.UUID)
+	_, isPending := reversions.Pending(share.UUID)
+	record, err := shares.Get(svc.Store, t)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	provenance := model.Provenance{ID: record.ID, Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
+	for _, part := range parts {
+		part.Snapshot = taken[part.Share]
+		if part.Snapshot.IsZero() && !part.Excluded {
+			part.Snapshot = unchangedSnapshot(ctx, pool, part.subvolume)
+		}
+		provenance.Parts = append(provenance.Parts, part.Part)
+	}
+	clock := svc.Catalog.Clock()
+	provenance.Era = clock.SteadySince.Unix()
+	_, provenance.UTCOffset = clock.Now.In(svc.Zone()).Zone()
+	return provenance, nil
+}
+
+// livePart is a subvolume that is nested directly in a live share.
+type livePart struct {
+	model.Part
+	subvolume btrfs.Share // zero if it is excluded by name or cannot be opened
+	tasks     []state.Task
+}
+
+// partsOf returns the parts that a snapshot of share would have now, without their snapshots.
+func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.Share) ([]livePart, error) {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	tasks := slices.DeleteFunc(all, func(t state.Task) bool { return t.Pool != pool.UUID || t.Phase == task.Archived })
+	share.Nested, err = withFrozenParts(ctx, pool, share, tasks)
+	if err != nil {
+		return nil, err
+	}
+	excludedAt, err := svc.exclusionsOf(share, tasks)
+	if err != nil {
+		return nil, err
+	}
+	var parts []livePart
+	for _, rel := range inventory.DirectlyNested(share) {
+		name := share.Name + "/" + rel
+		part := livePart{Part: model.Part{Path: strings.ToValidUTF8(rel, "\uFFFD")}}
+		hasName := func(t state.Task) bool { return t.Share == name }
+		if model.IsTransient(name) && !slices.ContainsFunc(tasks, hasName) { // there may be thousands
+			part.Excluded = true
+			parts = append(parts, part)
+			continue
+		}
+		// A part that cannot be opened stays in the list, so that no copy counts as whole.
+		part.subvolume, err = pool.Share(ctx, name)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		part.Share = part.subvolume.UUID
+		part.tasks = seq.Filter(tasks, func(t state.Task) bool { return t.ShareUUID == part.Share })
+		isCopied := slices.ContainsFunc(part.tasks, func(t state.Task) bool { return lifecycle.PhaseOf(t) != task.Disabled })
+		part.Paused = len(part.tasks) > 0 && !isCopied
+		part.Excluded = part.Paused || (!isCopied && svc.Inventory.IsExcluded(part.Share))
+		if !part.Excluded {
+			part.ExcludedAt = excludedAt(name)
+		}
+		parts = append(parts, part)
+	}
+	return parts, context.Cause(ctx)
+}
+
+// exclusionsOf returns a function that lists the places of share whose policies leave out a subvolume in it.
+func (svc *Service) exclusionsOf(share btrfs.Share, tasks []state.Task) (func(name string) []model.Place, error) {
+	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
+	if err != nil {
+		return nil, fmt.Errorf("read policies: %w", err)
+	}
+	now := inventory.Report{Policies: policies} // the last report may precede an edit
+	var outer []state.Task
+	for _, t := range tasks {
+		if t.ShareUUID == share.UUID {
+			outer = append(outer, t)
+		} else if strings.HasPrefix(t.Share, share.Name) {
+			now.Tasks = append(now.Tasks, svc.Inventory.Task(t))
+		}
+	}
+	return func(name string) (places []model.Place) {
+		for _, t := range outer {
+			if now.LeavesOut(svc.Inventory.Task(t), name) {
+				places = append(places, placeOf(t))
+			}
+		}
+		return places
+	}, nil
+}
+
+func placeOf(t state.Task) model.Place {
+	return model.Place{Appliance: t.Target.String(), Pool: t.TargetPool}
+}
+
+// withFrozenParts returns share.Nested and the read-only subvolumes in share that have a task. On the disk, a restored
+// subvolume that has been made read-only looks like another tool's snapshot.
+func withFrozenParts(ctx context.Context, pool *pools.Pool, share btrfs.Share, tasks []state.Task) ([]string, error) {
+	nested := slices.Clone(share.Nested)
+	prefix := share.Name + "/"
+	for _, t := range tasks {
+		rel, isInside := strings.CutPrefix(t.Share, prefix)
+		at, isListed := slices.BinarySearch(nested, rel)
+		if !isInside || isListed || !lifecycle.KindOf(t).OfShare() {
+			continue
+		}
+		inner, err := pool.ShareByUUID(ctx, t.ShareUUID)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("find %s: %w", t.Share, err)
+		}
+		if inner.ReadOnly && inner.Name == t.Share {
+			nested = slices.Insert(nested, at, rel)
+		}
+	}
+	return nested, nil
+}
+
+// unchangedSnapshot returns the origin of a snapshot that still equals a share, or zero if none is known.
+func unchangedSnapshot(ctx context.Context, pool *pools.Pool, share btrfs.Share) btrfs.UUID {
+	if share.UUID.IsZero() || len(share.Nested) > 0 { // its own parts may have changed
+		return btrfs.UUID{}
+	}
+	changed, err := pool.Generation(ctx, share)
+	if err != nil {
+		return btrfs.UUID{}
+	}
+	all, err := pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return btrfs.UUID{}
+	}
+	for _, snap := range slices.Backward(all) {
+		if snap.ShareUUID == share.UUID && changed <= snap.OTransID {
+			return snap.Origin
+		}
+	}
+	return btrfs.UUID{}
+}
+
+// isRecordOutdated reports whether the newest snapshot of the task misdescribes the nested subvolumes of
+// its share, which then needs another one even if its files are the same.
+func (s *sending) isRecordOutdated(ctx context.Context) (bool, error) {
+	own := seq.Filter(catalog.HeldBy(s.here, s.task.Name), func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.share.UUID })
+	if len(own) == 0 || len(s.share.Nested) == 0 || lifecycle.PhaseOf(s.task) != task.Active {
+		return false, nil
+	}
+	recorded, err := s.svc.Catalog.In(s.pool).ProvenanceOf(own[len(own)-1])
+	if err != nil {
+		return false, err
+	}
+	if same, err := s.svc.listsPresentParts(ctx, s.pool, s.share, recorded); err != nil || !same {
+		return true, err
+	}
+	return s.wouldAddPart(ctx, recorded)
+}
+
+// listsPresentParts reports whether a record requires the same parts as that of a new snapshot would.
+func (svc *Service) listsPresentParts(ctx context.Context, pool *pools.Pool, share btrfs.Share, recorded model.Provenance) (bool, error) {
+	hasTooManyToList := !recorded.ListsParts && recorded.Version != 0
+	if len(share.Nested) == 0 || hasTooManyToList {
+		return true, nil
+	}
+	parts, err := svc.partsOf(ctx, pool, share)
+	if err != nil {
+		return false, err
+	}
+	parts = slices.DeleteFunc(parts, func(part livePart) bool { return part.Excluded })
+	isSame := func(then model.Part, now livePart) bool {
+		return then.Path == now.Path && then.Share == now.Share && slices.Equal(then.ExcludedAt, now.ExcludedAt)
+	}
+	return slices.EqualFunc(recorded.RequiredParts(), parts, isSame), nil
+}
+
+// wouldAddPart reports whether a new snapshot would bring the target a part, at any depth, that the recorded one does not.
+func (s *sending) wouldAddPart(ctx context.Context, recorded model.Provenance) (bool, error) {
+	tasks, err := state.Read(s.svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return false, fmt.Errorf("read tasks: %w", err)
+	}
+	senders := map[btrfs.UUID]state.Task{} // by share
+	for _, t := range tasks {
+		if t.Failures == 0 && takesTogether(s.task, t, s.share.Name) {
+			senders[t.ShareUUID] = t
+		}
+	}
+	for pending := recorded.RequiredParts(); len(pending) > 0; pending = pending[1:] {
+		part := pending[0]
+		sender, hasSender := senders[part.Share]
+		if part.Snapshot.IsZero() && hasSender {
+			return true, nil
+		}
+		i := slices.IndexFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.Origin == part.Snapshot })
+		if i < 0 {
+			continue
+		}
+		if hasSender && s.hasMissed(ctx, sender, s.here[i]) {
+			return true, nil
+		}
+		inner, err := s.svc.Catalog.In(s.pool).ProvenanceOf(s.here[i])
+		if err != nil {
+			return false, err
+		}
+		pending = append(pending, inner.RequiredParts()...)
+	}
+	return false, nil
+}
+
+// hasMissed reports whether t will never send snap, which was taken for another place and is no longer current.
+func (s *sending) hasMissed(ctx context.Context, t state.Task, snap btrfs.Snapshot) bool {
+	if snap.HeldBy(t.Name) || catalog.InBacklog(snap, t.Name) || snap.Origin == t.Base {
+		return false
+	}
+	share, err := s.pool.ShareByUUID(ctx, t.ShareUUID) // the run of t reports a failure
+	return err == nil && !isUnchanged(ctx, s.pool, []*btrfs.SnapshotJob{{Share: share, Snapshot: snap}})
+}
+
+// provenance returns the record that travels with the snapshot of the run.
+func (s *sending) provenance(ctx context.Context) (model.Provenance, error) {
+	done, err := s.svc.poolTurns.Take(ctx, s.pool.UUID) // see take
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	done()
+	pool := s.svc.Catalog.In(s.pool)
+	provenance, err := pool.ProvenanceOf(s.snap)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	isUnrecorded := provenance.Version == 0
+	switch {
+	case isUnrecorded && s.snap.Origin == s.received.Origin:
+		provenance = s.received.Provenance
+	case isUnrecorded && s.snap.ShareUUID == s.task.ShareUUID: // the target needs the forks to keep newer work
+		if provenance.Forks, err = pool.Forks(ctx, s.task); err != nil {
+			return model.Provenance{}, err
+		}
+	}
+	provenance.Inexact = provenance.Inexact || provenance.Version == 0
+	provenance.Version = model.ProvenanceVersion
+	if lifecycle.KindOf(s.task).OfShare() && !s.task.LocalDays {
+		provenance.UTCOffset = 0
+	}
+	return provenance.At(placeOf(s.task)), nil
+}

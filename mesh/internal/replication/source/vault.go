@@ -1,0 +1,103 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/replication/vaultjobs"
+	"btrmesh/mesh/internal/support/contact"
+	"btrmesh/mesh/plan"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// toVault stores a snapshot in a vault.
+type toVault struct {
+	*sending
+	session *vaultjobs.Session
+}
+
+func (v *toVault) ask(ctx context.Context, _ []state.Run) (have wire.Have, err error) {
+	if v.session, err = v.svc.VaultJobs.Begin(ctx, v.task); err != nil {
+		return wire.Have{}, err
+	}
+	return v.session.Have(), nil
+}
+
+// adapt never refuses a run without a parent, because a vault stores no data twice. It also replaces a damaged snapshot.
+func (v *toVault) adapt(d plan.Decision) plan.Decision {
+	switch {
+	case d.Action == plan.Refuse:
+		return plan.Decision{Action: plan.Full, Reason: d.Reason}
+	case d.Action == plan.Nothing && v.session.IsDamaged():
+		return plan.Decision{Action: plan.Increment, Parent: d.Snapshot, Reason: "the newest snapshot in the vault is damaged"}
+	}
+	return d
+}
+
+func (v *toVault) confirm(context.Context, btrfs.UUID) (func(*state.Run), error) {
+	return func(*state.Run) {}, v.session.Confirm(v.asOf)
+}
+
+func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
+	v.group.ready(v.sending) // it shares no stream with other runs
+	if v.sent, err = v.provenance(ctx); err != nil {
+		return err
+	}
+	provenance, err := v.sent.Encode()
+	if err != nil {
+		return err
+	}
+	estimate := v.estimate(ctx, d)
+	err = v.become(state.Sending, func(_ *state.Tx, rec *state.Run) error {
+		rec.Kind = contact.RunKind(d.Parent)
+		rec.Snapshot = v.snap.Name
+		rec.SnapshotUUID = v.snap.Origin
+		rec.Parent = d.Parent
+		rec.EstimateBytes = estimate
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var read, stored atomic.Int64
+	v.run.Progress(func(rec *state.Run) {
+		rec.StreamBytes = read.Load()
+		rec.AppliedBytes = rec.StreamBytes
+		rec.DataBytes = stored.Load()
+	})
+	err = v.session.Store(ctx, vaultjobs.Upload{
+		Pool: v.pool, Snapshot: v.snap, Parent: v.known(d.Parent), Provenance: provenance, Run: v.run.Stored().Number, AsOf: v.asOf,
+		Progress: func(readBytes, storedBytes int64) {
+			read.Store(readBytes)
+			stored.Store(storedBytes)
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("store %s: %w", v.snap.Name, err)
+	}
+	if err := v.session.Tidy(ctx); err != nil && ctx.Err() == nil {
+		v.svc.Log.Warn("replica not pruned", "task", v.task.Name, "err", err)
+	}
+	return v.committed(ctx, nil)
+}
+
+// estimate returns the bytes that a first copy has to read, or 0 if that is not known soon. An increment is not
+// estimated, because that would cost as much as the run.
+func (v *toVault) estimate(ctx context.Context, d plan.Decision) int64 {
+	if !d.Parent.IsZero() {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*estimateWait)
+	defer cancel()
+	bytes, err := v.pool.Estimate(ctx, v.share, btrfs.UUID{})
+	if err != nil {
+		v.svc.Log.Debug("first copy not estimated", "task", v.task.Name, "err", err)
+		return 0
+	}
+	return bytes
+}
+
+func (*toVault) hangUp(context.Context, error) {}

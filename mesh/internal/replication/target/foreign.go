@@ -1,0 +1,76 @@
+package target
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream/wire"
+)
+
+// findForeign finds local copies of the candidate parents in the offer. They were received by
+// another tool or belong to another replica.
+func (r *receiving) findForeign(ctx context.Context) error {
+	if len(r.offer.Known) == 0 {
+		return nil
+	}
+	if mayHave, err := r.pool.MayHaveReceived(r.offer.Known); err != nil || !mayHave {
+		return err
+	}
+	found, err := r.pool.ForeignReceived(ctx, r.offer.Known)
+	if err != nil {
+		return err
+	}
+	replicas, err := r.pool.Replicas.Replicas(ctx)
+	if err != nil {
+		return err
+	}
+	for _, replica := range replicas {
+		isKnown := func(s receive.Received) bool { return slices.Contains(r.offer.Known, s.Snapshot) }
+		if !slices.ContainsFunc(replica.Snapshots, isKnown) {
+			continue
+		}
+		entries, err := r.svc.Catalog.In(r.pool).ReplicaEntries(replica)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if s := e.Received; e.IsIntact() && isKnown(s) && r.mayBuildOn(replica, s) {
+				found = append(found, btrfs.Snapshot{Name: s.Dir, ID: s.ID, UUID: s.UUID, Origin: s.Snapshot})
+			}
+		}
+	}
+	r.own = slices.Concat(found, r.own) // the limit must not cut off the answer to the offer
+	r.own = r.own[:min(len(r.own), wire.MaxOwn)]
+	return nil
+}
+
+// mayBuildOn reports whether the source may use a snapshot of another replica as a parent. That lets it
+// read the snapshot, so it must be the source's own, or of a share that its owner also sends to the source.
+func (r *receiving) mayBuildOn(replica receive.Replica, s receive.Received) bool {
+	owner, err := certs.ParseID(replica.Source)
+	if err != nil {
+		return false
+	}
+	peer, allowed := r.in.Peer(), false
+	err = r.svc.Store.View(func(tx *state.Tx) error {
+		tasks, err := tx.Tasks()
+		if err != nil {
+			return err
+		}
+		copiedLocally := owner == r.svc.Me && slices.ContainsFunc(tasks, func(t state.Task) bool {
+			return t.ReceivedFrom == peer && t.Target == owner && t.Replica() == replica.Share
+		})
+		entrusted := slices.ContainsFunc(r.svc.Inventory.ReportOf(owner).Tasks, func(t inventory.Task) bool {
+			return t.Target == peer && t.Share.Subvolume == s.ShareUUID && t.Phase != task.Disabled && t.Phase != task.Archived
+		})
+		allowed = owner == peer || copiedLocally || entrusted
+		return nil
+	})
+	return allowed && err == nil
+}

@@ -1,0 +1,142 @@
+package vaultjobs
+
+import (
+	"context"
+	"crypto/subtle"
+	"fmt"
+	"slices"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Added is the result of Add.
+type Added struct {
+	vaultpool.Added
+	IsOnSystemDisk bool
+	ManifestErr    error // why the vault does not name this appliance as its writer yet
+}
+
+// Add creates a vault, opens an existing one, or changes the location or the credentials of a known one.
+func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, error) {
+	req.CheckName = svc.checkName
+	req.CheckNew = svc.checkNewLocation
+	req.IsInUse = func(name string) bool {
+		return svc.Store.View(func(tx *state.Tx) error { return svc.checkUnused(tx, name) }) != nil
+	}
+	added, err := svc.Vaults.Add(ctx, req)
+	if err != nil {
+		return Added{}, err
+	}
+	result := Added{Added: added, IsOnSystemDisk: added.Created && isOnSystemDisk(req.Location)}
+	if req.DryRun {
+		return result, nil
+	}
+	v := added.Vault
+	event.VaultAdded(v.Name(), string(req.Location), added.PreviousOwner).Publish(svc.Log)
+	svc.changeCare(v, func(c *care) { *c = care{isActive: c.isActive} })
+	v.Probe(ctx)
+	result.ManifestErr = svc.saveManifest(ctx, v) // a recovery also works from storage that is full or read-only
+	svc.Vaults.RequestAttention()
+	return result, svc.rescan(ctx)
+}
+
+// rescan brings the inventory up to date with a change of the vaults.
+func (svc *Service) rescan(ctx context.Context) error {
+	defer svc.Inventory.Expire()
+	if _, err := svc.Inventory.Ask(ctx, svc.Me); err != nil {
+		return fmt.Errorf("list the copies: %w", err)
+	}
+	return nil
+}
+
+func (svc *Service) checkName(name string) error {
+	if svc.IsAppliance(name) {
+		return control.Errorf(control.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name)
+	}
+	return nil
+}
+
+// Confirm records that the owner has the key of a vault. It reports whether that was known already.
+func (svc *Service) Confirm(ctx context.Context, v *vaultpool.Vault, key recoverykey.Key, dry bool) (wasConfirmed bool, err error) {
+	if subtle.ConstantTimeCompare([]byte(key.Text()), []byte(v.Key().Text())) != 1 {
+		return false, control.Errorf(control.CodeWrongKey, "that is not the recovery key of vault %s.", v.Name()).
+			Hint(shell.Command("to print the sheet again: sudo btrmesh vault sheet %s", v.Name()))
+	}
+	wasConfirmed = !v.State().ConfirmedAt.IsZero()
+	if wasConfirmed || dry {
+		return wasConfirmed, nil
+	}
+	if err := v.Update(func(s *vaultpool.State) { s.ConfirmedAt = svc.Now() }); err != nil {
+		return false, err
+	}
+	return false, svc.rescan(ctx)
+}
+
+// Remove makes this appliance forget a vault and its key. Nothing may be meant to write to it any more.
+func (svc *Service) Remove(ctx context.Context, name string, dry bool) error {
+	pool := model.VaultPool(name)
+	if err := svc.Store.View(func(tx *state.Tx) error { return svc.checkUnused(tx, name) }); err != nil || dry {
+		return err
+	}
+	if err := svc.Vaults.Remove(ctx, name); err != nil {
+		return err
+	}
+	event.VaultRemoved(name).Publish(svc.Log)
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		replicas, err := tx.Replicas()
+		if err != nil {
+			return err
+		}
+		for _, r := range replicas {
+			if r.PoolName != pool {
+				continue
+			}
+			if err := tx.DeleteReplica(r.Source, r.Pool, r.Share); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("forget the replicas in vault %s: %w", name, err)
+	}
+	return svc.rescan(ctx)
+}
+
+// checkUnused fails if a policy or a task that is not archived has a vault as its target.
+func (svc *Service) checkUnused(tx *state.Tx, name string) error {
+	place := state.PolicyTarget{Appliance: svc.Me, Pool: model.VaultPool(name)}
+	policies, err := tx.Policies()
+	if err != nil {
+		return fmt.Errorf("read policies: %w", err)
+	}
+	for _, p := range policies {
+		if slices.Contains(p.Targets, place) {
+			return control.Errorf(control.CodePoolInUse, "policy %s sends copies to vault %s. Edit or remove it first.", p.Name, name).
+				Hint(shell.Command("btrmesh policy show %s", p.Name))
+		}
+	}
+	tasks, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	refusal := control.Errorf(control.CodePoolInUse, "tasks still have vault %s as their target. Archive them first.", name)
+	for _, t := range tasks {
+		const maxHints = 5
+		isUser := t.Target == place.Appliance && t.TargetPool == place.Pool && t.Phase != task.Archived
+		if isUser && len(refusal.Hints) < maxHints {
+			refusal = refusal.Hint(shell.Command("sudo btrmesh task archive %s", t.Name))
+		}
+	}
+	if len(refusal.Hints) > 0 {
+		return refusal
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package vaultjobs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/plan"
+	"btrmesh/state"
+)
+
+// retain has the guard review a replica, and then applies a retention policy to it. The data of the deleted snapshots
+// stays until the next prune.
+func (svc *Service) retain(ctx context.Context, v *vaultpool.Vault, key, policy string) error {
+	keep, err := plan.ParseKeep(policy)
+	if err != nil {
+		return err
+	}
+	pool := v.Pool()
+	id := inventory.ReplicaID{Source: svc.Me, Holder: svc.Me, Pool: pool.UUID, Key: inventory.ReplicaKey(key)}
+	replica, err := svc.Guard.Review(ctx, pool, id)
+	if err != nil || len(replica.Snapshots) == 0 {
+		return err
+	}
+	newest := replica.Snapshots[len(replica.Snapshots)-1]
+	deleted, err := svc.Catalog.In(pool).PruneReplica(ctx, replica, keep, newest.Snapshot)
+	for _, e := range deleted {
+		event.SnapshotPruned(newest.Task, key, e.Name).Publish(svc.Log)
+	}
+	if err != nil {
+		return err
+	}
+	return svc.retainParts(ctx, v, deleted)
+}
+
+// retainParts applies their own policies to the replicas that kept snapshots only as parts of those that were deleted.
+func (svc *Service) retainParts(ctx context.Context, v *vaultpool.Vault, deleted []catalog.Entry) error {
+	parts := map[btrfs.UUID]bool{} // by origin
+	for _, e := range deleted {
+		for _, part := range e.Provenance.RequiredParts() {
+			parts[part.Snapshot] = true
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	tasks, err := svc.runningTasks(v)
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		if !svc.hasPart(v, t, parts) {
+			continue
+		}
+		if err := svc.retain(ctx, v, t.Replica(), t.KeepTarget); err != nil {
+			return fmt.Errorf("apply the retention of %s: %w", t.Name, err)
+		}
+	}
+	return nil
+}
+
+// hasPart reports whether the replica that t last wrote has one of the snapshots.
+func (svc *Service) hasPart(v *vaultpool.Vault, t state.Task, parts map[btrfs.UUID]bool) bool {
+	replica, exists := v.Replica(t.Replica())
+	isOwn := exists && replica.Snapshots[len(replica.Snapshots)-1].Snapshot == t.Base
+	return isOwn && slices.ContainsFunc(replica.Snapshots, func(got receive.Received) bool { return parts[got.Snapshot] })
+}

@@ -1,0 +1,225 @@
+package vaultjobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// Session is the vault's side of one run.
+type Session struct {
+	svc     *Service
+	vault   *vaultpool.Vault
+	task    state.Task
+	entries []catalog.Entry // of the replica, oldest first
+}
+
+// Begin opens the vault of a task and lists its replica from the local record.
+func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
+	pool, leave, err := svc.Pools.Writable(ctx, t.TargetDisk, t.TargetPool)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	v, err := svc.Vaults.OfPool(t.TargetPool)
+	if err != nil {
+		return nil, err
+	}
+	if disk, isOnPool := svc.poolUnder(v.State().Location); isOnPool && disk.UUID == t.Pool {
+		return nil, fail.VaultOnSource(string(v.State().Location), disk.Name)
+	}
+	s := &Session{svc: svc, vault: v, task: t}
+	if replica, exists := v.Replica(t.Replica()); exists {
+		if s.entries, err = svc.Catalog.In(pool).ReplicaEntries(replica); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Have returns the snapshots that the run may build on, as a target reports them. Those that have lost data are among
+// them, because building on one uploads that data again.
+func (s *Session) Have() wire.Have {
+	var have wire.Have
+	for _, e := range slices.Backward(s.entries) {
+		if got := e.Received; e.IsUnmodified() && len(have.Snapshots) < wire.MaxHeld {
+			have.Snapshots = append(have.Snapshots, wire.Held{
+				UUID: got.Snapshot, CTransID: got.CTransID, Taken: got.Taken, Run: got.Run, Received: got.Received, Bytes: got.StreamBytes,
+			})
+		}
+	}
+	return have
+}
+
+// IsDamaged reports whether the newest snapshot needs a successor even if the share is unchanged.
+func (s *Session) IsDamaged() bool {
+	return len(s.entries) > 0 && !s.entries[len(s.entries)-1].IsIntact()
+}
+
+// Confirm notes that the newest snapshot still equals the share.
+func (s *Session) Confirm(asOf time.Time) error {
+	newest := s.entries[len(s.entries)-1].Received
+	known, err := state.Read(s.svc.Store, s.record)
+	if err != nil {
+		return err
+	}
+	s.svc.Fresh.Note(runs.FreshKey{Source: s.svc.Me, Pool: s.vault.View().UUID, Share: s.task.Replica()}, asOf)
+	if s.indexed(known, newest, known.FreshAt) == known {
+		return nil
+	}
+	return s.index(newest, asOf)
+}
+
+// Upload is the snapshot of a run.
+type Upload struct {
+	Pool       *pools.Pool
+	Snapshot   btrfs.Snapshot
+	Parent     btrfs.Snapshot // zero in a full run
+	Provenance string
+	Run        uint64
+	AsOf       time.Time
+	Progress   func(readBytes, storedBytes int64)
+}
+
+// Store writes a snapshot. When it returns nil, the snapshot is durable and has been read back in part.
+func (s *Session) Store(ctx context.Context, u Upload) error {
+	setup, err := s.svc.setupFor(s.vault)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(s.entries, func(e catalog.Entry) bool { return e.Origin == u.Parent.Origin })
+	if i >= 0 {
+		defer s.svc.Catalog.InUse.Acquire(s.entries[i].Local)()
+	}
+	got, err := s.vault.Store(ctx, vaultpool.Upload{
+		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
+		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
+		Pace: Pace(s.svc.Limits.Task(s.task.Name)), Progress: u.Progress,
+	})
+	isFull := errors.Is(err, backend.ErrFull)
+	if isFull || err == nil {
+		s.svc.changeCare(s.vault, func(c *care) { c.isFull = isFull })
+	}
+	if isFull { // a lower retention is the owner's remedy, and only a run applies it
+		return errors.Join(err, s.makeRoom(ctx))
+	}
+	if err != nil {
+		return err
+	}
+	return s.index(got, u.AsOf)
+}
+
+func (s *Session) subjectOf(u Upload) receive.Subject {
+	t := s.task
+	subject := receive.Subject{
+		Source: s.svc.Me.String(), SourceName: s.svc.Name(), Share: t.Replica(), ShareUUID: t.ShareUUID, Task: t.Name, Run: u.Run,
+		Snapshot: u.Snapshot.Origin, CTransID: u.Snapshot.CTransID, Parent: u.Parent.Origin, Taken: u.Snapshot.Time,
+		Lineage: shares.Lineage(t), Guarded: true, Provenance: u.Provenance, Arrived: s.svc.Now(),
+	}
+	if !t.Set.IsZero() {
+		subject.Set = t.Set
+		subject.SetPath = t.Share
+	}
+	return subject
+}
+
+// makeRoom applies the task's retention after a run that found the vault full, and asks for a prune.
+func (s *Session) makeRoom(ctx context.Context) error {
+	defer s.svc.Vaults.RequestAttention()
+	if len(s.entries) == 0 {
+		return nil
+	}
+	newest := s.entries[len(s.entries)-1]
+	if newest.Lineage != shares.Lineage(s.task) { // the policy is that of an unrelated share
+		return nil
+	}
+	return s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)
+}
+
+// Tidy follows a successful Store. It clears the marks of the snapshots that the run has healed, and applies the guard
+// and the retention policy.
+func (s *Session) Tidy(ctx context.Context) error {
+	if s.IsDamaged() {
+		if err := s.svc.reassess(ctx, s.vault, s.task.Replica()); err != nil {
+			return err
+		}
+	}
+	return s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)
+}
+
+// record reads the entry of the replica in the database, which may be zero.
+func (s *Session) record(tx *state.Tx) (state.Replica, error) {
+	known, _, err := tx.Replica(s.svc.Me, s.vault.View().UUID, s.task.Replica())
+	return known, err
+}
+
+// index stores the entry of the replica.
+func (s *Session) index(newest receive.Received, asOf time.Time) error {
+	err := s.svc.Store.Update(func(tx *state.Tx) error {
+		known, err := s.record(tx)
+		if err != nil {
+			return err
+		}
+		return tx.PutReplica(s.indexed(known, newest, asOf))
+	})
+	if err != nil {
+		return fmt.Errorf("record the replica: %w", err)
+	}
+	return nil
+}
+
+// indexed returns the entry of the replica with its newest snapshot and the settings of the task.
+func (s *Session) indexed(r state.Replica, newest receive.Received, asOf time.Time) state.Replica {
+	t := s.task
+	if r.Snapshot != newest.Snapshot {
+		r.Snapshot = newest.Snapshot
+		r.LastReceived = newest.Received
+		r.LastRun = newest.Run
+		r.Damaged = false // the marks of the snapshots say what remains
+	}
+	r.Source = s.svc.Me
+	r.Share = t.Replica()
+	r.Pool = s.vault.View().UUID
+	r.PoolName = t.TargetPool
+	r.Task = t.Name
+	r.EverySeconds = uint32(t.EverySeconds)
+	r.VerifyEverySeconds = uint32(t.VerifyEverySeconds)
+	r.Keep = t.KeepTarget
+	r.FreshAt = asOf
+	r.FirstReceived = cmp.Or(r.FirstReceived, newest.Received)
+	r.Called = ""
+	if t.Share != r.Share {
+		r.Called = t.Share
+	}
+	return r
+}
+
+// Pace returns a function that waits until a limit allows a number of bytes.
+func Pace(limit *rate.Limiter) func(context.Context, int) error {
+	return func(ctx context.Context, bytes int) error {
+		const step = 16 << 10 // below the burst of every limit, and small enough for a change of the rate to apply soon
+		for ; bytes > 0 && limit.Limit() != rate.Inf; bytes -= step {
+			if err := limit.WaitN(ctx, min(bytes, step)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}

@@ -1,0 +1,142 @@
+// Package vaultjobs operates the vaults of an appliance. It is the target's side of a run into a vault, and it
+// decides when a vault is checked, repaired and pruned.
+package vaultjobs
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/replication/guard"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Fresh   *runs.Fresh
+	Limits  *runs.Limits
+	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
+	WakeUp  func()           // makes the scheduler plan again
+
+	Vaults     *vaultpool.Set
+	Guard      *guard.Service
+	Inventory  *inventory.Service
+	Operations *operation.Set
+	// Retry ends the backoff of a task.
+	Retry func(task string) error
+	// IsAppliance reports whether a member of the mesh has a name.
+	IsAppliance func(name string) bool
+}
+
+// Service operates the vaults of an appliance. It is safe for concurrent use.
+type Service struct {
+	Deps
+
+	mu    sync.Mutex
+	cares map[string]care // by vault
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d, cares: map[string]care{}} }
+
+// writesTo reports whether t has a vault as its target, whatever its phase.
+func (svc *Service) writesTo(t state.Task, v *vaultpool.Vault) bool {
+	return t.Target == svc.Me && t.TargetPool == v.PoolName()
+}
+
+// runningTasks returns the tasks that are meant to write to a vault.
+func (svc *Service) runningTasks(v *vaultpool.Vault) ([]state.Task, error) {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	return seq.Filter(all, func(t state.Task) bool { return svc.writesTo(t, v) && lifecycle.PhaseOf(t).Runs() }), nil
+}
+
+// setupFor returns what a recovery from a vault needs to know. It omits all that changes with a run, so that the
+// manifest is rewritten only after a change of settings.
+func (svc *Service) setupFor(v *vaultpool.Vault) (vaultpool.Setup, error) {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return vaultpool.Setup{}, err
+	}
+	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
+	if err != nil {
+		return vaultpool.Setup{}, fmt.Errorf("read policies: %w", err)
+	}
+	own := vaultpool.Setup{Policies: policies}
+	for _, t := range table.Tasks {
+		isIrrelevant := t.Phase == task.Archived && !svc.writesTo(t, v)
+		if t.Recovering || isIrrelevant || !lifecycle.KindOf(t).OfShare() {
+			continue
+		}
+		entry := svc.Inventory.Task(t).Of(table.Of(t))
+		entry.Base = btrfs.UUID{}
+		entry.CommittedAt = time.Time{}
+		entry.AsOf = time.Time{}
+		entry.Failing = false
+		own.Tasks = append(own.Tasks, entry)
+	}
+	return v.WithInherited(own), nil
+}
+
+// InheritedPolicies returns the policies that came with a vault and that no recovery has restored yet.
+func (svc *Service) InheritedPolicies() []state.Policy {
+	var all []state.Policy
+	for _, v := range svc.Vaults.All() {
+		for _, p := range v.State().Inherited.Policies {
+			if !slices.ContainsFunc(all, func(other state.Policy) bool { return other.Name == p.Name }) {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
+
+// InheritedGaps names the vaults that had unreadable snapshots when they were taken over, until NoteRecovery is called.
+func (svc *Service) InheritedGaps() []model.Gap {
+	var gaps []model.Gap
+	for _, v := range svc.Vaults.All() {
+		if count := v.State().Inherited.Unreadable; count > 0 {
+			reason := control.Count(int64(count), "snapshot") + " in it cannot be read, perhaps because a later release wrote them"
+			gaps = append(gaps, model.Gap{Appliance: svc.Name(), Pool: v.PoolName(), Reason: reason})
+		}
+	}
+	return gaps
+}
+
+// NoteRecovery keeps later recoveries from restoring the inherited policies, and from reporting the gaps, again.
+func (svc *Service) NoteRecovery() error {
+	for _, v := range svc.Vaults.All() {
+		err := v.Update(func(s *vaultpool.State) {
+			s.Inherited.Policies = nil
+			s.Inherited.Unreadable = 0
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,359 @@
+package vaultpool
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/rest"
+	"btrmesh/internal/vault/s3"
+	"btrmesh/mesh/control"
+)
+
+// Request adds a vault. With the name of a known vault, it changes the location or the credentials of that one.
+type Request struct {
+	Name        string // empty: the name that an existing vault had on its last appliance
+	Location    Location
+	Credentials []byte
+	Invite      *certs.Invite   // the code of the friend at Location, if it has not been used
+	Key         recoverykey.Key // zero: the known one, or a new one for a new vault
+	ReadData    *bool           // see State.ReadData; nil leaves it as it is
+	AsOf        time.Time       // unless zero, first return a bucket or a friend's vault to its state at this time
+	SkipDamaged bool            // even if the state at AsOf is incomplete
+	MustExist   bool
+	TakeOver    bool // even if another appliance writes it
+	DryRun      bool
+
+	// CheckName and CheckNew may refuse the name of a vault that this appliance does not know, and the location of a new one.
+	CheckName func(string) error
+	CheckNew  func(Location) error
+	// IsInUse reports whether a task or a policy writes to the vault with a name.
+	IsInUse func(string) bool
+
+	newKey recoverykey.Key // for a new vault, if Key is zero
+}
+
+// Added is the result of Add.
+type Added struct {
+	Name          string
+	Vault         *Vault // nil in a dry run
+	Created       bool   // the repository is new
+	Known         bool   // this appliance had the vault already
+	PreviousOwner string // the appliance from which it was taken over, if any
+	Shares        []string
+	LastWritten   time.Time // the time of its newest snapshot
+}
+
+// CheckName validates the name of a vault, which follows the rules for appliances.
+func CheckName(name string) error {
+	if err := certs.CheckName(name); err != nil {
+		return fail.BadName("a vault", name, nil, "btrmesh vault add --help")
+	}
+	return nil
+}
+
+// Add creates a repository or opens an existing one, and stores its key. Repeating it after an interruption completes it.
+func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
+	done, err := await(ctx, s.adding)
+	if err != nil {
+		return Added{}, err
+	}
+	defer done()
+	if req.Name != "" {
+		if err := CheckName(req.Name); err != nil {
+			return Added{}, err
+		}
+	}
+	req, err = s.complete(req)
+	if err != nil {
+		return Added{}, err
+	}
+	// A friend may know the key of an interrupted creation already.
+	req.newKey = cmp.Or(keyIn(s.stagingDir(req.Name)), recoverykey.New())
+	if req.Location.Kind() == AtFriend && req.Key.IsZero() && req.Invite == nil {
+		return Added{}, errKeyNeeded(req)
+	}
+	storage, err := s.open(access{location: req.Location, credentials: req.Credentials, key: cmp.Or(req.Key, req.newKey), invite: req.Invite})
+	if err != nil {
+		return Added{}, err
+	}
+	defer closeStorage(storage) //nolint:errcheck // only idle connections
+	if !req.AsOf.IsZero() {
+		return s.revive(ctx, req, storage)
+	}
+	exists, err := hasRepository(ctx, req.Location, impatient(storage))
+	switch {
+	case err != nil:
+		return Added{}, explainAdd(req, err)
+	case exists:
+		return s.attach(ctx, req, storage)
+	case req.MustExist || s.isTaken(req.Name):
+		return Added{}, s.errNoRepository(req)
+	}
+	return s.create(ctx, req, storage)
+}
+
+// isTaken reports whether a vault has a name, even a broken one.
+func (s *Set) isTaken(name string) bool {
+	return s.Named(name) != nil || slices.ContainsFunc(s.Broken(), func(b Broken) bool { return b.Name == name })
+}
+
+// complete adds to a request the secrets of the vault with its name.
+func (s *Set) complete(req Request) (Request, error) {
+	known := s.Named(req.Name)
+	if known == nil && req.Key.IsZero() && s.isTaken(req.Name) {
+		req.Key = keyIn(s.dirOf(req.Name))
+	}
+	if known == nil {
+		return req, nil
+	}
+	if req.Key.IsZero() {
+		req.Key = known.key
+	}
+	// Credentials go only to the server for which they were given.
+	if req.Credentials == nil && req.Location == known.State().Location {
+		stored, err := os.ReadFile(filepath.Join(known.dir, credentialsFile))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return Request{}, fmt.Errorf("read the credentials of vault %s: %w", known.name, err)
+		}
+		req.Credentials = stored
+	}
+	return req, nil
+}
+
+func hasRepository(ctx context.Context, at Location, storage backend.Backend) (bool, error) {
+	_, err := storage.Size(ctx, backend.Handle{Kind: backend.Config})
+	isEmptyDirectory := at.IsDirectory() && errors.Is(err, backend.ErrUnavailable)
+	if errors.Is(err, fs.ErrNotExist) || isEmptyDirectory {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (s *Set) errNoRepository(req Request) error {
+	e := control.Errorf(control.CodeVaultNotFound, "there is no vault at %s.", req.Location)
+	if req.Location.IsDirectory() {
+		e = e.Fact("if it is on a disk, mount that first; the location is the directory with the file \"config\"")
+	}
+	if req.Location.Kind() == InBucket && req.MustExist {
+		e = e.Fact("if its files were deleted from a versioned bucket, recover --as-of TIME brings them back")
+	}
+	if req.Location.Kind() == AtFriend && req.MustExist {
+		e = e.Fact("if its files were deleted, recover --as-of TIME brings them back")
+	}
+	if s.isTaken(req.Name) {
+		e = e.Fact("a vault called %s exists already; give a new vault another name, or remove that one", req.Name).Hint("btrmesh vault list")
+	}
+	return e
+}
+
+// explainAdd converts an error of the storage or the repository to one for users.
+func explainAdd(req Request, err error) error {
+	switch {
+	case errors.As(err, new(*control.Error)), errors.Is(err, context.Canceled):
+		return err
+	case errors.Is(err, repo.ErrWrongKey):
+		return control.Errorf(control.CodeWrongKey, "the key does not open the vault at %s. Nothing was changed.", req.Location)
+	case errors.Is(err, s3.ErrNotVersioned), errors.Is(err, s3.ErrNoVaultThen), errors.Is(err, rest.ErrNoVaultThen):
+		return control.Errorf(control.CodeVaultNotFound, "%v. Nothing was changed.", err)
+	}
+	failure := control.Errorf(control.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
+	if req.Location.Kind() == AtFriend {
+		failure.Hints = friendHints
+	}
+	if req.Location.Kind() == InBucket && errors.Is(err, backend.ErrDenied) {
+		return failure.Fact("check the credentials, and that the bucket's policy lets them list, read and write; a new policy can take a minute")
+	}
+	return failure
+}
+
+// create makes a new repository. The key is stored first, so that no interruption leaves a repository that nobody can open.
+func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) (Added, error) {
+	if err := errors.Join(req.CheckName(req.Name), req.CheckNew(req.Location)); err != nil {
+		return Added{}, err
+	}
+	added := Added{Name: req.Name, Created: true}
+	if req.DryRun {
+		return added, nil
+	}
+	state := s.newState(req)
+	req.Key = cmp.Or(req.Key, req.newKey)
+	staging, err := s.stage(req)
+	if err != nil {
+		return Added{}, err
+	}
+	if err := prepare(ctx, storage); err != nil {
+		return Added{}, explainAdd(req, err)
+	}
+	r, err := repo.Create(ctx, storage, req.Key.Text(), s.newVault(req.Name, staging, state, req.Key, storage).options())
+	if err != nil {
+		return Added{}, explainAdd(req, err)
+	}
+	state.ID = r.ID()
+	state.CheckedAt = s.Now()
+	state.ReadAt = state.CreatedAt
+	if err := r.Close(); err != nil {
+		return Added{}, err
+	}
+	added.Vault, err = s.publish(req.Name, staging, state)
+	return added, err
+}
+
+// newState returns the state of a vault that this appliance does not know yet. A key that the owner gives is confirmed.
+func (s *Set) newState(req Request) State {
+	state := State{Version: stateVersion, Location: req.Location, CreatedAt: s.Now(), RevivedTo: req.AsOf, Epoch: 1}
+	state.PrunedAt = state.CreatedAt
+	state.ReadData = req.ReadData != nil && *req.ReadData
+	if !req.Key.IsZero() {
+		state.ConfirmedAt = state.CreatedAt
+	}
+	return state
+}
+
+func (s *Set) stagingDir(name string) string { return s.dirOf(tempPrefix + "adding-" + name) }
+
+// stage writes the secrets of a request into a new directory that Load ignores.
+func (s *Set) stage(req Request) (dir string, err error) {
+	dir = s.stagingDir(req.Name)
+	if err := os.RemoveAll(dir); err != nil {
+		return "", err
+	}
+	for _, name := range []string{snapshotsDir, recordsDir} {
+		if err := os.MkdirAll(filepath.Join(dir, name), dirMode); err != nil {
+			return "", err
+		}
+	}
+	if err := writeSecrets(dir, req); err != nil {
+		return "", err
+	}
+	return dir, errors.Join(syncDir(s.Dir), syncDir(filepath.Dir(s.Dir)))
+}
+
+func writeSecrets(dir string, req Request) error {
+	if err := writeFile(filepath.Join(dir, keyFile), []byte(req.Key.Text()+"\n")); err != nil {
+		return fmt.Errorf("store the key: %w", err)
+	}
+	if len(req.Credentials) == 0 {
+		return removeFile(filepath.Join(dir, credentialsFile))
+	}
+	if err := writeFile(filepath.Join(dir, credentialsFile), req.Credentials); err != nil {
+		return fmt.Errorf("store the credentials: %w", err)
+	}
+	return nil
+}
+
+// keyIn returns the key of a broken vault or of an interrupted creation, or zero.
+func keyIn(dir string) recoverykey.Key {
+	text, err := os.ReadFile(filepath.Join(dir, keyFile))
+	if err != nil {
+		return recoverykey.Key{}
+	}
+	key, _ := recoverykey.Parse(string(text)) // zero if it is damaged
+	return key
+}
+
+// publish makes a staged vault one of the appliance. The files of a broken one are moved aside, because its key may differ.
+func (s *Set) publish(name, staging string, state State) (*Vault, error) {
+	if err := writeJSON(filepath.Join(staging, stateFile), state); err != nil {
+		return nil, err
+	}
+	aside := s.dirOf(tempPrefix + "broken-" + name + "-" + rand.Text())
+	if err := os.Rename(s.dirOf(name), aside); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if err := os.Rename(staging, s.dirOf(name)); err != nil {
+		return nil, err
+	}
+	if err := syncDir(s.Dir); err != nil {
+		return nil, err
+	}
+	return s.activate(name)
+}
+
+func (s *Set) activate(name string) (*Vault, error) {
+	v, err := s.load(name)
+	if err != nil {
+		return nil, fmt.Errorf("load vault %s: %w", name, err)
+	}
+	s.put(v)
+	s.Changed()
+	return v, nil
+}
+
+// Remove forgets a vault and its key. The repository stays as it is.
+func (s *Set) Remove(ctx context.Context, name string) error {
+	done, err := await(ctx, s.adding)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := s.deactivate(ctx, name); err != nil {
+		return err
+	}
+	doomed := s.dirOf(tempPrefix + "removed")
+	if err := os.RemoveAll(doomed); err != nil {
+		return err
+	}
+	if err := os.Rename(s.dirOf(name), doomed); err != nil {
+		return err
+	}
+	return errors.Join(syncDir(s.Dir), os.RemoveAll(doomed))
+}
+
+// deactivate closes an idle vault and takes it out of the set.
+func (s *Set) deactivate(ctx context.Context, name string) error {
+	v := s.Named(name)
+	if v == nil {
+		s.drop(name) // it may be broken
+		return nil
+	}
+	if err := v.awaitIdle(ctx); err != nil {
+		return err
+	}
+	done, err := await(ctx, v.probing)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := v.checkIdle(); err != nil {
+		return err
+	}
+	s.drop(name)
+	s.Changed()
+	return v.close()
+}
+
+// awaitIdle gives brief work time to end. Upkeep rewrites the manifest after the very commands that precede a removal.
+func (v *Vault) awaitIdle(ctx context.Context) error {
+	const patience, interval = 10 * time.Second, 100 * time.Millisecond
+	for start := time.Now(); v.checkIdle() != nil && time.Since(start) < patience; {
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return v.checkIdle()
+}
+
+func (v *Vault) checkIdle() error {
+	if v.Status().Sessions > 0 {
+		return fail.OperationRunning("work on vault "+v.name, "btrmesh status")
+	}
+	return nil
+}
+
+func (s *Set) placeOf(name string) place { return place{s.Me, model.VaultPool(name)} }

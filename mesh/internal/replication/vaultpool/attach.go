@@ -1,0 +1,264 @@
+package vaultpool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/format"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/mesh/control"
+)
+
+// defaultName names a vault that has no manifest, if the owner gives no name either.
+const defaultName = "recovered"
+
+// contents summarises an existing repository.
+type contents struct {
+	id          format.ID
+	manifest    manifest           // the newest; zero if there is none
+	files       map[format.ID]bool // of its snapshots
+	unreadable  int                // snapshot files, including those of a later release
+	shares      []string
+	lastWritten time.Time
+}
+
+// attach adds an existing repository.
+func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) (Added, error) {
+	state := s.newState(req)
+	if req.Key.IsZero() {
+		req.Key = keyIn(s.stagingDir(req.Name))
+	}
+	if req.Key.IsZero() {
+		return Added{}, errKeyNeeded(req)
+	}
+	found, err := s.inspect(ctx, req, storage)
+	if err != nil {
+		return Added{}, explainAdd(req, err)
+	}
+	known := s.withID(found.id)
+	if err := s.checkIdentity(req, known); err != nil {
+		return Added{}, err
+	}
+	added := Added{Known: known != nil, Shares: found.shares, LastWritten: found.lastWritten}
+	if known != nil {
+		req.Name = known.name
+	}
+	req.Name = cmp.Or(req.Name, found.manifest.Vault, defaultName)
+	added.Name = req.Name
+	if found.isOwnedByOther(s, known) {
+		added.PreviousOwner = found.manifest.OwnerName
+	}
+	if added.PreviousOwner != "" && !req.TakeOver {
+		return Added{}, errOwned(req, added.PreviousOwner)
+	}
+	if known == nil {
+		if err := s.checkFreeName(req); err != nil {
+			return Added{}, err
+		}
+	}
+	if req.Invite != nil && !req.DryRun { // from now on the friend must know the key
+		if err := prepare(ctx, storage); err != nil {
+			return Added{}, explainAdd(req, err)
+		}
+	}
+	switch {
+	case req.DryRun:
+	case known != nil:
+		added.Vault, err = s.update(ctx, known, req, found)
+	default:
+		added.Vault, err = s.inherit(req, state, found)
+	}
+	return added, err
+}
+
+// isOwnedByOther reports whether another appliance was the last to take the vault.
+func (c contents) isOwnedByOther(s *Set, known *Vault) bool {
+	isOutdated := known != nil && c.manifest.Epoch < known.State().Epoch
+	return !c.manifest.Owner.IsZero() && c.manifest.Owner != s.Me && !isOutdated
+}
+
+func errKeyNeeded(req Request) error {
+	return control.Errorf(control.CodeKeyNeeded, "%s holds a vault already, so its recovery key is needed.", req.Location).
+		Fact("give the key with --key-file, or choose an empty location for a new vault")
+}
+
+func errOwned(req Request, owner string) error {
+	return control.Errorf(control.CodeVaultExists, "the vault at %s is written by %s. Only one appliance can write a vault.", req.Location, owner).
+		Fact("to stop %s from writing it and continue here, add --take-over", owner).
+		Hint(shell.Command("to restore its shares onto this appliance: sudo btrmesh recover --from %s", string(req.Location)))
+}
+
+func (s *Set) withID(id format.ID) *Vault {
+	for _, v := range s.All() {
+		if v.State().ID == id {
+			return v
+		}
+	}
+	return nil
+}
+
+// checkIdentity fails if a request names a vault other than the known one that is at its location.
+func (s *Set) checkIdentity(req Request, known *Vault) error {
+	if known != nil && req.Name != "" && req.Name != known.name {
+		return control.Errorf(control.CodeVaultExists, "the vault at %s is called %s here.", req.Location, known.name).Hint("btrmesh vault list")
+	}
+	return nil
+}
+
+func (s *Set) checkFreeName(req Request) error {
+	if s.Named(req.Name) != nil {
+		return control.Errorf(control.CodeVaultExists, "another vault is called %s.", req.Name).
+			Hint(shell.Command("sudo btrmesh vault add OTHER-NAME %s --take-over", string(req.Location)))
+	}
+	return req.CheckName(req.Name)
+}
+
+// withRepository opens a repository with a temporary cache.
+func (s *Set) withRepository(ctx context.Context, req Request, storage backend.Backend, use func(*repo.Repository) error) (err error) {
+	cache := s.dirOf(tempPrefix + cacheDir)
+	if err := os.MkdirAll(cache, dirMode); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(cache)) }()
+	r, err := repo.Open(ctx, storage, req.Key.Text(), repo.Options{CacheDir: cache, Host: s.Name(), Now: s.Now})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	return use(r)
+}
+
+func (s *Set) inspect(ctx context.Context, req Request, storage backend.Backend) (found contents, err error) {
+	err = s.withRepository(ctx, req, storage, func(r *repo.Repository) error {
+		found, err = readContents(ctx, r)
+		return err
+	})
+	return found, err
+}
+
+func readContents(ctx context.Context, r *repo.Repository) (contents, error) {
+	found := contents{id: r.ID(), files: map[format.ID]bool{}}
+	err := r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
+		all, unreadable, err := reader.Snapshots(ctx)
+		found.unreadable = len(unreadable)
+		for _, stored := range all {
+			found.add(stored)
+		}
+		return err
+	})
+	slices.Sort(found.shares)
+	found.shares = slices.Compact(found.shares)
+	return found, err
+}
+
+func (c *contents) add(stored repo.Stored) {
+	c.files[stored.ID] = true
+	r, err := parseRecord(stored.Record)
+	switch {
+	case errors.Is(err, errForeign):
+	case err != nil:
+		c.unreadable++
+	case r.Manifest == nil:
+		c.shares = append(c.shares, r.Snapshot.Share)
+		if r.Snapshot.Taken.After(c.lastWritten) {
+			c.lastWritten = r.Snapshot.Taken
+		}
+	case r.Manifest.isNewerThan(c.manifest):
+		c.manifest = *r.Manifest
+	}
+}
+
+// inheritance returns what an appliance that takes over the vault under a name learns from it.
+func (c contents) inheritance(to place) Inheritance {
+	m := c.manifest
+	return Inheritance{
+		Setup: m.Setup.movedTo(place{m.Owner, model.VaultPool(m.Vault)}, to), Differing: m.Differing, IsUnread: true, Unreadable: c.unreadable,
+	}
+}
+
+func (c contents) writeRecords(dir string) error {
+	for name, content := range c.manifest.Records {
+		if err := writeFile(filepath.Join(dir, recordsDir, name), content); err != nil {
+			return fmt.Errorf("store the pins: %w", err)
+		}
+	}
+	return nil
+}
+
+// inherit stores a vault that this appliance does not know, with the setup and the pins of its manifest.
+func (s *Set) inherit(req Request, state State, found contents) (*Vault, error) {
+	state.ID = found.id
+	state.Epoch = found.manifest.Epoch + 1
+	state.ReadAt = state.CreatedAt // a recovery must not wait behind a full read
+	state.Inherited = found.inheritance(s.placeOf(req.Name))
+	staging, err := s.stage(req)
+	if err != nil {
+		return nil, err
+	}
+	if err := found.writeRecords(staging); err != nil {
+		return nil, err
+	}
+	return s.publish(req.Name, staging, state)
+}
+
+// update gives a known vault the location and the secrets of a request, and takes it back from another appliance.
+func (s *Set) update(ctx context.Context, v *Vault, req Request, found contents) (*Vault, error) {
+	isTakenBack := found.isOwnedByOther(s, v)
+	if err := s.deactivate(ctx, v.name); err != nil {
+		return nil, err
+	}
+	err := v.rewrite(req, found, isTakenBack)
+	updated, loadErr := s.activate(v.name) // even after a failure, with the earlier settings
+	return updated, errors.Join(err, loadErr)
+}
+
+// rewrite changes the local files of a vault that is closed.
+func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
+	state := v.State()
+	if state.Location != req.Location { // no interruption may leave the credentials of one server with another
+		if err := removeFile(filepath.Join(v.dir, credentialsFile)); err != nil {
+			return err
+		}
+	}
+	state.Location = req.Location
+	state.TakenOverBy = ""
+	state.NeedsCheck = true
+	state.RevivedTo = cmp.Or(req.AsOf, state.RevivedTo)
+	state.LocksRenewEvery = 0 // the credentials may allow more
+	if req.ReadData != nil {
+		state.ReadData = *req.ReadData
+	}
+	if isTakenBack {
+		state.Epoch = max(state.Epoch, found.manifest.Epoch+1)
+		state.Inherited = found.inheritance(v.set.placeOf(v.name))
+		if err := errors.Join(found.writeRecords(v.dir), v.forgetAllBut(found.files)); err != nil {
+			return err
+		}
+	}
+	if err := writeJSON(filepath.Join(v.dir, stateFile), state); err != nil {
+		return err
+	}
+	return writeSecrets(v.dir, req)
+}
+
+// forgetAllBut removes the local record of the snapshots that another owner has deleted.
+func (v *Vault) forgetAllBut(files map[format.ID]bool) error {
+	for _, s := range v.allSnapshots() {
+		if files[s.File] {
+			continue
+		}
+		if err := removeFile(v.snapshotPath(s.Facts.Local)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

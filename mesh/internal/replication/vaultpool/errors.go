@@ -1,0 +1,92 @@
+package vaultpool
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/rest"
+	"btrmesh/mesh/control"
+)
+
+var errTakenOver = errors.New("another appliance has taken over the vault")
+
+// isOtherVault reports whether the location holds a repository other than the expected one, as with rotating disks.
+func isOtherVault(err error) bool {
+	return errors.Is(err, repo.ErrOtherRepository) || errors.Is(err, repo.ErrWrongKey)
+}
+
+// isOutage reports whether err means that the whole vault cannot be used.
+func isOutage(err error) bool {
+	return isOtherVault(err) || errors.Is(err, repo.ErrNoRepository) || errors.Is(err, backend.ErrUnavailable) ||
+		errors.Is(err, backend.ErrDenied)
+}
+
+// describe returns a sentence, without its full stop, and hints for an error that keeps the vault from being used.
+func (v *Vault) describe(err error) (problem string, hints []string) {
+	state := v.State()
+	location := string(state.Location)
+	addAgain := shell.Command("sudo btrmesh vault add %s %s", v.name, location)
+	check := shell.Command("sudo btrmesh vault check %s", v.name)
+	isMissing := errors.Is(err, repo.ErrNoRepository) || errors.Is(err, backend.ErrUnavailable)
+	switch {
+	case errors.Is(err, errTakenOver):
+		return fmt.Sprintf("vault %s has been taken over by %s, so nothing is written to it", v.name, state.TakenOverBy),
+			[]string{"to take it back: " + addAgain + " --take-over"}
+	case isOtherVault(err):
+		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), []string{"btrmesh vault list"}
+	case isMissing && state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
+	case isOutage(err) && state.Location.Kind() == AtFriend:
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), append(slices.Clone(friendHints), check)
+	case errors.Is(err, backend.ErrDenied) && !state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --credentials FILE"}
+	}
+	return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{check}
+}
+
+// Error is an error for users that keeps its cause.
+type Error struct {
+	Explained *control.Error
+	Cause     error
+}
+
+func (e *Error) Error() string { return e.Explained.Error() }
+
+// Explanation returns the error for users.
+func (e *Error) Explanation() *control.Error { return e.Explained }
+
+// Unwrap returns the explanation and the cause.
+func (e *Error) Unwrap() []error { return []error{e.Explained, e.Cause} }
+
+// explain converts the errors of the storage and the repository to errors for users. It returns others unchanged.
+func (v *Vault) explain(err error) error {
+	locked, isLocked := errors.AsType[*repo.LockedError](err)
+	switch {
+	case errors.As(err, new(*Error)):
+		return err
+	case isLocked:
+		return &Error{fail.VaultLocked(v.name, locked.Host, locked.Time), err}
+	case errors.Is(err, repo.ErrDamaged):
+		return &Error{control.Errorf(control.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
+			Fact("if a check and the next run do not repair them, delete them").Hint(shell.Command("sudo btrmesh vault check %s", v.name)), err}
+	case errors.Is(err, rest.ErrDiskFull):
+		return &Error{control.Errorf(control.CodeNoSpace, "vault %s is full, because your friend's disk is. Ask your friend to free space.", v.name).
+			Hint("ask your friend to run: btrmesh space"), err}
+	case errors.Is(err, backend.ErrFull) && v.State().Location.Kind() == AtFriend:
+		full := control.Errorf(control.CodeNoSpace, "vault %s is full. Ask your friend for a larger quota.", v.name).
+			Fact("deleted files count until they expire, so keeping fewer snapshots helps only then").
+			Hint("ask your friend to run: btrmesh guest limit NAME --quota SIZE")
+		return &Error{full, err}
+	case errors.Is(err, backend.ErrFull):
+		return &Error{fail.VaultFull(v.name), err}
+	case isOutage(err), errors.Is(err, errTakenOver), errors.Is(err, backend.ErrReadOnly):
+		problem, hints := v.describe(err)
+		return &Error{fail.PoolAbsent(problem, hints), err}
+	}
+	return err
+}

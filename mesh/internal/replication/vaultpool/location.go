@@ -1,0 +1,130 @@
+package vaultpool
+
+import (
+	"path/filepath"
+	"strings"
+	"unicode"
+
+	"btrmesh/certs"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/internal/vault/rest"
+	"btrmesh/internal/vault/s3"
+	"btrmesh/mesh/control"
+)
+
+const maxLocationBytes = 1024
+
+// Location says where a vault is stored, in the form that restic takes: an absolute path, or "s3:" or "rest:" and a URL.
+// A vault at a friend's has the form friend:ID@HOST.
+type Location string
+
+// ParseLocation validates and normalises a location. The error is one for users.
+func ParseLocation(text string) (Location, error) {
+	switch {
+	case len(text) > maxLocationBytes:
+		return "", control.Usage("the location of a vault has at most %d bytes.", maxLocationBytes)
+	case strings.ContainsFunc(text, unicode.IsControl):
+		return "", control.Usage("the location of a vault must not contain control characters.")
+	case filepath.IsAbs(text):
+		return Location(filepath.Clean(text)), nil
+	case strings.HasPrefix(text, "s3:"):
+		bucket, err := s3.ParseLocation(text)
+		if err != nil {
+			return "", control.Usage("%v.", err)
+		}
+		return Location(bucket.String()), nil
+	case strings.HasPrefix(text, rest.Scheme):
+		server, err := rest.ParseLocation(text)
+		if err != nil {
+			return "", control.Usage("%v.", err)
+		}
+		return Location(rest.Scheme + server.String()), nil
+	case strings.HasPrefix(text, friendScheme):
+		f, err := parseFriend(text)
+		return f.location(), err
+	}
+	return "", control.Usage("the location of a vault is an absolute path, s3:https://HOST/BUCKET, rest:https://HOST/PATH, " +
+		"or the code from a friend.")
+}
+
+// IsDirectory reports whether l is a directory of this appliance.
+func (l Location) IsDirectory() bool { return strings.HasPrefix(string(l), "/") }
+
+// Kind is a kind of storage.
+type Kind uint8
+
+// The kinds of storage.
+const (
+	InDirectory Kind = iota
+	InBucket
+	OnRESTServer
+	AtFriend
+)
+
+// Kind returns the kind of storage at l.
+func (l Location) Kind() Kind {
+	switch {
+	case l.IsDirectory():
+		return InDirectory
+	case strings.HasPrefix(string(l), rest.Scheme):
+		return OnRESTServer
+	case strings.HasPrefix(string(l), friendScheme):
+		return AtFriend
+	}
+	return InBucket
+}
+
+// access is all that opens the storage of a vault.
+type access struct {
+	location    Location
+	credentials []byte
+	key         recoverykey.Key // identifies a guest to a friend
+	invite      *certs.Invite   // of a friend who does not know that key yet
+}
+
+// open returns the storage of a vault. It does no I/O.
+func (s *Set) open(a access) (backend.Backend, error) {
+	kind := a.location.Kind()
+	switch {
+	case kind == InBucket:
+		return s.openBucket(a)
+	case kind == OnRESTServer:
+		return s.openRESTServer(a)
+	case len(a.credentials) > 0:
+		return nil, control.Usage("only a bucket or a REST server takes credentials.")
+	case kind == AtFriend:
+		return s.openFriend(a)
+	}
+	return backend.NewDir(string(a.location)), nil
+}
+
+func (s *Set) openBucket(a access) (backend.Backend, error) {
+	if len(a.credentials) == 0 {
+		return nil, control.Usage("a bucket needs credentials. Give a file with --credentials.").
+			Fact("it has the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
+	}
+	bucket, err := s3.ParseLocation(string(a.location))
+	if err != nil {
+		return nil, control.Usage("%v.", err)
+	}
+	login, err := s3.ParseCredentials(a.credentials)
+	if err != nil {
+		return nil, control.Usage("%v.", err)
+	}
+	return s3.NewWithDialer(bucket, login, s.Dial)
+}
+
+func (s *Set) openRESTServer(a access) (backend.Backend, error) {
+	server, err := rest.ParseLocation(string(a.location))
+	if err != nil {
+		return nil, control.Usage("%v.", err)
+	}
+	config := rest.Config{URL: server, Dial: s.Dial}
+	if len(a.credentials) > 0 {
+		if config.Login, err = rest.ParseLogin(a.credentials); err != nil {
+			return nil, control.Usage("%v.", err)
+		}
+	}
+	return rest.New(config), nil
+}

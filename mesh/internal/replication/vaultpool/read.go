@@ -1,0 +1,129 @@
+package vaultpool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/browse"
+	"btrmesh/internal/filetree"
+	"btrmesh/internal/model"
+	"btrmesh/internal/vault/backup"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/tree"
+	"btrmesh/mesh/pools"
+)
+
+// ErrNoSnapshot means that a vault does not have a snapshot.
+var ErrNoSnapshot = errors.New("the snapshot is not in the vault")
+
+// IsDamage reports whether err means that the vault has lost data of a snapshot.
+func IsDamage(err error) bool {
+	return errors.As(err, new(*repo.DamageError)) || errors.As(err, new(*tree.MissingBlobError)) ||
+		errors.Is(err, tree.ErrInvalid) || errors.Is(err, filetree.ErrUnreadable)
+}
+
+func (v *Vault) openTree(ctx context.Context, r *repo.Reader, local btrfs.UUID) (*tree.Tree, error) {
+	s, err := v.presentSnapshot(local)
+	if err != nil {
+		return nil, err
+	}
+	return tree.Open(ctx, r, s.Tree, s.Facts.Path)
+}
+
+// Download describes a snapshot to read.
+type Download struct {
+	Snapshot btrfs.UUID // local UUID
+	Base     btrfs.UUID // local UUID of a snapshot that the receiver has; zero for a full stream
+	Pace     func(ctx context.Context, bytes int) error
+}
+
+// WriteStream writes a snapshot as a send stream.
+func (v *Vault) WriteStream(ctx context.Context, w io.Writer, d Download) error {
+	return v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+		if d.Pace != nil {
+			r.LimitReads(d.Pace)
+		}
+		s, err := v.presentSnapshot(d.Snapshot)
+		if err != nil {
+			return err
+		}
+		t, err := tree.Open(ctx, r, s.Tree, s.Facts.Path)
+		if err != nil {
+			return err
+		}
+		head := tree.StreamHead{Snapshot: s.Facts.Snapshot, CTransID: s.Facts.CTransID}
+		if base, hasBase := v.snapshot(d.Base); hasBase {
+			head.BaseSnapshot = base.Facts.Snapshot
+			head.BaseCTransID = base.Facts.CTransID
+			if head.Base, err = v.openTree(ctx, r, d.Base); err != nil {
+				return err
+			}
+		}
+		return t.WriteStream(ctx, w, head)
+	})
+}
+
+// errReceiverDone stops a stream that its receiver no longer reads.
+var errReceiverDone = errors.New("the receiver has ended")
+
+// Receive restores a snapshot into a pool, through the receiver that validates the streams of other appliances.
+func (v *Vault) Receive(ctx context.Context, d Download, into *pools.Pool, spec receive.Spec) (receive.Received, error) {
+	reader, writer := io.Pipe()
+	var sending errgroup.Group
+	sending.Go(func() error {
+		err := v.WriteStream(ctx, writer, d)
+		writer.CloseWithError(err)
+		return err
+	})
+	got, err := into.Receive(ctx, spec, reader)
+	reader.CloseWithError(errReceiverDone)
+	if sendErr := sending.Wait(); sendErr != nil && !errors.Is(sendErr, errReceiverDone) && err != nil {
+		return receive.Received{}, sendErr
+	}
+	if errors.Is(err, receive.ErrExists) { // an interrupted command has received it
+		return got, nil
+	}
+	return got, err
+}
+
+// Files returns a store for browsing the snapshots of a replica, which are ordered oldest first.
+func (v *Vault) Files(history []model.Snapshot) browse.Store {
+	var snapshots []browse.VaultSnapshot
+	for _, entry := range history {
+		if s, found := v.snapshot(entry.Local); found {
+			snapshots = append(snapshots, browse.VaultSnapshot{Snapshot: browse.SnapshotOf(entry), Root: s.Tree, Path: s.Facts.Path})
+		}
+	}
+	return browse.NewVault(slices.Clip(snapshots), v.read)
+}
+
+// Compare hashes a snapshot in a pool against the trees of its copy in the vault. It downloads no file data.
+// Later runs do not build on a copy that differs.
+func (v *Vault) Compare(
+	ctx context.Context, local btrfs.UUID, pool *pools.Pool, original btrfs.UUID, progress func(readBytes int64),
+) (found backup.Differences, err error) {
+	s, err := v.presentSnapshot(local)
+	if err != nil {
+		return backup.Differences{}, err
+	}
+	source, err := pool.OpenSource(ctx, original, btrfs.UUID{})
+	if err != nil {
+		return backup.Differences{}, fmt.Errorf("open the source snapshot: %w", err)
+	}
+	defer func() { err = errors.Join(err, source.Close()) }()
+	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) (err error) {
+		found, err = backup.Compare(ctx, r, source, s.Tree, s.Facts.Path, progress)
+		return err
+	})
+	if err != nil || found.Count == 0 {
+		return found, err
+	}
+	return found, v.changeSnapshot(local, func(s *snapshot) { s.Differs = true })
+}

@@ -1,0 +1,86 @@
+package vaultpool
+
+import (
+	"slices"
+
+	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/state"
+)
+
+// Setup is the configuration of an appliance, as far as a recovery from a vault restores it. It has no secrets.
+type Setup struct {
+	Tasks    []inventory.Task `json:"tasks,omitempty"`
+	Policies []state.Policy   `json:"policies,omitempty"`
+}
+
+// place is a vault on the appliance that writes it.
+type place struct {
+	appliance certs.ID
+	pool      string
+}
+
+// movedTo returns s for the appliance that has taken over a vault.
+func (s Setup) movedTo(from, to place) Setup {
+	move := func(appliance *certs.ID, pool *string) {
+		if *appliance != from.appliance {
+			return
+		}
+		*appliance = to.appliance
+		if *pool == from.pool {
+			*pool = to.pool
+		}
+	}
+	moved := Setup{Tasks: slices.Clone(s.Tasks), Policies: slices.Clone(s.Policies)}
+	for i := range moved.Tasks {
+		move(&moved.Tasks[i].Target, &moved.Tasks[i].TargetPool)
+	}
+	for i := range moved.Policies {
+		targets := slices.Clone(moved.Policies[i].Targets)
+		for n := range targets {
+			move(&targets[n].Appliance, &targets[n].Pool)
+		}
+		moved.Policies[i].Targets = targets
+	}
+	return moved
+}
+
+// WithInherited completes the setup of this appliance with what it has inherited with the vault and has not recovered yet.
+func (v *Vault) WithInherited(own Setup) Setup {
+	inherited := v.State().Inherited
+	all := Setup{Tasks: slices.Clone(own.Tasks), Policies: slices.Clone(own.Policies)}
+	writesHere := func(t inventory.Task) bool { return t.Target == v.set.Me && t.TargetPool == v.PoolName() }
+	continued := map[inventory.ReplicaKey]bool{}
+	for _, t := range own.Tasks {
+		continued[t.Key] = continued[t.Key] || writesHere(t)
+	}
+	waiting := map[inventory.ShareID]bool{}
+	for _, t := range inherited.Tasks {
+		if writesHere(t) && !continued[t.Key] {
+			_, hasReplica := v.Replica(string(t.Key))
+			waiting[t.Share] = waiting[t.Share] || hasReplica
+		}
+	}
+	for _, t := range inherited.Tasks {
+		if waiting[t.Share] {
+			all.Tasks = append(all.Tasks, t)
+		}
+	}
+	for _, p := range inherited.Policies {
+		i := slices.IndexFunc(all.Policies, func(other state.Policy) bool { return other.Name == p.Name })
+		if i < 0 {
+			all.Policies = append(all.Policies, p)
+		}
+	}
+	return all
+}
+
+// InheritedTasks returns the tasks of the former writer of a vault, by the name of its pool.
+func (s *Set) InheritedTasks(pool string) []inventory.Task {
+	name, isVault := model.VaultOf(pool)
+	if v := s.Named(name); isVault && v != nil {
+		return v.State().Inherited.Tasks
+	}
+	return nil
+}

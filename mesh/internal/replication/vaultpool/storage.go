@@ -1,0 +1,43 @@
+package vaultpool
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/rest"
+	"btrmesh/internal/vault/s3"
+)
+
+// briefPatience limits the retries of a request for which a user or a probe waits.
+const briefPatience = 15 * time.Second
+
+// impatient returns storage that gives up soon.
+func impatient(storage backend.Backend) backend.Backend {
+	switch remote := storage.(type) {
+	case *s3.Bucket:
+		return remote.WithPatience(briefPatience)
+	case *rest.Client:
+		return remote.WithPatience(briefPatience)
+	}
+	return storage
+}
+
+// prepare readies storage for a new repository. It changes nothing in an existing one.
+func prepare(ctx context.Context, storage backend.Backend) error {
+	switch place := storage.(type) {
+	case *backend.Dir:
+		return place.Prepare()
+	case *rest.Client:
+		return place.WithPatience(briefPatience).Prepare(ctx)
+	}
+	return nil
+}
+
+func closeStorage(storage backend.Backend) error {
+	if remote, hasConnections := storage.(io.Closer); hasConnections {
+		return remote.Close()
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package monitor
+
+import (
+	"slices"
+
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+)
+
+func isDismissed(me state.Appliance, c control.Condition) bool {
+	return c.Level == control.Note && slices.ContainsFunc(me.Dismissed, func(d state.Alert) bool {
+		return d.Code == c.Code && d.Subject == c.Subject && d.Text == c.Text
+	})
+}
+
+// WithoutDismissed returns the conditions that the operator has not dismissed.
+func (svc *Service) WithoutDismissed(conditions []control.Condition) ([]control.Condition, error) {
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	return slices.DeleteFunc(conditions, func(c control.Condition) bool { return isDismissed(me, c) }), err
+}
+
+// Notices returns the notices among conditions.
+func (svc *Service) Notices(conditions []control.Condition) ([]control.Notice, error) {
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	notices := []control.Notice{}
+	for _, c := range conditions {
+		if c.Level == control.Note {
+			notices = append(notices, control.Notice{Condition: c, Dismissed: isDismissed(me, c)})
+		}
+	}
+	return notices, err
+}
+
+// Dismiss applies req to the current notices and returns those that it selects.
+func (svc *Service) Dismiss(current []control.Notice, req control.DismissNotice) ([]control.Notice, error) {
+	selected := seq.Filter(current, func(n control.Notice) bool {
+		return n.Code == req.Code && (req.Subject == "" || n.Subject == req.Subject)
+	})
+	if len(selected) == 0 {
+		return nil, control.Usage("there is no such notice. Warnings cannot be dismissed.").Hint("btrmesh notice list")
+	}
+	return selected, svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeAppliance(func(me *state.Appliance) {
+			for i, n := range selected {
+				selected[i].Dismissed = !req.Undo
+				isSame := func(d state.Alert) bool { return d.Code == n.Code && d.Subject == n.Subject }
+				me.Dismissed = slices.DeleteFunc(me.Dismissed, isSame)
+				if !req.Undo {
+					me.Dismissed = append(me.Dismissed, state.Alert{Code: n.Code, Subject: n.Subject, Text: n.Text})
+				}
+			}
+		})
+	})
+}

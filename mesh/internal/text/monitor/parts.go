@@ -1,0 +1,37 @@
+package monitor
+
+import (
+	"slices"
+
+	"btrmesh/internal/input"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/view"
+)
+
+// unsentParts reports the local tasks whose copies can never count, unless the warning about their share says so.
+func (svc *Service) unsentParts(inv *inventory.Inventory, shares []health.Protection) (list []control.Condition) {
+	me, _ := inv.Member(svc.Me)
+	for _, part := range health.UnsentParts(inv, me.Report) {
+		t := part.Task
+		if slices.ContainsFunc(shares, func(p health.Protection) bool { return p.Share == t.Share && p.Status == health.Incomplete }) {
+			continue
+		}
+		target := svc.Peers.NameOf(t.Target)
+		level := control.Degraded
+		hint := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
+			part.Address, target, t.TargetPool, input.SecondsText(t.Settings.EverySeconds))
+		if part.Disabled != "" {
+			level = control.Note
+			hint = shell.Command("sudo btrmesh task enable %s", part.Disabled)
+		}
+		c := view.Condition("replica.incomplete", part.Path+" of "+svc.replicaSubject(t.Route()), level, []string{hint},
+			"the copy of %s on %s:%s does not count: no task sends it the nested subvolume %s.", t.ShareName, target, t.TargetPool, part.Path)
+		c.CanWait = true // a relay may be about to add the task
+		c.Scope = svc.replicaScope(c.Code, t.Route(), t.ShareName, "lack nested subvolumes")
+		list = append(list, c)
+	}
+	return list
+}

@@ -1,0 +1,81 @@
+package monitor
+
+import (
+	"slices"
+
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/text/view"
+	"btrmesh/state/task"
+)
+
+// takeoverNotes reports the local shares that another appliance has taken over without a handover, so that clients
+// can still write to them. A share that has diverged also has its own warning.
+func (svc *Service) takeoverNotes(inv *inventory.Inventory) (notes []control.Condition) {
+	left := outermost(seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
+		replica, _ := inv.Copy(t.Route())
+		isPromoted := replica.State == inventory.Promoted && replica.Share == t.Share.Subvolume
+		isAway := isPromoted || (t.Role == shares.Superseded && svc.Members.Has(t.Target))
+		hasShare := t.Drift == "" || t.Drift == inventory.Diverged
+		return t.Share.Appliance == svc.Me && t.Target != svc.Me && t.Phase == task.Retired && hasShare && isAway
+	}))
+	for _, t := range left {
+		note := view.Condition("share.taken_over", t.PoolName+":"+t.ShareName, control.Note, svc.failbackHints(inv, []inventory.Task{t}),
+			"%s is live on %s, which took it over without a handover. Keep clients away from the old share here.",
+			t.ShareName, svc.Peers.NameOf(t.Target))
+		note.Scope = noteScope(note.Code, t.ShareName, "shares are live on another appliance, so keep clients away from the old ones here")
+		note.Scope.CommonHints = svc.failbackHints(inv, seq.Filter(left, func(other inventory.Task) bool { return other.Target == t.Target }))
+		notes = append(notes, note)
+	}
+	return notes
+}
+
+// twinWarnings reports the shares that are live both at home and on their stand-in, although no replica is promoted.
+func (svc *Service) twinWarnings(inv *inventory.Inventory) (list []control.Condition) {
+	standIns := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
+		_, hasTwin := health.LiveTwin(inv, t)
+		return hasTwin && (t.Share.Appliance == svc.Me || t.Target == svc.Me)
+	})
+	for _, t := range outermost(standIns) {
+		standIn := svc.Peers.NameOf(t.Share.Appliance)
+		home := svc.Peers.NameOf(t.Target)
+		undo := shell.Command("sudo btrmesh failover %s --from %s --undo  # keeps the version on %[2]s", t.ShareName, home)
+		handover := shell.Command("sudo btrmesh handover %s --to %s  # keeps the version on %s", t.ShareName, home, standIn)
+		hints := []string{svc.View.On(t.Share.Appliance, undo), svc.View.On(t.Share.Appliance, handover)}
+		split := view.Condition("share."+string(health.Split), standIn+":"+t.PoolName+":"+t.ShareName, control.Degraded, hints,
+			"%s is live on both %s and %s.", t.ShareName, home, standIn)
+		split.Scope = noteScope(split.Code, t.ShareName, "shares are live on two appliances")
+		list = append(list, split)
+	}
+	return list
+}
+
+// failbackHints returns the remaining steps that bring back the shares of retired tasks, which have the same target.
+func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.Task) []string {
+	standIn := retired[0].Target
+	shares := shareNames(retired)
+	failback := "sudo btrmesh failback " + shares + shell.Command(" --from %s", svc.Peers.NameOf(standIn))
+	if !slices.ContainsFunc(retired, func(t inventory.Task) bool { return !isHandedBack(inv, t) }) {
+		return []string{failback}
+	}
+	undo := "sudo btrmesh failover " + shares + shell.Command(" --from %s --undo", svc.Name())
+	handover := "sudo btrmesh handover " + shares + shell.Command(" --to %s", svc.Name())
+	return []string{
+		"to fail back, first " + svc.View.On(standIn, handover),
+		"then: " + failback,
+		"or, to keep using the shares here, " + svc.View.On(standIn, undo),
+	}
+}
+
+// isHandedBack reports whether the share that was promoted from the replica of t is in a handover to the source of t.
+func isHandedBack(inv *inventory.Inventory, t inventory.Task) bool {
+	replica, _ := inv.Copy(t.Route())
+	promoted := inventory.ShareID{Appliance: t.Target, Subvolume: replica.Promotion.Subvolume}
+	return slices.ContainsFunc(inv.Tasks(), func(back inventory.Task) bool {
+		return back.Share == promoted && back.Target == t.Share.Appliance && back.Phase.InHandover()
+	})
+}

@@ -1,0 +1,88 @@
+package monitor
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/text/view"
+)
+
+// Codes of the conditions that keep the copies in an available vault from counting.
+const (
+	codeVaultUnconfirmed = "vault.unconfirmed"
+	codeVaultUnchecked   = "vault.unchecked"
+	codeVaultInMemory    = "vault.in_memory"
+)
+
+// harmShownFor is how long repaired damage is reported, unless the owner checks the vault.
+const harmShownFor = 7 * 24 * time.Hour
+
+// vaultConditions reports the problems of the vaults. Their subject is the pool name.
+func (svc *Service) vaultConditions() (list []control.Condition) {
+	for _, broken := range svc.VaultJobs.Vaults.Broken() {
+		list = append(list, BrokenVault(broken))
+	}
+	for _, v := range svc.VaultJobs.Vaults.All() {
+		list = append(list, svc.VaultConditions(v)...)
+	}
+	return list
+}
+
+// BrokenVault reports a vault whose local files cannot be read.
+func BrokenVault(broken vaultpool.Broken) control.Condition {
+	addAgain := shell.Command("sudo btrmesh vault add %s LOCATION", broken.Name)
+	return view.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, []string{addAgain},
+		"the local settings of vault %s cannot be read: %s.", broken.Name, control.Plain(broken.Err.Error()))
+}
+
+// VaultConditions reports the problems of one vault.
+func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Condition) {
+	pool := v.View()
+	add := func(code, hint, format string, args ...any) {
+		list = append(list, view.Condition(code, pool.Name, control.Degraded, []string{hint}, format, args...))
+	}
+	isExcused := pool.IsUnplugged() && svc.mayBeAway(pool)
+	if pool.Problem != "" && !isExcused {
+		list = append(list, view.Condition(codePoolGone, pool.Name, control.Degraded, pool.Hints, "%s.", pool.Problem))
+	}
+	if pool.IsOpen() && pool.Evidence.InMemory {
+		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
+	}
+	if pool.Evidence.Unconfirmed {
+		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+			"vault %s does not count as a copy until you enter its recovery key; without the key, nobody can read it.", v.Name())
+	}
+	check := shell.Command("sudo btrmesh vault check %s", v.Name())
+	checkErr, pruneErr := svc.VaultJobs.Failures(v)
+	if pool.IsOpen() && pool.Evidence.Unchecked && checkErr != nil {
+		add(codeVaultUnchecked, check, "vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr))
+	}
+	if pool.IsOpen() && pruneErr != nil {
+		add("vault.unpruned", shell.Command("sudo btrmesh vault prune %s", v.Name()),
+			"the space of deleted snapshots in vault %s cannot be reclaimed: %s.", v.Name(), reasonOf(pruneErr))
+	}
+	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
+		add("vault.harmed", "when you have found the cause: "+check, "%s.", describeHarm(v.Name(), harm))
+		list[len(list)-1].Scope.Incident = true
+	}
+	return list
+}
+
+func reasonOf(err error) string { return strings.TrimSuffix(control.AsError(err).Msg, ".") }
+
+func describeHarm(vault string, harm vaultpool.Harm) string {
+	var losses []string
+	if harm.Files > 0 {
+		losses = append(losses, control.Count(int64(harm.Files), "missing or altered file"))
+	}
+	if harm.LostSnapshots > 0 {
+		losses = append(losses, control.Count(int64(harm.LostSnapshots), "lost snapshot"))
+	}
+	return fmt.Sprintf("a check of vault %s found %s; whatever the shares still have is uploaded again", vault, strings.Join(losses, " and "))
+}

@@ -1,0 +1,120 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/say"
+	"btrmesh/state"
+)
+
+// Target names the target of a policy: "nas-b" or "nas-b:tank".
+func (svc *Service) Target(to state.PolicyTarget) string {
+	return svc.Peers.NameOf(to.Appliance) + say.Prefixed(":", to.Pool)
+}
+
+// Shortage says why a share lacks a copy, and which command ends that. Both are empty without a shortage.
+func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
+	s := g.Shortage
+	if s.Cause == placement.NoShortage {
+		return "", ""
+	}
+	holder := svc.Peers.NameOf(s.Holder)
+	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", holder, cmp.Or(s.Pool, "POOL"), svc.Name())
+	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
+		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
+			return "vault " + vault + " has not been added to this appliance",
+				shell.Command("sudo btrmesh recover --from LOCATION  # see the sheet of vault %s; if it is lost, disable policy %s", vault, g.Policy)
+		}
+		return "vault " + vault + " is not available", "btrmesh vault list"
+	}
+	switch s.Cause {
+	case placement.Drained:
+		return "no further appliance is available, and " + holder + " is drained",
+			shell.Command("sudo btrmesh appliance drain %s --undo", holder)
+	case placement.Untrusted:
+		return holder + " is not trusted with this appliance's files",
+			shell.Command("sudo btrmesh appliance trust %s  # its administrator can then read them", holder)
+	case placement.TargetGone:
+		return "a target of the policy was removed or drained",
+			shell.Command("sudo btrmesh policy edit %s --copies %s", g.Policy, strconv.Itoa(g.Wanted))
+	case placement.TaskDisabled:
+		return s.Task + " is disabled", shell.Command("sudo btrmesh task enable %s", s.Task)
+	case placement.Offline:
+		if svc.Peers.Get(s.Holder).Unreachable {
+			return holder + " is unreachable", svc.Unreachable(s.Holder).Hints[0]
+		}
+		return holder + " is offline", shell.Command("btrmesh ping %s", holder)
+	case placement.NotGranted:
+		return holder + " has not granted a usable pool", allow
+	case placement.ShareRefused:
+		return holder + " does not accept this share", allow + shell.Command(" --add-share %s", g.Share.Name)
+	case placement.PartRefused:
+		return "the grant on " + holder + " comes from an older release and does not include nested subvolumes; list each one",
+			allow + shell.Command(" --add-share %s", g.Share.Name)
+	case placement.NoRoom:
+		return holder + " has no room for ~" + control.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
+	case placement.Failed:
+		failure := control.AsError(s.Err)
+		return strings.TrimSuffix(failure.Msg, "."), cmp.Or(failure.Hints...)
+	default:
+		return "no further appliance is available", "sudo btrmesh pair invite"
+	}
+}
+
+// lacksPlace reports whether this appliance is known to have no pool or vault of that name.
+func (svc *Service) lacksPlace(name string) bool {
+	report := svc.Inventory.ReportOf(svc.Me)
+	return !report.At.IsZero() && !slices.ContainsFunc(report.Pools, func(p inventory.Pool) bool { return p.Name == name })
+}
+
+// PlacementReason says why a holder was chosen.
+func PlacementReason(r placement.Reason) string {
+	switch r {
+	case placement.Named:
+		return "the policy names it"
+	case placement.NamedButAway:
+		return "it is not mounted now; the copy starts when it is"
+	case placement.Successor:
+		return "you chose it"
+	case placement.HoldsParent:
+		return "it holds the enclosing share"
+	case placement.HasSnapshot:
+		return "it already has a snapshot"
+	case placement.NewSite:
+		return "it shares no site with the other copies"
+	default:
+		return "it has the most free space"
+	}
+}
+
+// SkipReason says why a policy leaves out a share.
+func SkipReason(r placement.SkipReason) string {
+	switch r {
+	case placement.Moved:
+		return "it has moved to another appliance"
+	case placement.NotUTF8:
+		return "its name is not UTF-8"
+	case placement.Swap:
+		return "it holds swap space"
+	case placement.Transient:
+		return "it is a container layer"
+	case placement.Restored:
+		return "it is a restored copy"
+	case placement.Promoted:
+		return "it was promoted and has no task yet"
+	case placement.MovedAside:
+		return "a rollback or failback has replaced it"
+	case placement.InsideByProduct:
+		return "it is inside a share that is skipped"
+	default:
+		return "excluded"
+	}
+}

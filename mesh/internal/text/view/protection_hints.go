@@ -1,0 +1,215 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/fail"
+	"btrmesh/state/task"
+
+	"btrmesh/certs"
+	"btrmesh/internal/input"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+)
+
+// defaultEvery is the interval, in seconds, that a hint suggests if none is known.
+const defaultEvery = 300
+
+func (svc *Service) shareHints(p health.Protection) []string {
+	t, best := mainTask(p), bestCopy(p)
+	on := func(id certs.ID, commands ...string) []string {
+		for i, command := range commands {
+			commands[i] = svc.On(id, command)
+		}
+		return commands
+	}
+	addTask := func(share string) string {
+		return shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
+			t.PoolName+":"+share, svc.Peers.NameOf(t.Target), t.TargetPool, input.SecondsText(t.Settings.EverySeconds))
+	}
+	source := p.Share.Appliance
+	switch {
+	case svc.AwaitsRecovery(p):
+		return on(best.ID.Holder, "sudo btrmesh recover")
+	case p.Status == health.Orphaned:
+		return svc.orphanHints(source, best.ID.Holder)
+	case p.Status == health.MassChange, p.Status == health.NewerWork:
+		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
+			return on(p.Copies[i].ID.Holder, "btrmesh status")
+		}
+		return on(source, "btrmesh status")
+	case p.Status == health.Split:
+		return []string{"btrmesh share list --all"}
+	case len(p.Tasks) == 0 && p.PromotedFrom != nil && svc.Members.Has(p.PromotedFrom.ID.Source):
+		if svc.isReversedWithOuter(*p.PromotedFrom) {
+			return nil
+		}
+		every := cmp.Or(p.PromotedFrom.Settings.EverySeconds, defaultEvery)
+		return on(source, shell.Command("sudo btrmesh replica reverse %s --every %s", p.PromotedFrom.Address, input.SecondsText(every)))
+	case len(p.Tasks) == 0:
+		return on(source, shell.Command("sudo btrmesh protect %s", p.PoolName+":"+p.Name))
+	}
+	switch p.Status {
+	case health.Incomplete:
+		return on(source, svc.completeHint(p, addTask))
+	case health.Restoring:
+		return on(source, shell.Command("sudo btrmesh rollback %s --resume", p.PoolName+":"+p.Name))
+	case health.Displaced:
+		return on(source, addTask(displacedBy(p)))
+	case health.Diverged:
+		return on(source,
+			shell.Command("sudo btrmesh task conflicts %s", t.Name),
+			shell.Command("sudo btrmesh task disable %s --release  # once you have saved the changes", t.Name))
+	case health.Undecided:
+		return on(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
+	case health.Deleted:
+		return append(svc.undoHints(p.Tasks...), svc.restoreHint(p))
+	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
+		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
+		verify := shell.Command("sudo btrmesh replica verify %s --deep", verified.Address)
+		return append([]string{svc.restoreHint(p)}, on(verified.ID.Holder, verify)...)
+	case health.Offline, health.SourceOffline:
+		return []string{"btrmesh pool list --all"}
+	default:
+		return on(source, shell.Command("btrmesh task show %s", t.Name))
+	}
+}
+
+// undoHints returns the command that ends a failover, if one of the tasks belongs to a deleted stand-in whose home is online.
+// For a part, the share around it decides.
+func (svc *Service) undoHints(tasks ...inventory.Task) []string {
+	for _, t := range seq.Filter(tasks, func(t inventory.Task) bool { return t.StandIn && t.Drift == inventory.Deleted }) {
+		root := t
+		isLast := true
+		for _, other := range svc.Inventory.ReportOf(t.Share.Appliance).Tasks {
+			if !other.StandIn || other.Target != t.Target || shares.HasMoved(other.Role) {
+				continue
+			}
+			isLast = isLast && other.IsGone()
+			if other.Pool == t.Pool && nesting.Contains(other.ShareName, root.ShareName) {
+				root = other
+			}
+		}
+		which := shell.Operand(root.ShareName)
+		if isLast {
+			which = "--all"
+		}
+		if root.IsGone() && (t.Target == svc.Me || svc.Peers.Get(t.Target).Online) {
+			undo := "sudo btrmesh failover " + which + shell.Command(" --from %s --undo", svc.Peers.NameOf(t.Target))
+			return []string{svc.On(t.Share.Appliance, undo+"  # if you deleted it to end the failover")}
+		}
+	}
+	return nil
+}
+
+// orphanHints returns the ways to bring back the shares of a lost appliance. They name no share, so that the
+// warnings of all its shares have the same hints.
+func (svc *Service) orphanHints(source, holder certs.ID) []string {
+	name := svc.Peers.NameOf(source)
+	failover := svc.On(holder, shell.Command("sudo btrmesh failover --all --from %s  # to use the shares there instead", name))
+	if svc.Members.Has(source) { // it is the successor
+		return []string{svc.On(source, "sudo btrmesh recover"), failover}
+	}
+	replace := shell.Command("sudo btrmesh appliance replace %s", name)
+	if successor, hasJoined := svc.namesakeOf(source); hasJoined {
+		return []string{
+			svc.On(holder, replace+" "+shell.Quote(svc.Peers.NameOf(successor))), svc.On(successor, "sudo btrmesh recover"), failover,
+		}
+	}
+	return []string{
+		svc.On(holder, replace+"  # prints an invite for its successor"),
+		"then, on the successor: sudo btrmesh recover",
+		failover,
+	}
+}
+
+// namesakeOf returns the member that now has the name of a removed appliance.
+func (svc *Service) namesakeOf(removed certs.ID) (id certs.ID, found bool) {
+	name := strings.TrimSuffix(svc.Peers.NameOf(removed), "-"+removed.Short()) // the suffix tells namesakes apart
+	if name == svc.Name() {
+		return svc.Me, true
+	}
+	for _, other := range svc.Peers.Others() {
+		if other.ID != removed && other.Name == name {
+			return other.ID, true
+		}
+	}
+	return certs.ID{}, false
+}
+
+// isReversedWithOuter reports whether the promoted replica inner is a part of another that still has to be
+// reversed. That command includes inner.
+func (svc *Service) isReversedWithOuter(inner inventory.Copy) bool {
+	inv := svc.Inventory.Current()
+	return slices.ContainsFunc(inv.Copies(), func(outer inventory.Copy) bool {
+		isBeside := outer.ID.Holder == inner.ID.Holder && outer.ID.Pool == inner.ID.Pool && outer.ID.Source == inner.ID.Source
+		if !isBeside || outer.State != inventory.Promoted {
+			return false
+		}
+		isPart := slices.ContainsFunc(outer.Parts, func(p inventory.Part) bool { return p.Share == inner.Share })
+		if !outer.ListsParts {
+			isPart = strings.HasPrefix(inner.Promotion.Name, outer.Promotion.Name+"/")
+		}
+		live := inventory.ShareID{Appliance: outer.ID.Holder, Subvolume: outer.Promotion.Subvolume}
+		return isPart && !slices.ContainsFunc(inv.Tasks(), func(t inventory.Task) bool { return t.Share == live })
+	})
+}
+
+// completeHint returns the command that gives an incomplete share's first missing part a copy.
+func (svc *Service) completeHint(p health.Protection, addTask func(share string) string) string {
+	missing := slices.Concat(p.Omits, bestCopy(p).Missing)
+	outer := mainTask(p)
+	if len(missing) == 0 {
+		return shell.Command("btrmesh task show %s", outer.Name)
+	}
+	isNested := func(part inventory.Part) bool { return nesting.Contains(part.Path, missing[0]) }
+	if len(p.Omits) == 0 && !slices.ContainsFunc(outer.Parts, isNested) { // it was deleted after the snapshot
+		return shell.Command("sudo btrmesh task run %s", outer.Name)
+	}
+	name := p.Name + "/" + missing[0]
+	for _, t := range svc.Inventory.ReportOf(p.Share.Appliance).Tasks {
+		samePlace := t.Pool == outer.Pool && t.Target == outer.Target && t.TargetPool == outer.TargetPool
+		switch {
+		case !samePlace || t.ShareName != name || t.Phase == task.Archived:
+		case t.Phase == task.Disabled:
+			return shell.Command("sudo btrmesh task enable %s", t.Name)
+		case t.Drift == "":
+			return shell.Command("btrmesh task show %s", t.Name)
+		}
+	}
+	return addTask(name)
+}
+
+// restoreHint returns the command that recovers the newest state of a share. If no place has one, it
+// ends the task.
+func (svc *Service) restoreHint(p health.Protection) string {
+	t := mainTask(p)
+	best := bestCopy(p)
+	source := p.Share.Appliance
+	as := p.Name
+	if t.Drift != inventory.Deleted {
+		as += "-restored"
+	}
+	// A task restore searches the local snapshots, the replicas of all tasks, and relayed copies.
+	restore := shell.Command("sudo btrmesh task restore %s --as %s", t.Name, as)
+	hasLocal := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
+	writer, _ := svc.Inventory.Current().Writer(best.Route())
+	isSearched := best.ID.Source == source || writer.Kind == lifecycle.Relay
+	switch {
+	case hasLocal, isSearched && best.State == inventory.Intact:
+		return svc.On(source, restore)
+	case isSearched && best.State == inventory.Damaged:
+		return svc.On(source, restore+" --skip-damaged")
+	case len(p.Copies) > 0:
+		return svc.On(best.ID.Holder, shell.Command("sudo btrmesh replica restore %s --as %s-restored", best.Address, p.Name))
+	default:
+		return svc.On(source, shell.Command("sudo btrmesh task disable %s  # no copy of the share was found", t.Name))
+	}
+}
