@@ -149,3 +149,23 @@ func AbandonedTips(history []Snapshot) []int {
 	slices.Reverse(tips)
 	return tips
 }
+
+// SideTips returns the indexes of the snapshots that end a branch which the history has left without a restore, as when an
+// appliance takes its vault back from another. Each may have work that the last snapshot lacks. history is as for AbandonedTips.
+func SideTips(history []Snapshot) []int {
+	var tips []int
+	abandoned := AbandonedTips(history)
+	hasTip := map[btrfs.UUID]bool{}
+	for i, s := range slices.Backward(history) {
+		if hasTip[s.Share] || !s.IsUnmodified() {
+			continue
+		}
+		hasTip[s.Share] = true
+		isCovered := slices.ContainsFunc(history[i+1:], func(later Snapshot) bool { return Compare(later.Position(), s.Position()).Covers() })
+		order := Compare(history[len(history)-1].Position(), s.Position())
+		if (order == Diverged || order == Older) && !isCovered && !slices.Contains(abandoned, i) {
+			tips = append(tips, i)
+		}
+	}
+	return tips
+}

@@ -120,3 +120,18 @@ func TestDrill_RecoveryReturnsTheWorkAndNamesTheOtherTip(t *testing.T) {
 		fresh.WantFile("photos", "one", "work")
 	})
 }
+
+func TestDrill_RetentionKeepsTheOtherBranch(t *testing.T) {
+	withDrill(t, func(a, _, _ *meshtest.Member, v meshtest.Vault, drill string) {
+		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: v.Dir, TakeOver: true})
+		a.Check(err)
+		a.Set("photos-usb", `{"keep_target": "last=1"}`)
+		for _, content := range []string{"later", "latest"} {
+			a.Write("photos", map[string]string{"one": content})
+			a.WantSynced()
+			time.Sleep(time.Minute)
+		}
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", Snapshot: drill, As: "drill"}))
+		a.WantFile("drill", "one", "old")
+	})
+}

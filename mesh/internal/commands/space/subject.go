@@ -179,7 +179,7 @@ func reasonFor(item catalog.Item, isUnsent bool) Reason {
 		return BeforeRollback
 	case isPinned, item.Objection == catalog.SetPinned:
 		return Pinned
-	case isGuarded:
+	case isGuarded, item.Objection == catalog.Guarded:
 		return Guard
 	case item.Objection == catalog.Needed, item.Objection == catalog.LastCopy:
 		return Newest

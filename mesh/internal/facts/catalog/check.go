@@ -30,6 +30,7 @@ const (
 	LastCopy  Objection = "last copy"
 	Abandoned Objection = "newer work"
 	Pinned    Objection = "pinned"
+	Guarded   Objection = "pinned by the guard" // on its source, while a place has a copy and a guard of its own
 	Mounted   Objection = "mounted"
 	BeingRead Objection = "being read"
 	Leased    Objection = "path in use" // its path was given out recently
@@ -40,7 +41,7 @@ const (
 
 // prevents reports whether the protection o prevents a deletion.
 func (o Objection) prevents(cause Cause) bool {
-	stopsOnlyRetention := o == Leased || o == IsPart
+	stopsOnlyRetention := o == Leased || o == IsPart || o == Guarded
 	return o != "" && (cause == Retention || !stopsOnlyRetention)
 }
 
@@ -80,6 +81,8 @@ func checkDelete(cause Cause, candidates []candidate) []Ruling {
 			rulings[i].Objection = Archived
 		case !c.redundant && !superseded:
 			rulings[i] = Ruling{Objection: LastCopy, Delete: cause == Removal}
+		case c.protected == Guarded:
+			rulings[i] = Ruling{Objection: Guarded, Delete: true}
 		default:
 			rulings[i].Delete = true
 		}

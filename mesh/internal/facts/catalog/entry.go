@@ -21,6 +21,7 @@ type Entry struct {
 	Review   *model.Review    // nil in a replica, and until the guard has examined it
 
 	recordErr error // its pins are unknown
+	isSent    bool  // a task with a target holds it, and it waits in no backlog
 }
 
 // SubvolumeID returns the ID by which mounts refer to e.
@@ -136,6 +137,7 @@ func (r reading) history(t state.Task, all []btrfs.Snapshot) []Entry {
 	for i, e := range entries {
 		if !e.isCopy() {
 			entries[i].Lineage = shares.Lineage(t)
+			entries[i].isSent = !t.LocalOnly && !e.IsUnsent()
 		}
 	}
 	r.markAbandonedOnSource(t, entries)

@@ -32,10 +32,11 @@ func (r reading) protections(nesting nesting) (protections, error) {
 
 // of returns the strongest protection of a snapshot, or "".
 func (p protections) of(e Entry) Objection {
+	isPinned := func(snapshot btrfs.UUID) bool { return p.isPinned(snapshot, e.isSent) }
 	switch {
 	case e.recordErr != nil:
 		return NoRecord
-	case p.isPinned(e.Local):
+	case isPinned(e.Local):
 		return Pinned
 	case e.Abandoned:
 		return Abandoned
@@ -43,8 +44,10 @@ func (p protections) of(e Entry) Objection {
 		return Mounted
 	case p.wanted[e.Local], p.inUse != nil && p.inUse.Has(e.Local):
 		return BeingRead
-	case slices.ContainsFunc(p.nesting.together[e.Local], p.isPinned):
+	case slices.ContainsFunc(p.nesting.together[e.Local], isPinned):
 		return SetPinned
+	case p.setHasPin(e.Local, model.PinGuard):
+		return Guarded
 	case p.hasPin(e.Local, model.PinPath):
 		return Leased
 	case p.nesting.isPart[e.Local]:
@@ -53,16 +56,20 @@ func (p protections) of(e Entry) Objection {
 	return ""
 }
 
-// isPinned reports whether a snapshot has a pin that stops every kind of deletion.
-func (p protections) isPinned(snapshot btrfs.UUID) bool {
+// isPinned reports whether a snapshot has a pin that stops every kind of deletion. The owner may delete a sent snapshot
+// despite the guard of its source.
+func (p protections) isPinned(snapshot btrfs.UUID, isSent bool) bool {
 	return slices.ContainsFunc(p.pins[snapshot], func(pin model.Pin) bool {
+		if pin.Kind == model.PinGuard {
+			return !isSent
+		}
 		return pin.Kind != model.PinPath && pin.Kind != model.PinBaseline
 	})
 }
 
-// isBaseline reports whether the guard may yet pin a snapshot or another that was taken together with it.
-func (p protections) isBaseline(snapshot btrfs.UUID) bool {
-	has := func(snapshot btrfs.UUID) bool { return p.hasPin(snapshot, model.PinBaseline) }
+// setHasPin reports whether a snapshot, or another that was taken together with it, has a pin of one kind.
+func (p protections) setHasPin(snapshot btrfs.UUID, kind model.PinKind) bool {
+	has := func(snapshot btrfs.UUID) bool { return p.hasPin(snapshot, kind) }
 	return has(snapshot) || slices.ContainsFunc(p.nesting.together[snapshot], has)
 }
 

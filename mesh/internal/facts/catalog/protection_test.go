@@ -137,10 +137,10 @@ func TestRelate_GroupsSetsOfEarlierReleasesByTime(t *testing.T) {
 	}{{model.PinGuard, SetPinned, false}, {model.PinBaseline, "", true}, {model.PinPath, "", false}} {
 		p := protections{pins: pins{outer: {{Kind: c.kind}}, alone: {{Kind: c.kind}}}, nesting: nesting}
 		of := func(snapshot btrfs.UUID) Objection { return p.of(Entry{Snapshot: model.Snapshot{Local: snapshot}}) }
-		if of(inner) != c.objection || p.isBaseline(inner) != c.baseline {
-			t.Errorf("%s: the nested snapshot has the objection %q, baseline %v", c.kind, of(inner), p.isBaseline(inner))
+		if of(inner) != c.objection || p.setHasPin(inner, model.PinBaseline) != c.baseline {
+			t.Errorf("%s: the nested snapshot has the objection %q, baseline %v", c.kind, of(inner), p.setHasPin(inner, model.PinBaseline))
 		}
-		if of(later) != "" || of(unrelated) != "" || p.isBaseline(unrelated) {
+		if of(later) != "" || of(unrelated) != "" || p.setHasPin(unrelated, model.PinBaseline) {
 			t.Errorf("%s protects an unrelated snapshot", c.kind)
 		}
 	}

@@ -86,9 +86,12 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 		rules[v.CTransID] = v.Reasons
 	}
 	for i, e := range entries {
-		if protections.isBaseline(e.Local) {
+		if protections.setHasPin(e.Local, model.PinBaseline) {
 			rules[i] = append(rules[i], "guard baseline")
 		}
+	}
+	for _, i := range model.SideTips(Snapshots(entries)) {
+		rules[i] = append(rules[i], "other branch")
 	}
 	return newRetentionPlan(entries, rules, candidates, protections)
 }

@@ -135,6 +135,7 @@ func (p *Pool) readTasks(ctx context.Context, tasks ...state.Task) (protectedHis
 	for _, t := range tasks {
 		for _, e := range r.history(t, r.all) {
 			e.Abandoned = e.Abandoned || held[e.Local].Abandoned
+			e.isSent = e.isSent || held[e.Local].isSent
 			held[e.Local] = e
 		}
 	}

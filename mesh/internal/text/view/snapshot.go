@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/verify"
+	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/lifecycle"
 )
 
@@ -60,7 +61,10 @@ func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.S
 	}
 	for _, o := range c.Objections {
 		warning := fmt.Sprintf("%s is kept: %s", o.Snapshot, o.Reason)
-		if o.Overruled {
+		switch {
+		case o.Overruled && o.Reason == catalog.Guarded:
+			warning = o.Snapshot + " precedes a mass change; its copies in other places stay"
+		case o.Overruled:
 			warning = o.Snapshot + " may be the last copy of its share"
 		}
 		shown.Warnings = append(shown.Warnings, warning)
