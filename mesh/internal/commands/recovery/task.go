@@ -326,15 +326,15 @@ func (f *finder) needsBase(s model.Snapshot) bool {
 func (svc *Service) keepAsBase(
 	ctx context.Context, pool *pools.Pool, f *finder, asked state.Task, s model.Snapshot, got receive.Received,
 ) error {
-	tasks := slices.DeleteFunc(f.tasksOf(s), func(t state.Task) bool { return t.Phase == task.Archived && t.Name != asked.Name })
-	if len(tasks) == 0 {
-		return nil
-	}
-	names := []string{tasks[0].Name}
-	for _, t := range tasks[1:] {
-		if t.Enabled {
+	var names []string
+	for _, t := range f.tasksOf(s) {
+		isFirst := len(names) == 0 && (t.Phase != task.Archived || t.Name == asked.Name)
+		if isFirst || t.Enabled || t.Base == s.Origin {
 			names = append(names, t.Name)
 		}
+	}
+	if len(names) == 0 {
+		return nil
 	}
 	return svc.holdBase(ctx, pool, s, got, names...)
 }
@@ -345,10 +345,5 @@ func (svc *Service) holdBase(ctx context.Context, pool *pools.Pool, s model.Snap
 	if err != nil {
 		return fmt.Errorf("keep snapshot %s: %w", s.Name, err)
 	}
-	for _, name := range tasks[1:] {
-		if err := pool.HoldSnapshot(ctx, snap, name); err != nil {
-			return fmt.Errorf("keep snapshot %s for %s: %w", s.Name, name, err)
-		}
-	}
-	return nil
+	return holdFor(ctx, pool, snap, tasks[1:])
 }
