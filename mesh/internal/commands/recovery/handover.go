@@ -36,11 +36,7 @@ type HandoverRequest struct {
 
 // Handover returns the work of making shares read-only and sending their last changes.
 func (svc *Service) Handover(req HandoverRequest) ShareWork {
-	var names []string
-	for _, target := range req.Shares {
-		names = append(names, target.Share)
-	}
-	job := newJob("handover", names, req.Target.ID)
+	job := newJob("handover", namesOf(req.Shares), req.Target.ID)
 	return ShareWork{svc: svc, job: job, do: func(ctx context.Context, p progress, dry bool) (Changes, error) {
 		h := &handingOver{Service: svc, req: req, progress: p, dry: dry}
 		err := h.run(ctx)

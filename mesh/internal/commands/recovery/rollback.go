@@ -28,6 +28,14 @@ type Target struct {
 	Share    string
 }
 
+func namesOf(targets []Target) []string {
+	var names []string
+	for _, target := range targets {
+		names = append(names, target.Share)
+	}
+	return names
+}
+
 // RollbackRequest selects shares and their state. At most one of BeforeAlarm, Undo and Resume is set, and then To is unused.
 type RollbackRequest struct {
 	Shares      []Target // with BeforeAlarm, none means all that have an alarm
@@ -44,15 +52,11 @@ type RollbackRequest struct {
 // Rollback returns the work of making shares equal to earlier snapshots, in place. It checks all shares before it
 // changes one.
 func (svc *Service) Rollback(req RollbackRequest) ShareWork {
-	var names []string
-	for _, target := range req.Shares {
-		names = append(names, target.Share)
-	}
 	type options struct {
 		to                                      string
 		beforeAlarm, undo, resume, allowMissing bool
 	}
-	job := newJob("rollback", names, options{req.To.Text, req.BeforeAlarm, req.Undo, req.Resume, req.AllowMissing})
+	job := newJob("rollback", namesOf(req.Shares), options{req.To.Text, req.BeforeAlarm, req.Undo, req.Resume, req.AllowMissing})
 	return ShareWork{svc: svc, job: job, do: func(ctx context.Context, p progress, dry bool) (Changes, error) {
 		done, err := svc.takeTurn(ctx, p, dry)
 		if err != nil {
@@ -242,6 +246,9 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 		p.notices = append(p.notices, in.finder.interimPins(last)...)
 	}
 	r.plans = append(r.plans, p)
+	if which.IsNewest() {
+		r.planLostParts(ctx, in, share, c)
+	}
 	return true, r.planRevert(ctx, p, in.shares, live, c, accept)
 }
 
@@ -344,22 +351,4 @@ func (r *rollingBack) apply(ctx context.Context) error {
 		r.result.Shares = append(r.result.Shares, r.recreate(ctx, b))
 	}
 	return r.result.failure()
-}
-
-// recreate restores a share that is gone. Its tasks follow at their next run.
-func (r *rollingBack) recreate(ctx context.Context, b *builder) Change {
-	change := Change{Share: b.as, Pool: b.pool.Name, Path: path.Join(b.pool.Path, b.as)}
-	var result built
-	if r.dry {
-		result.choice, change.Err = b.plan(ctx)
-		result.notices = result.choice.notices(nil, nil)
-	} else {
-		result, change.Err = b.build(ctx)
-	}
-	change.Err = cmp.Or(withoutOtherName(change.Err, ""), result.incomplete(b.as))
-	change.Snapshot = result.root.Name
-	change.Taken = result.root.Taken
-	change.Nested = countFound(result.parts)
-	change.Notices = slices.Concat(result.notices, b.continueReplicas(ctx, result, r.progress), taskNotices(b.finder, result))
-	return change
 }
