@@ -55,6 +55,14 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 			return "whatever was written here since the failover stays only in " + n.Names[0], true
 		}
 		return fmt.Sprintf("the changes to %s since the failover stay only in %s", control.Count(int64(n.Count), "file"), n.Names[0]), true
+	case recovery.UnsentWorkLeft:
+		if n.Snapshot == "" {
+			return subject + " has changes that never reached " + n.Appliance + "; they stay only here, and would be pinned", true
+		}
+		return subject + " has a pinned state that never reached " + n.Appliance + "; to make it a share here: " + restoreBeside(n), true
+	case recovery.UnsentPartsLeft:
+		return fmt.Sprintf("%s never got the nested subvolumes %s; move them yourself before you delete %s here",
+			n.Appliance, btrfs.Some(n.Names), subject), true
 	case recovery.RemnantLeft:
 		restore := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, path.Base(n.Names[0])+"-restored")
 		return n.Names[0] + " was deleted here; to get its last snapshot back: " + restore, true
@@ -85,4 +93,10 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		return fmt.Sprintf("pool %s was not searched, and may have other or newer copies: %s", n.Pool, n.Problem), true
 	}
 	return "", false
+}
+
+// restoreBeside returns the command that restores the snapshot of a notice as a new share, under the name that status suggests.
+func restoreBeside(n recovery.Notice) string {
+	as := strings.ReplaceAll(n.Share, "/", "-") + "-" + n.Snapshot
+	return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, as)
 }

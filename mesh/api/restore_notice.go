@@ -85,7 +85,14 @@ func describeNotice(n recovery.Notice) string {
 		return subject + " is left out: it was promoted on another appliance. To fail back, first " +
 			shell.Command("on %s: sudo btrmesh handover --all --to %s", n.Appliance, n.Successor)
 	case recovery.LeftOutArchived:
-		return subject + " is left out: it was deleted on purpose, or its tasks were archived. replica restore can still make a share of its copy"
+		return subject + " is left out: it was excluded or deleted on purpose, or its tasks were archived. To restore its last copy, " +
+			shell.Command("on %s: sudo btrmesh replica restore %s --as %s", n.Appliance, n.Names[0], strings.ReplaceAll(n.Share, "/", "-")+"-last")
+	case recovery.OtherVault:
+		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: sudo btrmesh recover --from LOCATION"
+	case recovery.NewerWorkFound:
+		return n.Appliance + " has work that " + subject + " lacks. Restore it beside the share: " + restoreBeside(n)
+	case recovery.DiskAway:
+		return n.Appliance + ":" + n.Pool + " is unplugged, and was not searched"
 	case recovery.LeftOutNameTaken:
 		return subject + " is left out: only a relayed copy of it was found, and a share has its name already"
 	case recovery.PlannedAfterMassChange:

@@ -19,6 +19,8 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 	case len(p.Shares) > 0:
 	case len(p.Gaps) > 0:
 		lines = []string{"Nothing to recover was found in the places that could be searched."}
+	case len(p.Warnings) > 0:
+		lines = []string{"Nothing to recover."}
 	default:
 		lines = []string{"Nothing to recover. To take over from a lost appliance, first run on each holder of its replicas: " +
 			"sudo btrmesh appliance replace OLD NEW", "To recover from a vault: sudo btrmesh recover --from LOCATION"}

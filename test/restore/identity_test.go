@@ -77,3 +77,34 @@ func TestStatus_AsksWhichShareASubvolumeContinues(t *testing.T) {
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "1")
 	})
 }
+
+func TestRecover_IncludesADeletedShareThatWasRestored(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		a.NewShare("docs", map[string]string{"old": "1"})
+		a.ProtectAll()
+		a.DeleteShares("docs")
+		meshtest.DisableTask(a, "docs-nas-b")
+		a.RollBack("docs", "latest")
+		time.Sleep(3 * time.Minute)
+		a.Halt()
+		time.Sleep(time.Minute)
+		b.Admit(successor)
+		b.Replace(a.Name, successor)
+		successor.Check(successor.RecoverAll())
+		successor.WantExactly("docs", map[string]string{"old": "1"})
+	})
+}
+
+func TestRollback_ToLatestBringsBackAPartThatTheLastRunMissed(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		a.DeleteShares("photos/raw")
+		a.Write("photos", map[string]string{"later": "work"})
+		time.Sleep(6 * time.Minute)
+		a.RollBack("photos", "latest")
+		a.WantFile("photos", "later", "work")
+		a.WantExactly("photos/raw", map[string]string{"two": "good"})
+		a.WantSynced()
+	})
+}

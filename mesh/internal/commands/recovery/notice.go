@@ -26,13 +26,16 @@ const (
 
 	NoCommonSnapshot // Task; this and the following kinds belong to a recovery, and use Share
 	LeftOutPromoted
-	LeftOutArchived
+	LeftOutArchived // its copy is the replica Names[0] on Appliance
 	LeftOutNameTaken
 	PlannedAfterMassChange // Snapshot
 	StaysDisabled          // Task
 	SettingsGuessed
-	OtherHolder   // Appliance has copies of the appliance Lost, which Successor replaces
-	RelayOfMember // the copy on Appliance is of the member Lost
+	OtherHolder    // Appliance has copies of the appliance Lost, which Successor replaces
+	OtherVault     // the lost appliance also wrote to the vault Pool
+	DiskAway       // Pool of Appliance was not searched, because it is unplugged
+	NewerWorkFound // Snapshot in the place Appliance has work that the recovered Share lacks; Task restores it
+	RelayOfMember  // the copy on Appliance is of the member Lost
 	NoTask
 	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
 
@@ -60,10 +63,12 @@ const (
 	PinOutOfReach        // the place Appliance cannot be searched, and has pinned the newer Snapshot of Share
 	InterimPins          // the snapshots Names have the files that programs saved while a reversion from Snapshot was unfinished
 
-	WorkLeft       // Count new or changed files, or an unknown number if 0, stay in the read-only subvolume at Names[0]
-	RemnantLeft    // Task keeps Snapshot of the deleted subvolume Names[0]
-	HomeHandedOver // Task on Appliance has to be taken back
-	HomeStopped    // Task on Appliance has to be enabled
+	WorkLeft        // Count new or changed files, or an unknown number if 0, stay in the read-only subvolume at Names[0]
+	UnsentWorkLeft  // Share has changes that never reached Appliance; Task keeps them in Snapshot, if it is set
+	UnsentPartsLeft // the nested subvolumes Names were not sent to Appliance
+	RemnantLeft     // Task keeps Snapshot of the deleted subvolume Names[0]
+	HomeHandedOver  // Task on Appliance has to be taken back
+	HomeStopped     // Task on Appliance has to be enabled
 )
 
 // Notice is a fact that the owner should know about a restore.

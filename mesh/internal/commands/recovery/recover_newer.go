@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
@@ -54,4 +55,30 @@ func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare
 		}
 	}
 	return nil
+}
+
+// noteNewerWork looks for work that a recovered share lacks, in the replicas for which a policy has added tasks since.
+func (svc *Service) noteNewerWork(p *recoveryPlan, s *lostShare) {
+	for _, t := range s.tasks {
+		if t.shelf == nil || t.Recovering {
+			continue
+		}
+		held := t.shelf.Copy
+		note := func(snapshot string) {
+			place := svc.Peers.NameOf(held.ID.Holder) + ":" + held.PoolName
+			p.note(Notice{Kind: NewerWorkFound, Share: s.name, Task: t.Name, Snapshot: snapshot, Appliance: place})
+		}
+		for _, alarm := range held.Alarms {
+			if alarm.Kind == model.AbandonedBranch {
+				note(alarm.Snapshot)
+			}
+		}
+		inv := p.finder.reported()
+		lacksIt := func(c inventory.Copy) bool {
+			return model.Compare(inv.Position(c), inv.Position(held)) == model.Diverged
+		}
+		if slices.ContainsFunc(inv.CopiesOf(t.ShareUUID), lacksIt) { // the next run raises the alarm
+			note(held.SnapshotName)
+		}
+	}
 }

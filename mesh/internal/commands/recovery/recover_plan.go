@@ -123,6 +123,7 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 	for _, s := range p.groupByShare(known) {
 		known = svc.planTasks(s, known)
 		if !svc.needsRecovery(p, s, known) {
+			svc.noteNewerWork(p, s)
 			continue
 		}
 		s.problem = svc.locate(ctx, p, s, options.Pool)
@@ -142,8 +143,24 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	p.gaps = append(p.finder.allGaps(), svc.VaultJobs.InheritedGaps()...)
+	for _, gap := range p.finder.allGaps() {
+		if svc.isAwayAndContinued(gap, known) {
+			p.note(Notice{Kind: DiskAway, Appliance: gap.Appliance, Pool: gap.Pool})
+		} else {
+			p.gaps = append(p.gaps, gap)
+		}
+	}
+	p.gaps = append(p.gaps, svc.VaultJobs.InheritedGaps()...)
 	return p, nil
+}
+
+// isAwayAndContinued reports whether a gap is a rotating disk that this appliance has already written to.
+func (svc *Service) isAwayAndContinued(gap model.Gap, known []state.Task) bool {
+	there := seq.Filter(known, func(t state.Task) bool {
+		return t.TargetPool == gap.Pool && svc.Peers.NameOf(t.Target) == gap.Appliance
+	})
+	isUnfinished := slices.ContainsFunc(there, func(t state.Task) bool { return t.Recovering })
+	return !isUnfinished && slices.ContainsFunc(there, func(t state.Task) bool { return t.LastCommitted != "" && svc.Inventory.IsAway(t) })
 }
 
 func (p *recoveryPlan) note(n Notice) {
@@ -201,6 +218,12 @@ func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 		p.note(Notice{Kind: SettingsGuessed, Share: s.name})
 	}
 	for _, t := range best.Siblings {
+		if vault, isVault := model.VaultOf(t.TargetPool); isVault {
+			if !slices.ContainsFunc(svc.Pools.Places(), func(v pools.View) bool { return v.Name == t.TargetPool }) {
+				p.note(Notice{Kind: OtherVault, Pool: vault})
+			}
+			continue
+		}
 		isListed := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == t.Target })
 		if svc.Members.Has(t.Target) && !isListed {
 			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(t.Target), Lost: t.Share.Appliance.Short(), Successor: svc.Name()})

@@ -162,7 +162,8 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 		p.note(Notice{Kind: LeftOutPromoted, Share: s.name, Appliance: svc.Peers.NameOf(promoted[0].Copy.ID.Holder), Successor: svc.Name()})
 		return false
 	case !slices.ContainsFunc(direct, func(at *shelf) bool { return !at.Task.IsGivenUp() }):
-		p.note(Notice{Kind: LeftOutArchived, Share: s.name})
+		last := direct[0].Copy
+		p.note(Notice{Kind: LeftOutArchived, Share: s.name, Appliance: svc.Peers.NameOf(last.ID.Holder), Names: []string{last.Address}})
 		return false
 	}
 	return true

@@ -259,9 +259,20 @@ func (t Task) Route() Route { return Route{t.Share.Appliance, t.Target, t.Target
 // IsGone reports whether the share of t no longer exists.
 func (t Task) IsGone() bool { return t.Drift == Deleted || t.Drift == Replaced }
 
+// HasStoodDown reports whether a failover has ended with the share of t in use elsewhere.
+func (t Task) HasStoodDown() bool { return t.Role == shares.Copy && t.Phase == task.Disabled }
+
+// CanResume reports whether the share of t could be the live one again if its failover were undone.
+func (t Task) CanResume() bool {
+	if t.Phase == task.Archived {
+		return t.ShareExists
+	}
+	return !t.IsGone() && t.Drift != Unreadable && !t.HasStoodDown()
+}
+
 // IsGivenUp reports whether the owner does not want the share of t back through this task after a loss.
 func (t Task) IsGivenUp() bool {
-	return t.Phase == task.Archived || t.Role == shares.Deleted || (t.Role == shares.Copy && t.StandIn)
+	return t.Phase == task.Archived || t.Role == shares.Deleted || t.HasStoodDown()
 }
 
 // Continues reports whether c is the replica beside the share of t from which a failover made that share.

@@ -59,6 +59,9 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 		if !ok || share.UUID != t.ShareUUID || table.Of(t).Renamed.From != "" {
 			share, entry.Drift = svc.resolve(ctx, pool, t)
 		}
+		if isBack := entry.Drift == "" || entry.Drift == RolledBack; isBack && entry.Role == shares.Deleted {
+			entry.Role = shares.Live
+		}
 		if entry.Phase.Runs() && entry.IsGone() {
 			entry.Remnant = svc.remnant(ctx, pool, t)
 		}

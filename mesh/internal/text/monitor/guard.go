@@ -218,6 +218,9 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", c.Address, snapshot))
 		},
 	}
+	if c.Offline {
+		at.place += " (offline)"
+	}
 	if isBetweenNewReleases := c.ListsParts; isBetweenNewReleases && hasWriter && writer.Kind.OfShare() {
 		at.rollBack = svc.View.On(c.ID.Source, shell.Command("sudo btrmesh rollback %s --before-alarm", writer.PoolName+":"+writer.ShareName))
 		at.rollBackAll = svc.View.On(c.ID.Source, rollBackAll)
