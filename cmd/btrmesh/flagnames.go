@@ -24,6 +24,7 @@ const (
 	flagEnabled        boolFlag = "enabled"
 	flagFailed         boolFlag = "failed"
 	flagFollow         boolFlag = "follow"
+	flagForGood        boolFlag = "for-good"
 	flagFull           boolFlag = "full"
 	flagJSON           boolFlag = "json"
 	flagLate           boolFlag = "late"

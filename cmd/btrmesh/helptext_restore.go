@@ -23,7 +23,7 @@ var restoreDocs = map[string]commandDoc{
 		summary: "Stop writes and send the last changes, before a failover or failback",
 		details: "Run it on the appliance that has the live shares. It waits while a program has a file open for writing. " +
 			"Until the other appliance takes over, task takeback undoes it.",
-		examples: []string{"sudo btrmesh handover --all --to nas-a"},
+		examples: []string{"sudo btrmesh handover --all --to nas-a", "sudo btrmesh handover --all --to nas-b --for-good"},
 	},
 	"failback": {
 		group:   groupGetBack,

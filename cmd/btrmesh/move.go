@@ -75,10 +75,16 @@ func handoverCommand() *cli.Command {
 		flags: []cli.Flag{
 			flagAll.define("the shares that came from that appliance in a failover, or else all that are replicated to it"),
 			flagTo.define("the appliance `NAME` that takes over"),
+			flagForGood.define("after a failover, leave the shares there; the old ones here become read-only, and their tasks stop"),
 		},
 		run: func(s *session) error {
-			req := control.HandOverShares{Shares: s.args(), All: s.has(flagAll), To: s.text(flagTo), Dry: s.dry}
-			return changeShares(s, control.RouteHandOverShares, req)
+			req := func(dry control.Dry) control.HandOverShares {
+				return control.HandOverShares{Shares: s.args(), All: s.has(flagAll), To: s.text(flagTo), ForGood: s.has(flagForGood), Dry: dry}
+			}
+			if s.has(flagForGood) {
+				return confirmAndChangeShares(s, control.RouteHandOverShares, req)
+			}
+			return changeShares(s, control.RouteHandOverShares, req(s.dry))
 		},
 	}.command()
 }

@@ -107,5 +107,6 @@ func PoolWithSpace(name string, freeBytes uint64) string {
 func ShareUndecided(share, task string) *control.Error {
 	return control.Errorf(control.CodeNoCommonSnapshot, "two shares have been called %s, and its new subvolume could continue either.", share).
 		Fact("nothing is copied or pruned until you decide").
-		Hint(shell.Command("sudo btrmesh task run %s --full  # if it continues the share of this task", task))
+		Hint(shell.Command("sudo btrmesh task run %s --full  # if it continues the share of this task", task)).
+		Hint(shell.Command("sudo btrmesh task archive %s  # if it does not", task))
 }

@@ -168,12 +168,3 @@ func Schedule(field, text string) (string, error) {
 	}
 	return expression, nil
 }
-
-// Moment parses the name of a snapshot or a time; see [parse.Moment].
-func Moment(text string, now time.Time) (time.Time, error) {
-	at, err := parse.Moment(text, now)
-	if err != nil {
-		return at, Invalid("the time", text, err.Error())
-	}
-	return at, nil
-}

@@ -243,7 +243,14 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 	if err != nil {
 		return err
 	}
-	work := a.svc.Recovery.Handover(recovery.HandoverRequest{Target: target, Shares: shares})
+	asked := recovery.HandoverRequest{Target: target, Shares: shares}
+	if req.ForGood {
+		leave := a.svc.Recovery.Leave(asked)
+		return a.doShareWork(ctx, leave, control.KindLeave, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) {
+			o.Peer = target.Name
+		})
+	}
+	work := a.svc.Recovery.Handover(asked)
 	return a.doShareWork(ctx, work, control.KindHandover, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
 		o.Peer = target.Name
 		if o.Error != nil {

@@ -31,6 +31,8 @@ type HandOverShares struct {
 	Shares []string `json:"shares,omitempty"`
 	All    bool     `json:"all,omitempty"` // instead of Shares: those that came from To in a failover, or else all that go there
 	To     string   `json:"to"`
+	// ForGood ends a failover to To instead: the old shares become read-only, their tasks stop, and nothing is sent.
+	ForGood bool `json:"for_good,omitempty"`
 	Dry
 }
 
@@ -40,7 +42,8 @@ const (
 	KindHandover = "handover"
 	KindFailover = "failover"
 	KindFailback = "failback"
-	KindUndo     = "undo" // of a failover
+	KindUndo     = "undo"  // of a failover
+	KindLeave    = "leave" // see HandOverShares.ForGood
 )
 
 // ShareOperation is the progress of a rollback, handover, failover or failback. The last item of its stream has

@@ -279,7 +279,8 @@ var table = []row{
 		"and task {homeward} replicates it back.\n" +
 		"to use the share on {source} again, hand it over and fail back\n" +
 		"hint: on {target}: sudo btrmesh handover {share} --to {source}\n" +
-		"hint: on {source}: sudo btrmesh failback {share} --from {target}"},
+		"hint: on {source}: sudo btrmesh failback {share} --from {target}\n" +
+		"hint: or, if it was only a test, on {target}: sudo btrmesh failover {share} --from {source} --undo"},
 	{CodeReplicaPromoted, ExitConflict, "{replica} was promoted on {target} on {since}; runs from {source} are refused.\n" +
 		"reverse the replication to keep the changes made on {target}\n" +
 		"to discard those changes and resume this task instead, delete the promoted share on {target}\n" +

@@ -61,7 +61,7 @@ func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry 
 
 func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string {
 	switch {
-	case o.Kind == control.KindHandover:
+	case o.Kind == control.KindHandover, o.Kind == control.KindLeave:
 		return " was already handed over to " + o.Peer + "."
 	case o.Kind == control.KindUndo:
 		return " no longer stands in for " + o.Peer + "."
@@ -83,6 +83,9 @@ func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, shar
 	case o.Kind == control.KindUndo:
 		return "leave " + share + " to " + o.Peer + Prefixed(", and keep it here, read-only, at ", c.Path),
 			share + " belongs to " + o.Peer + " again" + Prefixed(", and stays here, read-only, at ", c.Path)
+	case o.Kind == control.KindLeave:
+		return "leave " + share + " to " + o.Peer + ", make it read-only here, and stop all of its tasks",
+			share + " stays on " + o.Peer + ". The old share here is read-only, and all of its tasks have stopped"
 	case o.Kind == control.KindHandover && c.Snapshot == "":
 		return "make " + share + " read-only and hand it over to " + o.Peer, share + " is read-only here now"
 	case o.Kind == control.KindHandover:

@@ -118,6 +118,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"rollback":        (*Server).rollBack,
 	"failover":        (*Server).failOver,
 	"undo-failover":   (*Server).undoFailover,
+	"leave-shares":    (*Server).leaveShares,
 	"failback":        (*Server).failBack,
 	"handover-shares": (*Server).handOverShares,
 }

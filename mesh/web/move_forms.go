@@ -235,15 +235,25 @@ func (s *Server) failBack(r *http.Request) (*form, error) {
 }
 
 func (s *Server) handOverShares(r *http.Request) (*form, error) {
-	var req control.HandOverShares
+	return s.handoverForm(r, &form{
+		Title: "Hand shares over?", Button: "Hand over",
+		Intro: []string{"This is the first step of a planned failover or a failback. It makes sure that no change is lost."},
+	}, move{title: "Handing over", notice: "The handover is complete."}, control.HandOverShares{})
+}
+
+func (s *Server) leaveShares(r *http.Request) (*form, error) {
+	return s.handoverForm(r, &form{
+		Title: "Leave the shares there for good?", Button: "Leave for good",
+		Intro: []string{"This ends a failover without a failback. The shares on the other appliance stay in use."},
+	}, move{title: "Ending the failover", notice: "The failover has ended."}, control.HandOverShares{ForGood: true})
+}
+
+func (s *Server) handoverForm(r *http.Request, f *form, m move, req control.HandOverShares) (*form, error) {
 	to, err := s.otherEndField(r, "to", "To", &req.To)
 	if err != nil {
 		return nil, err
 	}
-	f := &form{
-		Title: "Hand shares over?", Button: "Hand over", Fields: []*field{to},
-		Intro: []string{"This is the first step of a planned failover or a failback. It makes sure that no change is lost."},
-	}
+	f.Fields = []*field{to}
 	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
 		asked := req
 		asked.Shares = shares
@@ -251,5 +261,5 @@ func (s *Server) handOverShares(r *http.Request) (*form, error) {
 		asked.Dry = dry
 		return s.API.HandOverShares(ctx, asked, send)
 	}
-	return s.shareForm(f, move{title: "Handing over", notice: "The handover is complete."}, selectionOf(r.Form), work), nil
+	return s.shareForm(f, m, selectionOf(r.Form), work), nil
 }

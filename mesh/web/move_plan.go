@@ -102,6 +102,11 @@ func (p movePlan) changes() []string {
 			"The shares become read-only on " + p.self + ", and their last changes go to " + p.Peer + ".",
 			"Nobody can write to them until you take them over on " + p.Peer + ".",
 		}
+	case control.KindLeave:
+		return []string{
+			"The old shares on " + p.self + " become read-only, and all of their tasks stop, including those to vaults.",
+			"Changes that never reached " + p.Peer + " are pinned here. They are not sent.",
+		}
 	case control.KindUndo:
 		return []string{
 			"The shares become read-only on " + p.self + ", and " + p.Peer + " copies its own shares here again.",
@@ -176,7 +181,7 @@ func (p movePlan) kept() (list []string) {
 	if p.Kind == control.KindFailover || p.Kind == control.KindFailback {
 		list = append(list, "Whatever is on "+p.Peer+".")
 	}
-	if p.Kind == control.KindHandover || p.Kind == control.KindUndo {
+	if p.Kind == control.KindHandover || p.Kind == control.KindUndo || p.Kind == control.KindLeave {
 		return append(list, "All files and restore points.")
 	}
 	return append(list, "All other restore points.")
@@ -188,6 +193,8 @@ func (p movePlan) undo() string {
 		return "Choose Take back on the overview, as long as " + p.Peer + " has not taken the shares over."
 	case control.KindFailover:
 		return "Hand the shares over to " + p.Peer + " once it works, and fail back there."
+	case control.KindLeave:
+		return "Hand the shares over on " + p.Peer + ", and fail back here."
 	case control.KindUndo:
 		return "Fail over again. That pins the shares as they are here, and gives them the newest state from " + p.Peer + "."
 	case control.KindFailback:
@@ -223,7 +230,7 @@ func (p movePlan) result(c control.ShareChange) string {
 		return c.Share + " needed no change."
 	case p.Kind == control.KindUndo:
 		return c.Share + " belongs to " + p.Peer + " again."
-	case p.Kind == control.KindHandover:
+	case p.Kind == control.KindHandover, p.Kind == control.KindLeave:
 		return c.Share + " is read-only here."
 	case p.Kind == control.KindRollback:
 		return c.Share + " is as it was " + p.When(c.TakenAt) + "."

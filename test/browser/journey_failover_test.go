@@ -52,3 +52,37 @@ func TestJourney_FailOverAndBack(t *testing.T) {
 	page.screenshot("failed-back")
 	a.wantFile(t, "home/kids/essay", "finished at home")
 }
+
+//test:full
+func TestJourney_EndAFailoverWithoutAFailback(t *testing.T) {
+	a, b := paired(t)
+	a.share(t, "home")
+	a.write(t, "home/essay", "first draft")
+	a.protectAll(t)
+	page := openBrowser(t, a)
+	source := page.at
+	page.logIn(b)
+	standIn := page.at
+	failOver := func() {
+		page.do(chromedp.Navigate(standIn + "/?do=failover&from=nas-a"))
+		page.press("Fail over")
+		page.waitForText("The failover is complete")
+		page.do(chromedp.Navigate(source))
+	}
+
+	failOver()
+	page.click("Undo failover… on nas-b")
+	page.checkLayout("undo-failover")
+	page.press("Undo failover")
+	page.waitForText("The failover was undone")
+	a.write(t, "home/essay", "second draft")
+	a.run(t, "sync")
+
+	a.run(t, "pool", "allow", "tank", "nas-b")
+	failOver()
+	page.click("Leave for good…")
+	page.checkLayout("leave-for-good")
+	page.press("Leave for good")
+	page.waitForText("The failover has ended")
+	b.wantFile(t, "home/essay", "second draft")
+}

@@ -53,7 +53,16 @@ func (d *drill) stayOnStandIn() {
 	d.failOver()
 	d.switchOn(d.source)
 	d.do(d.source, "pool", "allow", "tank", d.target().name)
-	d.do(d.target(), "protect", "--to", d.source.name)
+	protect := []string{"protect", "--to", d.source.name}
+	for _, s := range d.subvolumes {
+		if s.excluded {
+			protect = append(protect, "--exclude", s.name())
+			d.system("cp", "-aT", d.source.path(s.name()), d.target().path(s.name()))
+		}
+	}
+	d.do(d.target(), protect...)
+	d.do(d.target(), "sync")
+	d.do(d.source, "handover", "--all", "--to", d.target().name, "--for-good")
 	d.places = []*place{{kind: targetPool, host: d.source, disk: d.source.tank}}
 	d.source = d.live
 }

@@ -176,6 +176,7 @@ func (d *drill) recoverVaults() {
 	for _, p := range d.placesOf(usbVault) {
 		d.attach(p)
 		d.do(d.source, "recover", "--from", vaultIn(p.disk.dir))
+		d.pastePrintedRestores() // while the disk is plugged in
 		d.sync()
 	}
 }

@@ -83,3 +83,28 @@ func TestExclusions_RestoreNamesThePartOfAnUnreachablePlace(t *testing.T) {
 		meshtest.WantError(a.T, a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}), control.CodePartMissing, "raw")
 	})
 }
+
+func TestFailback_KeepsAnExclusionOnTheSuccessor(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		a.NewShare("photos", map[string]string{"one": "good"})
+		a.NewShare("photos/raw", nil)
+		a.MustProtect(control.SetPolicy{})
+		time.Sleep(settling)
+		a.MustProtect(control.SetPolicy{Exclude: []string{"photos/raw"}})
+		time.Sleep(settling)
+		a.Halt()
+		time.Sleep(time.Minute)
+		b.Succeeds(b.TryFailover(a))
+		b.Write("photos/raw", map[string]string{"work": "done"})
+		b.Admit(successor)
+		b.Replace(a.Name, successor)
+		b.HandOverAll(successor)
+		successor.Succeeds(successor.TryFailback(b))
+		time.Sleep(settling)
+		successor.WantFile("photos/raw", "work", "done")
+		successor.WantTasks("photos-nas-b")
+		successor.WantCondition("share.no_copy", false)
+	})
+}

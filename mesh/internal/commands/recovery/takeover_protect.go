@@ -58,6 +58,7 @@ func (t *takingOver) inheritTasks(ctx context.Context) error {
 		}
 	}
 	r := &recovering{Service: t.Service, plan: p, operation: t.progress.o}
+	r.notices = seq.Filter(p.notices, func(n Notice) bool { return n.Kind == OtherVault })
 	err = r.run(ctx)
 	t.result.Notices = append(t.result.Notices, r.notices...)
 	return err
@@ -106,6 +107,9 @@ func (t *takingOver) protect(ctx context.Context, r inventory.Replica, change *C
 	var back []state.Task
 	if isMember {
 		err := t.reverse(ctx, r, source, func(reversal Reversal) error {
+			if isExcluded, err := t.isExcluded(r, reversal.Ends); isExcluded || err != nil {
+				return err
+			}
 			added, err := t.sendBack(ctx, reversal)
 			if err == nil {
 				back = append(back, added)
@@ -125,6 +129,19 @@ func (t *takingOver) protect(ctx context.Context, r inventory.Replica, change *C
 		}
 	}
 	return back, nil
+}
+
+// isExcluded reports whether the policy that sends the share of root to the source leaves out one of its parts.
+func (t *takingOver) isExcluded(root inventory.Replica, part tasks.Ends) (bool, error) {
+	outer, found, err := t.taskTo(tasks.Ends{Origin: root.Promoted.UUID}, t.req.Source.ID)
+	if err != nil || !found {
+		return false, err
+	}
+	policies, err := state.Read(t.Store, (*state.Tx).Policies)
+	if err != nil {
+		return false, fmt.Errorf("read policies: %w", err)
+	}
+	return inventory.Report{Policies: policies}.LeavesOut(t.Inventory.Task(outer), part.Share.Name), nil
 }
 
 // reread returns a replica as it is after its promotion.

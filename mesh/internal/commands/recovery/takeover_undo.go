@@ -135,8 +135,7 @@ func (svc *Service) originalOf(s standIn, report inventory.Report) (inventory.Ta
 		if s.replica != nil {
 			isSame = t.Route() == s.replica.Route()
 		}
-		exists := !t.IsGone() && t.Drift != inventory.Unreadable && (t.Phase != task.Archived || t.ShareExists)
-		if t.Target == svc.Me && isSame && exists {
+		if t.Target == svc.Me && isSame && t.CanResume() {
 			return t, true
 		}
 	}
@@ -149,7 +148,7 @@ func (svc *Service) undoTree(
 ) error {
 	root := tree[0]
 	if _, exists := svc.originalOf(root, report); !exists {
-		return control.Errorf(control.CodeShareNotFound, "%s does not have %s, so it would be live nowhere.", home.Name, root.name).
+		return control.Errorf(control.CodeShareNotFound, "%s has lost or given up %s, so it would be live nowhere.", home.Name, root.name).
 			Hint(shell.Command("to move it there: sudo btrmesh handover %s --to %s", root.name, home.Name))
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, root.pool.UUID, root.pool.Name)
@@ -159,7 +158,7 @@ func (svc *Service) undoTree(
 	defer leave()
 	live := make([]btrfs.Share, len(tree))
 	for i, s := range tree {
-		if live[i], err = svc.idleSubvolume(ctx, pool, s); err != nil {
+		if live[i], err = idleSubvolume(ctx, pool, s.subvolume, s.task); err != nil {
 			return err
 		}
 	}
@@ -187,17 +186,18 @@ func (svc *Service) undoTree(
 	return nil
 }
 
-// idleSubvolume returns the subvolume of s, or zero if that is gone. It fails if the subvolume cannot be made read-only now.
-func (svc *Service) idleSubvolume(ctx context.Context, pool *pools.Pool, s standIn) (btrfs.Share, error) {
-	if s.task.Drift == inventory.Reverting || s.task.Drift == inventory.RolledBack {
-		return btrfs.Share{}, control.Errorf(control.CodeShareInUse, "%s is being restored.", s.name).Hint("sudo btrmesh sync")
+// idleSubvolume returns a subvolume, or zero if it is gone. It fails if the subvolume cannot be made read-only now. t is
+// one of its tasks, or zero.
+func idleSubvolume(ctx context.Context, pool *pools.Pool, uuid btrfs.UUID, t inventory.Task) (btrfs.Share, error) {
+	if t.Drift == inventory.Reverting || t.Drift == inventory.RolledBack {
+		return btrfs.Share{}, control.Errorf(control.CodeShareInUse, "%s is being restored.", t.ShareName).Hint("sudo btrmesh sync")
 	}
-	live, err := pool.ShareByUUID(ctx, s.subvolume)
+	live, err := pool.ShareByUUID(ctx, uuid)
 	if errors.Is(err, fs.ErrNotExist) {
 		return btrfs.Share{}, nil
 	}
 	if err != nil {
-		return btrfs.Share{}, fmt.Errorf("find %s: %w", s.name, err)
+		return btrfs.Share{}, fmt.Errorf("find subvolume %s: %w", uuid, err)
 	}
 	err = pool.CheckIdle(ctx, live)
 	if busy, isBusy := errors.AsType[*btrfs.InUseError](err); isBusy {
@@ -207,13 +207,14 @@ func (svc *Service) idleSubvolume(ctx context.Context, pool *pools.Pool, s stand
 }
 
 func (svc *Service) standDown(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Share) error {
-	exists := !live.UUID.IsZero()
-	if exists {
+	var home certs.ID
+	if !live.UUID.IsZero() {
+		home = s.task.Target
 		if err := pool.Freeze(ctx, live); err != nil {
 			return err
 		}
 	}
-	if err := svc.Tasks.StandDown(s.subvolume, exists); err != nil {
+	if err := svc.Tasks.StandDown(s.subvolume, home); err != nil {
 		return err
 	}
 	if s.replica == nil {

@@ -168,7 +168,7 @@ func (svc *Service) catchUp(ctx context.Context, members []state.Task, watch fun
 func (svc *Service) awaitRun(ctx context.Context, r RunRequest, watch func(name string, run uint64) error) error {
 	number := r.Run
 	return operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
-		run, err := svc.outcome(r.Task, number)
+		run, err := svc.runOrLaterFailure(r.Task, number)
 		if err != nil {
 			return false, err
 		}
@@ -185,22 +185,6 @@ func (svc *Service) awaitRun(ctx context.Context, r RunRequest, watch func(name 
 			return false, &RunError{run}
 		}
 		return false, svc.checkMayStillRun(ctx, r.Task)
-	})
-}
-
-// outcome returns the record of a run, which is zero before it begins. If the target's answer was lost,
-// the next run asks for it, so a failure of that one stands in.
-func (svc *Service) outcome(name string, number uint64) (state.Run, error) {
-	return state.Read(svc.Store, func(tx *state.Tx) (state.Run, error) {
-		run, _, err := tx.Run(state.Send, svc.Me, name, number)
-		if err != nil || run.State.Final() {
-			return run, err
-		}
-		next, _, err := tx.Run(state.Send, svc.Me, name, number+1)
-		if err != nil || next.State == state.Failed {
-			return next, err
-		}
-		return run, nil
 	})
 }
 

@@ -83,9 +83,9 @@ func (svc *Service) SetHome(name string, home certs.ID) error {
 	return err
 }
 
-// StandDown stops the tasks of a subvolume that no longer stands in for its home. If the subvolume exists, the task to
-// its home is only disabled, so that the next failover can resume it.
-func (svc *Service) StandDown(subvolume btrfs.UUID, exists bool) error {
+// StandDown stops the tasks of a subvolume that is no longer in use. A task to heir, which has the share now, is only
+// disabled, so that the next takeover can resume it. heir is zero if the subvolume is gone.
+func (svc *Service) StandDown(subvolume btrfs.UUID, heir certs.ID) error {
 	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
 		return err
@@ -94,12 +94,10 @@ func (svc *Service) StandDown(subvolume btrfs.UUID, exists bool) error {
 		for i := range all {
 			t := &all[i]
 			stop := lifecycle.Archive
-			if exists && t.Target == table.Of(*t).Home {
+			if !heir.IsZero() && t.Target == heir {
 				stop = lifecycle.Disable
 			}
-			if t.Phase.InHandover() {
-				lifecycle.Record(t, lifecycle.TakeBack, svc.Now())
-			}
+			lifecycle.Record(t, lifecycle.StoodDown, svc.Now())
 			if _, err := svc.command(tx, t, stop); err != nil {
 				return err
 			}

@@ -87,3 +87,14 @@ func LiveTwin(inv *inventory.Inventory, t inventory.Task) (inventory.Task, bool)
 	}
 	return inventory.Task{}, false
 }
+
+// IsTakenOver reports whether the target of t has made its replica live, and still uses that share.
+func IsTakenOver(inv *inventory.Inventory, t inventory.Task) bool {
+	replica, _ := inv.Copy(t.Route())
+	if replica.State != inventory.Promoted {
+		return false
+	}
+	return !slices.ContainsFunc(inv.TasksOf(t.Target), func(twin inventory.Task) bool {
+		return twin.Share.Subvolume == replica.Promotion.Subvolume && twin.Role != shares.Live
+	})
+}

@@ -130,7 +130,23 @@ var byOwner = map[string]move{
 	"undo": func(p *pair, i int) bool {
 		p[i].step(shares.StandDown)
 		p[i].promoted = false
-		return i == 1 && p[0].exists
+		return i == 1 && p[0].exists && p[0].role != shares.Copy
+	},
+	"leave for good": func(p *pair, i int) bool {
+		isPossible := p[i].exists && p[i].hasReplica && IsTakenOver(p.inventory(), p.task(i))
+		p[i].step(shares.StandDown)
+		return isPossible
+	},
+	"replace the other": func(p *pair, i int) bool {
+		isPossible := p[1-i].lost && (i == 1 || p[i].isLive()) // only the tasks of a stand-in pass to a successor
+		p[1-i] = side{}
+		return isPossible
+	},
+	"recover": func(p *pair, i int) bool {
+		isPossible := p[i].role == "" && p[1-i].hasReplica && !p[1-i].promoted
+		p[i].role = shares.Live
+		p[i].exists = true
+		return isPossible
 	},
 	"restore": func(p *pair, i int) bool {
 		isPossible := !p[i].exists && p[i].role == shares.Live && p[1-i].hasReplica

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/nesting"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -68,7 +69,7 @@ func subjects(inv *inventory.Inventory) []Protection {
 		switch {
 		case c.State == inventory.Promoted:
 			id, known := promotedShare(tasks, c)
-			if !known || hasRunningTask[id.Subvolume] {
+			if hasRunningTask[id.Subvolume] || (!known && !isExcludedPart(inv, c)) {
 				p := set.add(id, c.PoolName, c.Promotion.Name)
 				p.PromotedFrom, p.Rivals = &c, promotions
 			}
@@ -114,5 +115,14 @@ func promotedShare(tasks []inventory.Task, c inventory.Copy) (inventory.ShareID,
 	}
 	return id, slices.ContainsFunc(tasks, func(t inventory.Task) bool {
 		return t.Share.Appliance == id.Appliance && slices.Contains(t.Former, id.Subvolume)
+	})
+}
+
+// isExcludedPart reports whether c was promoted to a part that the policy of the share around it leaves out.
+func isExcludedPart(inv *inventory.Inventory, c inventory.Copy) bool {
+	holder, _ := inv.Member(c.ID.Holder)
+	return slices.ContainsFunc(holder.Tasks, func(outer inventory.Task) bool {
+		isAround := outer.Pool == c.ID.Pool && nesting.Contains(outer.ShareName, c.Promotion.Name)
+		return isAround && outer.Phase.Runs() && holder.LeavesOut(outer, c.Promotion.Name)
 	})
 }

@@ -40,6 +40,7 @@ const (
 	Promoted       // the target refused the run because the replica was promoted
 	Superseded     // the target replicates the share back, or no longer awaits the restore
 	Reclaimed      // a failback has taken the share back from the promoted replica
+	StoodDown      // a failover has ended, and the share is in use elsewhere
 )
 
 // Errors for commands that the phase or kind does not allow.
@@ -106,6 +107,10 @@ func Transition(kind Kind, from task.Phase, event Event) (task.Phase, error) {
 	case Reclaimed:
 		if from == task.TargetPromoted {
 			return task.Active, nil
+		}
+	case StoodDown:
+		if from != task.Archived {
+			return task.Disabled, nil
 		}
 	case Promoted:
 		if from == task.Active {

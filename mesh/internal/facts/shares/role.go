@@ -34,7 +34,7 @@ const (
 	Supersede       // a target has refused a run, because the share is live there
 	Resume          // a failback, or the end of the failover that superseded it
 	GiveUp          // the owner stops the task to the appliance that has the share now
-	StandDown       // the owner undoes a failover
+	StandDown       // the owner ends a failover in favour of the other appliance
 	Delete          // the owner stops the last task of a share that is gone
 	Protect         // the owner adds or enables a task
 )

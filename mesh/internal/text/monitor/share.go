@@ -105,6 +105,9 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 			c := svc.View.ShareCondition(p)
 			c.CanWait = p.Severity != health.Critical
 			c.Scope = svc.shareScope(list[:causes], inv, p)
+			if p.Status == health.Diverged {
+				c.Scope.CommonHints = append([]string{"btrmesh status --check  # shows how to list the changed files"}, c.Hints[1:]...)
+			}
 			unsafe = append(unsafe, unsafeShare{p, len(list)})
 			list = append(list, c)
 			continue

@@ -68,6 +68,7 @@ func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.
 		"to fail back, first " + svc.View.On(standIn, handover),
 		"then: " + failback,
 		"or, to keep using the shares here, " + svc.View.On(standIn, undo),
+		"or, to leave them there: sudo btrmesh handover " + shares + shell.Command(" --to %s --for-good", svc.Peers.NameOf(standIn)),
 	}
 }
 

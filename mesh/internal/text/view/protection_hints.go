@@ -64,9 +64,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case health.Displaced:
 		return on(source, addTask(displacedBy(p)))
 	case health.Diverged:
-		return on(source,
-			shell.Command("sudo btrmesh task conflicts %s", t.Name),
-			shell.Command("sudo btrmesh task disable %s --release  # once you have saved the changes", t.Name))
+		return on(source, svc.divergedHints(t)...)
 	case health.Undecided:
 		return on(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:
@@ -79,6 +77,21 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		return []string{"btrmesh pool list --all"}
 	default:
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
+	}
+}
+
+// divergedHints returns the commands for a share that has changed since the target of t took it over.
+func (svc *Service) divergedHints(t inventory.Task) []string {
+	conflicts := shell.Command("sudo btrmesh task conflicts %s", t.Name)
+	standIn := svc.Peers.NameOf(t.Target)
+	isOpen := t.Role == shares.Superseded && !t.ID.IsZero() && t.Target != t.Share.Appliance
+	switch {
+	case isOpen && !svc.Members.Has(t.Target):
+		return []string{conflicts, shell.Command("sudo btrmesh failback --all --from %s  # pins these changes first", standIn)}
+	case isOpen && health.IsTakenOver(svc.Inventory.Current(), t):
+		return []string{conflicts, shell.Command("sudo btrmesh handover --all --to %s --for-good  # unless you fail back or undo", standIn)}
+	default:
+		return []string{conflicts, shell.Command("sudo btrmesh task disable %s --release  # once you have saved the changes", t.Name)}
 	}
 }
 
@@ -101,7 +114,10 @@ func (svc *Service) undoHints(tasks ...inventory.Task) []string {
 		if isLast {
 			which = "--all"
 		}
-		if root.IsGone() && (t.Target == svc.Me || svc.Peers.Get(t.Target).Online) {
+		isAtHome := slices.ContainsFunc(svc.Inventory.ReportOf(t.Target).Tasks, func(original inventory.Task) bool {
+			return original.CanResume() && original.Target == t.Share.Appliance && (original.ID == root.ID || original.ShareName == root.ShareName)
+		})
+		if root.IsGone() && isAtHome && (t.Target == svc.Me || svc.Peers.Get(t.Target).Online) {
 			undo := "sudo btrmesh failover " + which + shell.Command(" --from %s --undo", svc.Peers.NameOf(t.Target))
 			return []string{svc.On(t.Share.Appliance, undo+"  # if you deleted it to end the failover")}
 		}

@@ -38,6 +38,7 @@ var routes = []route{
 	{"rollback --undo", "Undo rollback…", "/?do=rollback&state=undo&shares={*}"},
 	{"rollback --resume", "Finish the rollback…", "/?do=rollback&state=resume&shares={*}"},
 	{"rollback --to", "Roll back to it…", "/?do=rollback&state=time&to={to}&shares={*}"},
+	{"handover --for-good", "Leave for good…", "/?do=leave-shares&to={to}&shares={*}"},
 	{"handover", "Hand over…", "/?do=handover-shares&to={to}&shares={*}"},
 	{"failover --undo", "Undo failover…", "/?do=undo-failover&from={from}&shares={*}"},
 	{"failover", "Fail over…", "/?do=failover&from={from}&shares={*}" + tolerance},

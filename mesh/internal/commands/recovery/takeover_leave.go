@@ -1,0 +1,190 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Leave returns the work of ending a failover for good, on the appliance that had the shares first. They become
+// read-only and their tasks stop. No shares mean all that the target has taken over.
+func (svc *Service) Leave(req HandoverRequest) ShareWork {
+	job := newJob("leave", namesOf(req.Shares), req.Target.ID)
+	return ShareWork{svc: svc, job: job, do: func(ctx context.Context, p progress, dry bool) (Changes, error) {
+		done, err := svc.takeTurn(ctx, p, dry)
+		if err != nil {
+			return Changes{}, err
+		}
+		defer done()
+		p.step("asking %s", req.Target.Name)
+		trees, err := svc.selectTakenOver(ctx, req)
+		if err != nil {
+			return Changes{}, err
+		}
+		var result Changes
+		for _, tree := range trees {
+			p.step("%s: ending the failover", tree[0].ShareName)
+			change := Change{Share: tree[0].ShareName, Pool: tree[0].PoolName, Nested: len(tree) - 1}
+			change.Err = svc.leaveTree(ctx, tree, &change, dry)
+			result.Shares = append(result.Shares, change)
+		}
+		return result, result.failure()
+	}}
+}
+
+// selectTakenOver returns the tasks to the target of the requested shares, each followed by those of its parts.
+func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([][]inventory.Task, error) {
+	for _, id := range []certs.ID{svc.Me, req.Target.ID} {
+		if _, err := svc.Inventory.Ask(ctx, id); err != nil {
+			return nil, svc.Contact.Explainer(id, state.Task{}).Explain(err)
+		}
+	}
+	inv := svc.Inventory.Current()
+	byName := map[string]inventory.Task{}
+	for _, t := range inv.TasksOf(svc.Me) {
+		name := t.PoolName + ":" + t.ShareName
+		_, hasTask := byName[name]
+		isSent := t.Target == req.Target.ID && t.Kind.OfShare() && t.Phase != task.Archived
+		if isSent && !t.IsGone() && (!hasTask || health.IsTakenOver(inv, t)) {
+			byName[name] = t
+		}
+	}
+	var roots []string
+	var trees [][]inventory.Task
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		t := byName[name]
+		isRequested := len(req.Shares) == 0 || slices.Contains(req.Shares, Target{t.Pool, t.PoolName, t.ShareName})
+		if i := slices.IndexFunc(roots, func(root string) bool { return nesting.Contains(root, name) }); i >= 0 {
+			trees[i] = append(trees[i], t)
+		} else if isRequested && health.IsTakenOver(inv, t) {
+			roots = append(roots, name)
+			trees = append(trees, []inventory.Task{t})
+		}
+	}
+	for _, share := range req.Shares {
+		if !slices.ContainsFunc(roots, func(root string) bool { return nesting.Contains(root, share.PoolName+":"+share.Share) }) {
+			return nil, errNotTakenOver(req.Target.Name, share.Share)
+		}
+	}
+	if len(trees) == 0 {
+		return nil, errNotTakenOver(req.Target.Name, "any share")
+	}
+	return trees, nil
+}
+
+func errNotTakenOver(target, share string) error {
+	return control.Errorf(control.CodeShareNotFound, "%s has not taken over %s.", target, share).
+		Fact("--for-good follows a failover").Hint("btrmesh status")
+}
+
+// leaveTree stops the tasks last, so that status warns until a repeated command has completed an interrupted one.
+func (svc *Service) leaveTree(ctx context.Context, tree []inventory.Task, change *Change, dry bool) error {
+	if err := svc.checkStandInHasCopy(tree[0]); err != nil {
+		return err
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, tree[0].Pool, tree[0].PoolName)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	members := make([]source.Subvolume, len(tree))
+	for i, t := range tree {
+		members[i].Task, err = state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(t.Name) })
+		if err != nil {
+			return err
+		}
+		if members[i].Share, err = idleSubvolume(ctx, pool, t.Share.Subvolume, t); err != nil {
+			return err
+		}
+	}
+	change.Path = members[0].Share.Path
+	change.Unchanged = tree[0].HasStoodDown() && members[0].Share.ReadOnly
+	if !dry {
+		for _, m := range members {
+			if err := pool.Freeze(ctx, m.Share); err != nil {
+				return fmt.Errorf("make %s read-only: %w", m.Share.Name, err)
+			}
+		}
+	}
+	if !change.Unchanged && svc.mayHaveUnsentWork(ctx, members) {
+		if dry {
+			change.Notices = []Notice{{Kind: UnsentWorkLeft, Appliance: svc.Peers.NameOf(tree[0].Target)}}
+		} else if err := svc.pinUnsentWork(ctx, pool, members); err != nil {
+			return fmt.Errorf("pin the unsent changes: %w", err)
+		}
+	}
+	left, err := svc.leftBehind(ctx, pool, members)
+	change.Notices = append(change.Notices, left...)
+	if err != nil || dry {
+		return err
+	}
+	for _, t := range slices.Backward(tree) {
+		if err := svc.Tasks.StandDown(t.Share.Subvolume, t.Target); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkStandInHasCopy fails if the share that took over from that of t has no copy, so that its loss would leave no live one.
+func (svc *Service) checkStandInHasCopy(t inventory.Task) error {
+	inv := svc.Inventory.Current()
+	replica, _ := inv.Copy(t.Route())
+	if slices.ContainsFunc(inv.CopiesOf(replica.Promotion.Subvolume), func(c inventory.Copy) bool { return c.State == inventory.Intact }) {
+		return nil
+	}
+	standIn := svc.Peers.NameOf(t.Target)
+	return control.Errorf(control.CodeReplicaNotFound, "%s on %s has no copy yet.", t.ShareName, standIn).
+		Hint(shell.Command("sudo btrmesh pool allow %s %s", t.PoolName, standIn)).Hint(shell.Command("on %s: sudo btrmesh sync", standIn))
+}
+
+func (svc *Service) mayHaveUnsentWork(ctx context.Context, members []source.Subvolume) bool {
+	return slices.ContainsFunc(members, func(m source.Subvolume) bool {
+		conflicts, err := svc.Tasks.Conflicts(ctx, m.Task)
+		return err != nil || conflicts.Count > 0 // there may be no base to compare with
+	})
+}
+
+func (svc *Service) pinUnsentWork(ctx context.Context, pool *pools.Pool, members []source.Subvolume) error {
+	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + "end of the failover", CreatedAt: svc.Now()}
+	return svc.Source.Save(ctx, pool, members, func(taken []btrfs.Snapshot) error { return svc.pinAll(pool, taken, pin) })
+}
+
+// leftBehind names the data of a share that only this appliance may have: its saved states, and the parts that were not sent.
+func (svc *Service) leftBehind(ctx context.Context, pool *pools.Pool, members []source.Subvolume) ([]Notice, error) {
+	root := members[0]
+	standIn := svc.Peers.NameOf(root.Task.Target)
+	taken, err := svc.Catalog.In(pool).TakenOf(ctx, root.Share.UUID)
+	if err != nil {
+		return nil, fmt.Errorf("list the snapshots of %s: %w", root.Share.Name, err)
+	}
+	var notices []Notice
+	for _, e := range slices.Backward(taken) {
+		if slices.ContainsFunc(e.Pins, model.Pin.SavesState) {
+			notices = append(notices, Notice{Kind: UnsentWorkLeft, Task: root.Task.Name, Snapshot: e.Name, Appliance: standIn})
+		}
+	}
+	unsent := seq.Filter(root.Share.Nested, func(rel string) bool {
+		return !slices.ContainsFunc(members, func(m source.Subvolume) bool { return m.Share.Name == path.Join(root.Share.Name, rel) })
+	})
+	if len(unsent) > 0 {
+		notices = append(notices, Notice{Kind: UnsentPartsLeft, Names: unsent, Appliance: standIn})
+	}
+	return notices, nil
+}
