@@ -123,3 +123,23 @@ func TestRelay_FullRunReplacesCopyThatWasMadeWritable(t *testing.T) {
 		c.WantFile(c.NewestPath(replica), "one", "later")
 	})
 }
+
+func TestRelay_FromASecondPoolWorksBesideADirectTask(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		a.Halt()
+		a.USB = meshtest.NewVolume(f.NewFake("usb"))
+		a.Start()
+		meshtest.PairNodes(a, b)
+		meshtest.SmallShare(a)
+		a.AddWith(control.AddTask{Share: "photos", To: a.Name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		a.Add("photos", b, 60)
+		a.WantSynced()
+		a.Add("photos@nas-a", b, 60)
+		a.Write("photos", map[string]string{"new": "work"})
+		time.Sleep(5 * time.Minute)
+		b.WantFile(b.NewestPath("photos@nas-a"), "new", "work")
+		b.WantFile(b.NewestPath("photos@nas-a@nas-a"), "new", "work")
+		a.WantQuiet()
+	})
+}

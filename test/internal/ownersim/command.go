@@ -26,6 +26,7 @@ type command struct {
 
 	as, to, pool, snapshot, schedule           string
 	full, release, deep, lost, all, undo, keep bool
+	forGood                                    bool
 	recursive, allowMissing, skipDamaged, wait bool
 	from, keyFile                              string
 	readData                                   bool
@@ -86,7 +87,7 @@ func (c *command) flags() *flag.FlagSet {
 		"full": &c.full, "release": &c.release, "deep": &c.deep, "lost": &c.lost, "all": &c.all, "undo": &c.undo,
 		"keep-tasks": &c.keep, "recursive": &c.recursive, "allow-missing": &c.allowMissing, "skip-damaged": &c.skipDamaged,
 		"wait": &c.wait, "before-alarm": &c.beforeAlarm, "resume": &c.resume, "yes": &c.yes,
-		"all-members": &c.allMembers, "read-data": &c.readData,
+		"all-members": &c.allMembers, "read-data": &c.readData, "for-good": &c.forGood,
 	} {
 		flags.BoolVar(value, name, false, "")
 	}

@@ -11,6 +11,7 @@ var (
 	failOverShares = operation{"failover", mishap, takeOverAnyhow("failover")}
 	failBackShares = operation{"failback", mishap, takeOverAnyhow("failback")}
 	undoFailover   = operation{"failover --undo", mishap, (*sim).undoFailoverAnyhow}
+	leaveForGood   = operation{"handover --for-good", mishap, (*sim).leaveAnyhow}
 	splitShares    = operation{"fail over while the source runs", incident, (*sim).failOverWithoutCause}
 	setGuard       = operation{"replica guard", harmless, (*sim).setGuard}
 
@@ -68,4 +69,5 @@ var inPlaceMishaps = [][]operation{
 	{write, failOverShares, write, failBackShares, paste},
 	{handOverShares, failOverShares, write, handOverShares, loseDatabase, failBackShares, update},
 	{failOverShares, update, undoFailover, paste, failBackShares},
+	{failOverShares, update, leaveForGood, paste, handOverShares, failBackShares},
 }

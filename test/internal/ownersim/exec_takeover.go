@@ -18,7 +18,7 @@ type takeover struct {
 // execHandOver expects every share that is reported as handed over to be read-only, with all of its parts.
 func (s *sim) execHandOver(ctx context.Context, c command) error {
 	clear(s.protected)
-	req := control.HandOverShares{Shares: c.shareNames(), All: c.all, To: c.to}
+	req := control.HandOverShares{Shares: c.shareNames(), All: c.all, To: c.to, ForGood: c.forGood}
 	for _, share := range s.disks.shares(c.on) { // a part without a task gets one
 		if s.disks.isNested(share) {
 			delete(s.private, share.UUID)

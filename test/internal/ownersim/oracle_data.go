@@ -159,11 +159,16 @@ func (s *sim) checkConsent(v volume) {
 	}
 }
 
-// checkSuccession checks that a newly created share continues the replica of another only on request.
+// checkSuccession checks that a newly created share continues the replica of another only on request. A policy
+// requests that for the parts of its shares, and the replica must then keep the earlier part.
 func (s *sim) checkSuccession(previous, head volume) {
 	share, exists := s.disks.find(s.shareOf(head))
 	unrelated := head.family != previous.family && head.family != 0 && previous.family != 0
 	isRequested := s.sentInFull[share.on] || s.overwritten[previous.family]
+	if exists && s.disks.isNested(share) && share.on.policy != nil {
+		_, isKept := s.disks.find(previous.UUID)
+		isRequested = isRequested || isKept
+	}
 	if exists && share.ParentUUID.IsZero() && unrelated && !isRequested {
 		s.fail("an unrelated share took over a replica: %s", head)
 	}

@@ -150,7 +150,10 @@ func (s *sim) addRelay() bool {
 	if !ok {
 		return false
 	}
-	to, ok := pick(s, filter(s.others(head.on), func(n *node) bool { return n.Name() != head.sender() }))
+	to, ok := pick(s, filter(s.others(head.on), func(n *node) bool { // an owner does not send a share twice from one appliance
+		sends := func(t control.Task) bool { return !t.Relay && t.Target == n.Name() && t.ShareUUID == s.shareOf(head) }
+		return n.Name() != head.sender() && !slices.ContainsFunc(s.listTasks(head.on), sends)
+	}))
 	if !ok {
 		return false
 	}

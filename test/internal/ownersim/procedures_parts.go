@@ -21,7 +21,10 @@ func (s *sim) createPart(name string, share volume) bool {
 		return false
 	}
 	s.pause()
-	if s.at.policy == nil {
+	hasRecoveredPolicy := slices.ContainsFunc(s.listTasks(s.at), func(t control.Task) bool {
+		return t.ShareUUID == share.UUID && t.Policy == policyName
+	})
+	if s.at.policy == nil && !hasRecoveredPolicy {
 		for _, home := range s.homesInPools(share) {
 			s.must(s.run(s.at, addTaskCommand(name, home.place)...))
 		}

@@ -238,3 +238,10 @@ func (s *sim) undoFailoverAnyhow() bool {
 	t, ok := s.pickTask()
 	return ok && s.tryTwice(s.at, "failover", s.anySelection(), "--from", t.Target, "--undo")
 }
+
+// leaveAnyhow has the target of the episode's share end its failover for good, if there was one.
+func (s *sim) leaveAnyhow() bool {
+	t, ok := s.pickTask()
+	home, isRunning := pick(s, filter(s.running(), func(n *node) bool { return n.Name() == t.Target && n != s.at }))
+	return ok && isRunning && s.tryTwice(home, "handover", s.anySelection(), "--to", s.at.Name(), "--for-good")
+}
