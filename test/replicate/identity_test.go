@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/receive"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
 )
@@ -25,42 +24,6 @@ func TestRun_SharesWithOneNameDoNotShareASnapshot(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		b.WantFile(b.NewestPath("photos@nas-a"), "owner", "old")
 		c.WantFile(c.NewestPath("photos@nas-a"), "owner", "new")
-	})
-}
-
-func TestRun_CloneOfAnotherShareDoesNotTakeOverTheTask(t *testing.T) {
-	meshtest.WithPair(t, 3600, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
-		time.Sleep(5 * time.Second)
-		a.NewShare("private", map[string]string{"one": "secret"})
-		private, err := a.Fake.Share(a.Ctx(), "private")
-		a.Check(err)
-		a.Check(a.Fake.RenameShare("photos", "archive"))
-		a.Check(a.Fake.Restore(a.Ctx(), receive.Received{UUID: private.UUID}, "photos"))
-		a.Trigger(task, false)
-		b.WantFile(b.NewestPath("photos@nas-a"), "one", "1")
-	})
-}
-
-func TestRun_RollbackOfNamesakeDoesNotTakeOverTheTask(t *testing.T) {
-	meshtest.WithPair(t, 3600, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
-		time.Sleep(5 * time.Second)
-		a.Check(a.Fake.RenameShare("photos", "archive"))
-		a.NewShare("photos", map[string]string{"one": "another share"})
-		namesakeTask := a.Add("photos", b, 3600)
-		time.Sleep(time.Minute)
-
-		namesake, err := a.Fake.Share(a.Ctx(), "photos")
-		a.Check(err)
-		a.Check(a.Fake.RenameShare("photos", "aside"))
-		a.Check(a.Fake.Restore(a.Ctx(), receive.Received{UUID: namesake.UUID}, "photos"))
-		a.Fake.HideShare("aside")
-		a.Write("archive", map[string]string{"one": "still in use"})
-		a.Write("photos", map[string]string{"one": "rolled back"})
-		a.Trigger(task, false)
-		a.Trigger(namesakeTask, false)
-
-		b.WantFile(b.NewestPath(a.Shown(task).Replica), "one", "still in use")
-		b.WantFile(b.NewestPath(a.Shown(namesakeTask).Replica), "one", "rolled back")
 	})
 }
 

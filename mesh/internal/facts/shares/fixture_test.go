@@ -73,6 +73,7 @@ func (a *appliance) find(t state.Task) (Found, error) {
 // play carries out steps that are separated by semicolons:
 //
 //	create NAME, mv FROM TO, rm NAME, write NAME
+//	fork FROM TO       a writable snapshot of the share itself
 //	clone FROM TO      through a snapshot that stays
 //	orphan FROM TO     through a snapshot that is deleted
 //	restore FROM TO    like orphan, with the record of a restore
@@ -89,6 +90,8 @@ func (a *appliance) play(script string) {
 			a.check(a.DeleteSubvolume(words[1]))
 		case "write":
 			a.check(a.WriteFile(words[1], "file", []byte("new")))
+		case "fork":
+			a.check(a.CloneSubvolume(words[1], words[2]))
 		case "clone", "orphan", "restore":
 			a.copy(words[0], words[1], words[2])
 		case "add":

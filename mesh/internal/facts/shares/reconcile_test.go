@@ -13,6 +13,7 @@ func TestFind_InterpretsWhatTheOwnerDid(t *testing.T) {
 		aside    = "mv photos old; "
 		seen     = aside + "run first; "
 		namesake = "create photos; add second photos usb; mv photos aside; "
+		rollback = "create photos; add second photos tank; mv photos aside; fork aside photos; rm aside; write old; write photos"
 		withPart = "create photos/raw; add part photos/raw tank; "
 	)
 	// Each case starts with the task "first", which sends photos to the place "tank".
@@ -28,6 +29,7 @@ func TestFind_InterpretsWhatTheOwnerDid(t *testing.T) {
 		{"swapped, snapshot deleted", aside + "orphan old photos", "first", "photos", Untraceable},
 		{"restored, snapshot deleted", aside + "restore old photos", "first", "photos", Descendant},
 		{"clone of another share", aside + "create other; clone other photos", "first", "old", Same},
+		{"fork of another share", "create other; " + aside + "fork other photos", "first", "old", Same},
 		{"restore of another share", aside + "create other; restore other photos", "first", "old", Same},
 		{"two shares trade names", "create docs; add second docs tank; " + aside + "mv docs photos; mv old docs", "first", "docs", Same},
 
@@ -39,6 +41,8 @@ func TestFind_InterpretsWhatTheOwnerDid(t *testing.T) {
 		{"swap of a namesake", aside + namesake + "clone aside photos", "first", "old", Same},
 		{"swap of a deleted namesake", aside + namesake + "clone aside photos; rm aside", "first", "old", Same},
 		{"the namesake follows it", aside + namesake + "clone aside photos", "second", "photos", Descendant},
+		{"rollback of a namesake in the same place", aside + rollback, "first", "old", Same},
+		{"the namesake follows its rollback", aside + rollback + "; run first", "second", "photos", Descendant},
 		{"untraceable, name given up", seen + namesake + "orphan aside photos", "first", "old", Same},
 		{"untraceable, name taken over", seen + namesake + "orphan aside photos", "second", "photos", Untraceable},
 		{"untraceable, two claims", "rm photos; " + namesake + "orphan aside photos", "second", "photos", Undecided},
