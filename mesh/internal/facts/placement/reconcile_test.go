@@ -62,6 +62,13 @@ func (m *mesh) goOffline(i int, since time.Duration) {
 	m.Holders[i].Online, m.Holders[i].Pools, m.Holders[i].LastSeen = false, nil, m.Now.Add(-since)
 }
 
+// restore makes share i a restored copy of another.
+func (m *mesh) restore(i int, original string) {
+	m.Shares[i].ByProduct = Restored
+	m.Shares[i].WasRestored = true
+	m.Shares[i].Original = original
+}
+
 func TestReconcile_Cases(t *testing.T) {
 	for _, c := range []struct {
 		name, shares, want string
@@ -103,9 +110,16 @@ func TestReconcile_Cases(t *testing.T) {
 				m.Shares[i].ByProduct, m.Shares[i].WasRestored = Restored, true
 			}
 		}},
+		{"by-product named beside a wildcard", "a a/b c c/b d", "a:3 a/b:3 c:2 c/b:2", func(m *mesh) {
+			m.restore(2, "a")
+			m.restore(3, "a/b")
+			m.restore(4, "a")
+			m.step()
+			m.policy.Shares = []string{"*", "c"}
+		}},
 		{"copy beside its original in a live restored share", "a a/b a/c", "a:3 a/b:3", func(m *mesh) {
 			m.Shares[0].WasRestored = true
-			m.Shares[2].ByProduct, m.Shares[2].WasRestored, m.Shares[2].Original = Restored, true, "a/b"
+			m.restore(2, "a/b")
 		}},
 		{"drain of a surplus copy", "a", "a:2", func(m *mesh) {
 			m.policy.Copies = 2
