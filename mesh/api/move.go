@@ -266,7 +266,7 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 		}
 		o.Next = []string{
 			shell.Command("next, on %s: sudo btrmesh ", target.Name) + next + " " + which + shell.Command(" --from %s", a.Name()),
-			shell.Command("to undo it, for each share: sudo btrmesh task takeback %s", o.Shares[0].Share),
+			shell.Command("to undo it, for each share: sudo btrmesh task takeback %s", result.Shares[0].Task),
 		}
 	})
 }

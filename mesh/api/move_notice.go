@@ -61,8 +61,12 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		}
 		return subject + " has a pinned state that never reached " + n.Appliance + "; to make it a share here: " + restoreBeside(n), true
 	case recovery.UnsentPartsLeft:
-		return fmt.Sprintf("%s never got the nested subvolumes %s; move them yourself before you delete %s here",
-			n.Appliance, btrfs.Some(n.Names), subject), true
+		return fmt.Sprintf("the files in %s stay writable here and are not sent to %s; save them before you delete %s",
+			btrfs.Some(n.Names), n.Appliance, subject), true
+	case recovery.PartStaysDeleted:
+		return subject + " was deleted and cannot be recreated: " + n.Problem, true
+	case recovery.PartNotMoved:
+		return subject + " has the new state, but is still called " + n.Names[0] + ": " + n.Problem, true
 	case recovery.RemnantLeft:
 		restore := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, path.Base(n.Names[0])+"-restored")
 		return n.Names[0] + " was deleted here; to get its last snapshot back: " + restore, true

@@ -76,3 +76,12 @@ func (p *Pool) CheckIdle(ctx context.Context, share btrfs.Share) error {
 	}
 	return pool.CheckIdle(ctx, share)
 }
+
+// RenameShare calls [btrfs.Pool.RenameShare].
+func (p *Pool) RenameShare(name, to string) error {
+	pool, ok := p.Shares.(interface{ RenameShare(name, to string) error })
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return pool.RenameShare(name, to)
+}

@@ -85,7 +85,7 @@ func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, shar
 			share + " belongs to " + o.Peer + " again" + Prefixed(", and stays here, read-only, at ", c.Path)
 	case o.Kind == control.KindLeave:
 		return "leave " + share + " to " + o.Peer + ", make it read-only here, and stop all of its tasks",
-			share + " stays on " + o.Peer + ". The old share here is read-only, and all of its tasks have stopped"
+			share + " stays on " + o.Peer + ". The old share here is read-only, and its tasks have stopped, also those to vaults"
 	case o.Kind == control.KindHandover && c.Snapshot == "":
 		return "make " + share + " read-only and hand it over to " + o.Peer, share + " is read-only here now"
 	case o.Kind == control.KindHandover:

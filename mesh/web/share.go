@@ -141,8 +141,11 @@ func movesOf(all []subject, of subject) []shareMove {
 	moved := of.movedTasks()
 	switch {
 	case of.Replica == nil && len(moved) > 0 && moved[0].Phase != task.HandingOver:
-		leave := shareMove{"Leave for good", of.URL("do", "leave-shares", "to", moved[0].Target, "shares", of.Address)}
-		return append(takeOver("Fail back", "failback", moved[0].Target), leave)
+		moves := takeOver("Fail back", "failback", moved[0].Target)
+		if moved[0].Phase != task.HandedOver {
+			moves = append(moves, shareMove{"Leave for good", of.URL("do", "leave-shares", "to", moved[0].Target, "shares", of.Address)})
+		}
+		return moves
 	case of.Path != "" && slices.ContainsFunc(of.tasksIn(task.Active), isSent):
 		moves := []shareMove{{"Hand over", of.URL("do", "handover-shares", "shares", of.Address)}}
 		if i := slices.IndexFunc(of.Tasks, func(t control.Task) bool { return t.StandIn }); i >= 0 {

@@ -100,7 +100,7 @@ func TestMovesOf(t *testing.T) {
 		"protected":         {[]subject{ownShare("photos", task.Active, "nas-b")}, []string{"Hand over"}},
 		"namesake":          {[]subject{ownShare("photos", task.Active, "nas-b"), held}, []string{"Hand over", "Fail over"}},
 		"standing in":       {[]subject{ownShare("photos", task.Active, "nas-b"), promoted}, []string{"Hand over", ""}},
-		"after a failover":  {[]subject{ownShare("photos", task.Retired, "nas-b"), held}, []string{"Fail back", "Fail back"}},
+		"after a failover":  {[]subject{ownShare("photos", task.Retired, "nas-b"), held}, []string{"Fail back" + "Leave for good", "Fail back"}},
 		"nothing came back": {[]subject{ownShare("photos", task.HandedOver, "nas-b")}, []string{"Fail back"}},
 	} {
 		for i, of := range c.all {

@@ -81,6 +81,7 @@ func TestJourney_EndAFailoverWithoutAFailback(t *testing.T) {
 	a.run(t, "pool", "allow", "tank", "nas-b")
 	failOver()
 	page.click("Leave for good…")
+	page.at = source
 	page.checkLayout("leave-for-good")
 	page.press("Leave for good")
 	page.waitForText("The failover has ended")

@@ -209,3 +209,26 @@ func TestFailback_TakesTheCopiesOfALostStandIn(t *testing.T) {
 		wantProtected(a, spare)
 	})
 }
+
+func TestFailback_ResumesTheTasksThatThePredecessorHadStopped(t *testing.T) {
+	for name, hasLeft := range map[string]bool{"refused": false, "left for good": true} {
+		t.Run(name, func(t *testing.T) {
+			withFailover(t, func(a, b, successor *meshtest.Member) {
+				a.Start()
+				a.Grant(b)
+				time.Sleep(settling)
+				if hasLeft {
+					a.Succeeds(tryLeave(a, b, false))
+					time.Sleep(settling)
+				}
+				a.Halt()
+				time.Sleep(time.Minute)
+				b.Admit(successor)
+				b.Replace(a.Name, successor)
+				b.HandOverAll(successor)
+				successor.Succeeds(successor.TryFailback(b))
+				wantProtected(successor, b)
+			})
+		})
+	}
+}

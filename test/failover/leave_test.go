@@ -89,3 +89,21 @@ func TestLeave_RefusesAShareThatWouldBeLiveNowhere(t *testing.T) {
 		a.WantWritable(true, "photos", "photos/raw")
 	})
 }
+
+func TestLeave_AllowsAFailbackAfterTheOldSharesAreDeleted(t *testing.T) {
+	withFailover(t, func(a, b, _ *meshtest.Member) {
+		first := b.Committed(a, "photos")[0].Dir
+		a.Start()
+		a.Grant(b)
+		time.Sleep(settling)
+		a.Succeeds(tryLeave(a, b, false))
+		a.DeleteShares("photos/raw", "photos")
+		time.Sleep(settling)
+		b.HandOverAll(a)
+		a.Succeeds(a.TryFailback(b))
+		wantProtected(a, b)
+		a.WantTasks("photos-nas-b photos-raw-nas-b")
+		a.RollBack("photos", first)
+		a.WantExactly("photos/raw", map[string]string{"two": "good"})
+	})
+}

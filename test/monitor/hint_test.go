@@ -208,7 +208,10 @@ func TestHints_LeadFromARefusedRunToFailback(t *testing.T) {
 		time.Sleep(11 * time.Minute)
 		runs, err := a.TaskHistory(a.Ctx(), control.HistoryRequest{Task: "docs-nas-b", Failed: true})
 		a.Check(err)
-		want := []string{"on nas-b: sudo btrmesh handover docs --to nas-a", "on nas-a: sudo btrmesh failback docs --from nas-b"}
+		want := []string{
+			"on nas-b: sudo btrmesh handover docs --to nas-a", "on nas-a: sudo btrmesh failback docs --from nas-b",
+			"or, if it was only a test, on nas-b: sudo btrmesh failover docs --from nas-a --undo",
+		}
 		if len(runs) == 0 || !slices.Equal(runs[0].Error.Hints, want) {
 			t.Errorf("the failed runs are %+v, want the hints %q", runs, want)
 		}

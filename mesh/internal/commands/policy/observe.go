@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -59,7 +60,7 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		}
 		for _, t := range contents.tasks {
 			if t.Phase != task.Archived {
-				o.tasks = append(o.tasks, svc.observeTask(t.Task, inv))
+				o.tasks = append(o.tasks, svc.observeTask(t.Task, t.role, inv))
 			}
 		}
 		return nil
@@ -108,13 +109,16 @@ func (svc *Service) noteConnection(connected bool, now time.Time) time.Duration 
 	return now.Sub(svc.connectedSince)
 }
 
-func (svc *Service) observeTask(t state.Task, inv *inventory.Inventory) placement.Task {
+func (svc *Service) observeTask(t state.Task, role state.Role, inv *inventory.Inventory) placement.Task {
 	held, _ := inv.Copy(svc.Inventory.Task(t).Route())
 	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
 	observed := placement.Task{
 		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,
 		Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "",
 		Confirmed: held.State == inventory.Intact && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
+	}
+	if role == shares.Copy && observed.Phase == task.Disabled { // the next takeover resumes it
+		observed.Phase = task.Retired
 	}
 	if t.Failures > 0 && svc.isRefusedByTarget(t) {
 		observed.RefusedSince = t.FailingSince

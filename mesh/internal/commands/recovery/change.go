@@ -26,6 +26,7 @@ type Change struct {
 	Saved      string           // the snapshot of the previous state
 	SavedUntil time.Time        // when its pin ends; zero: never
 
+	Task    string   // that hands it over
 	Targets []string // the appliances to which a failover or failback replicates it
 	Notices []Notice
 	Err     error // why this share failed; the others go on

@@ -80,7 +80,7 @@ func (h *handingOver) run(ctx context.Context) error {
 	begun := make([]tasks.Handover, len(roots))
 	for i, t := range roots {
 		begun[i], err = h.begin(ctx, t, unsent[i])
-		change := Change{Share: t.Share, Pool: t.PoolName, Nested: len(begun[i].Nested), Err: err}
+		change := Change{Share: t.Share, Pool: t.PoolName, Task: t.Name, Nested: len(begun[i].Nested), Err: err}
 		change.Unchanged = lifecycle.PhaseOf(t) == task.HandedOver && begun[i].Unchanged
 		if len(begun[i].Omitted) > 0 && !h.dry {
 			change.Notices = append(change.Notices, Notice{Kind: Omitted, Names: begun[i].Omitted})

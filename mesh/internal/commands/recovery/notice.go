@@ -41,6 +41,8 @@ const (
 
 	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a ShareWork
 	PartIsNewer       // the snapshot lacks Part
+	PartStaysDeleted  // because of Problem
+	PartNotMoved      // it keeps the name Names[0], because of Problem
 	EarlierAlarm      // Share also has an alarm, from an earlier incident, on Snapshot
 	EarlierRollback   // Snapshot is the state of Share before the first of several rollbacks
 	UnsentWork        // Count files of Part never reached Appliance

@@ -161,7 +161,7 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 	case len(promoted) > 0 && !hasReturned:
 		p.note(Notice{Kind: LeftOutPromoted, Share: s.name, Appliance: svc.Peers.NameOf(promoted[0].Copy.ID.Holder), Successor: svc.Name()})
 		return false
-	case !slices.ContainsFunc(direct, func(at *shelf) bool { return !at.Task.IsGivenUp() }):
+	case len(promoted) == 0 && !slices.ContainsFunc(direct, func(at *shelf) bool { return !at.Task.IsGivenUp() }):
 		last := direct[0].Copy
 		p.note(Notice{Kind: LeftOutArchived, Share: s.name, Appliance: svc.Peers.NameOf(last.ID.Holder), Names: []string{last.Address}})
 		return false

@@ -51,7 +51,8 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			i = len(known)
 			known = append(known, t)
 		}
-		planned := recoveredTask{Task: known[i], shelf: at, enable: old.Phase.Runs(), targetName: svc.Peers.NameOf(t.Target)}
+		isFailback := at != nil && at.Copy.State == inventory.Promoted // the failover may have stopped the task
+		planned := recoveredTask{Task: known[i], shelf: at, enable: old.Phase.Runs() || isFailback, targetName: svc.Peers.NameOf(t.Target)}
 		s.tasks = append(s.tasks, planned)
 	}
 	for _, at := range s.shelves {

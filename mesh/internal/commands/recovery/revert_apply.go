@@ -189,6 +189,14 @@ func (svc *Service) revertPart(ctx context.Context, a *attempt, part model.Rever
 	if part.To.IsZero() {
 		return nil
 	}
+	if a.Kind.IsTakeover() && live.Name != name { // see followRenames
+		if err := a.pool.RenameShare(live.Name, name); err != nil { // something may be mounted there
+			a.unmoved = append(a.unmoved, Notice{Kind: PartNotMoved, Part: part.Path, Names: []string{live.Name}, Problem: err.Error()})
+		}
+		if live, err = a.pool.ShareByUUID(ctx, part.Share); err != nil {
+			return err
+		}
+	}
 	saved, err := snapshotOf(a.saved, live)
 	if err != nil {
 		return err

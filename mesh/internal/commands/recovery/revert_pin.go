@@ -23,8 +23,9 @@ type attempt struct {
 	pin   model.Pin          // for further snapshots of tree
 	saved []btrfs.Snapshot   // the pinned state that it starts from
 
-	extra []string // names of the further snapshots
-	left  []string // see btrfs.RevertRequest.Left; relative to the share
+	extra   []string // names of the further snapshots
+	left    []string // see btrfs.RevertRequest.Left; relative to the share
+	unmoved []Notice
 }
 
 // pinTree pins the present state of the subvolumes of an attempt.
@@ -84,7 +85,7 @@ func (svc *Service) readInterimPins(ctx context.Context, pool *pools.Pool, r mod
 
 // notices says what became of the writes during an attempt.
 func (a *attempt) notices() []Notice {
-	var notices []Notice
+	notices := slices.Clone(a.unmoved)
 	if len(a.extra) > 0 {
 		notices = append(notices, Notice{Kind: WritesPinned, Names: a.extra})
 	}

@@ -97,6 +97,11 @@ func (svc *Service) planRevert(
 				Hint(shell.Command("sudo btrmesh protect %s", name))
 		}
 	}
+	if p.kind.IsTakeover() {
+		for _, oldPath := range followRenames(steps) {
+			accounted[oldPath] = true
+		}
+	}
 	p.steps = []*revertStep{{path: ".", live: root, snapshot: c.root}}
 	for _, rel := range slices.Sorted(maps.Keys(steps)) {
 		p.steps = append(p.steps, steps[rel])
@@ -108,6 +113,25 @@ func (svc *Service) planRevert(
 		}
 	}
 	return svc.checkNoOtherReversion(p)
+}
+
+// followRenames finds the parts that another appliance has renamed. The step at the new path takes over the live
+// subvolume, instead of creating a second one. It returns the old paths, whose steps it has removed.
+func followRenames(steps map[string]*revertStep) (oldPaths []string) {
+	for oldPath, old := range steps {
+		if old.changes() {
+			continue
+		}
+		for _, step := range steps {
+			if !step.isLive() && step.snapshot.ShareID() == old.live.found[0].Record.ID {
+				step.live = old.live
+				delete(steps, oldPath)
+				oldPaths = append(oldPaths, oldPath)
+				break
+			}
+		}
+	}
+	return oldPaths
 }
 
 // checkNoOtherReversion fails if a subvolume of p is in an unfinished reversion that p cannot replace.

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/nesting"
 	"btrmesh/state"
@@ -27,18 +26,17 @@ func (r *rollingBack) planLostParts(ctx context.Context, in rollbackPool, share 
 		if comesWithOuter || slices.Contains(planned, t.Share) {
 			continue
 		}
-		_, err := in.Subvolume(t.ShareUUID)
-		hasPlace := isUnused(ctx, in.Pool, t.Share) && checkParent(in.Pool, t.Share) == nil
-		if errors.Is(err, fs.ErrNotExist) && hasPlace {
-			req := Request{As: t.Share, Accept: Tolerance{Missing: r.req.AllowMissing}}
-			b := r.builderOfTask(in.Pool, in.finder, t, req, r.progress)
-			if _, err := b.plan(ctx); err != nil { // the state that was asked for is complete without it
-				r.result.Notices = append(r.result.Notices, Notice{Kind: PartNotReverted, Share: share, Part: strings.TrimPrefix(t.Share, share+"/")})
-				planned = append(planned, t.Share)
-				continue
-			}
-			r.deleted = append(r.deleted, b)
+		_, isReplaced := in.shares[t.Share]
+		if _, err := in.Subvolume(t.ShareUUID); isReplaced || !errors.Is(err, fs.ErrNotExist) {
+			continue
 		}
+		planned = append(planned, t.Share)
+		b := r.builderOfTask(in.Pool, in.finder, t, Request{As: t.Share, Accept: Tolerance{Missing: r.req.AllowMissing}}, r.progress)
+		if _, err := b.plan(ctx); err != nil { // the state that was asked for is complete without it
+			r.result.Notices = append(r.result.Notices, Notice{Kind: PartStaysDeleted, Share: t.Share, Problem: Reason(err)})
+			continue
+		}
+		r.deleted = append(r.deleted, b)
 	}
 }
 

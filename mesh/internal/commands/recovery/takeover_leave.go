@@ -11,7 +11,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
-	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
@@ -93,7 +92,7 @@ func errNotTakenOver(target, share string) error {
 		Fact("--for-good follows a failover").Hint("btrmesh status")
 }
 
-// leaveTree stops the tasks last, so that status warns until a repeated command has completed an interrupted one.
+// leaveTree ends the failover of one share.
 func (svc *Service) leaveTree(ctx context.Context, tree []inventory.Task, change *Change, dry bool) error {
 	if err := svc.checkStandInHasCopy(tree[0]); err != nil {
 		return err
@@ -115,31 +114,36 @@ func (svc *Service) leaveTree(ctx context.Context, tree []inventory.Task, change
 	}
 	change.Path = members[0].Share.Path
 	change.Unchanged = tree[0].HasStoodDown() && members[0].Share.ReadOnly
-	if !dry {
-		for _, m := range members {
-			if err := pool.Freeze(ctx, m.Share); err != nil {
-				return fmt.Errorf("make %s read-only: %w", m.Share.Name, err)
-			}
+	switch {
+	case change.Unchanged:
+	case !dry:
+		if err := svc.retire(ctx, pool, members); err != nil {
+			return err
 		}
-	}
-	if !change.Unchanged && svc.mayHaveUnsentWork(ctx, members) {
-		if dry {
-			change.Notices = []Notice{{Kind: UnsentWorkLeft, Appliance: svc.Peers.NameOf(tree[0].Target)}}
-		} else if err := svc.pinUnsentWork(ctx, pool, members); err != nil {
-			return fmt.Errorf("pin the unsent changes: %w", err)
-		}
+	case svc.mayHaveUnsentWork(ctx, members):
+		change.Notices = []Notice{{Kind: UnsentWorkLeft, Appliance: svc.Peers.NameOf(tree[0].Target)}}
 	}
 	left, err := svc.leftBehind(ctx, pool, members)
 	change.Notices = append(change.Notices, left...)
-	if err != nil || dry {
-		return err
-	}
-	for _, t := range slices.Backward(tree) {
-		if err := svc.Tasks.StandDown(t.Share.Subvolume, t.Target); err != nil {
+	return err
+}
+
+// retire changes the role of a share first and makes it read-only last. In between, status warns that it is still writable.
+func (svc *Service) retire(ctx context.Context, pool *pools.Pool, members []source.Subvolume) error {
+	for _, m := range members {
+		if err := svc.Tasks.StandDown(m.Share.UUID, m.Task.Target); err != nil {
 			return err
 		}
 	}
-	return nil
+	if err := svc.pinUnsentWork(ctx, pool, members); err != nil {
+		return err
+	}
+	for _, m := range slices.Backward(members) {
+		if err := pool.Freeze(ctx, m.Share); err != nil {
+			return fmt.Errorf("make %s read-only: %w", m.Share.Name, err)
+		}
+	}
+	return svc.pinUnsentWork(ctx, pool, members) // clients may have written meanwhile
 }
 
 // checkStandInHasCopy fails if the share that took over from that of t has no copy, so that its loss would leave no live one.
@@ -161,9 +165,23 @@ func (svc *Service) mayHaveUnsentWork(ctx context.Context, members []source.Subv
 	})
 }
 
+// pinUnsentWork pins a share if it may have changes that its target lacks. It makes the pinned snapshots the Base of the
+// tasks in members, so that another call looks only for later changes.
 func (svc *Service) pinUnsentWork(ctx context.Context, pool *pools.Pool, members []source.Subvolume) error {
+	if !svc.mayHaveUnsentWork(ctx, members) {
+		return nil
+	}
 	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + "end of the failover", CreatedAt: svc.Now()}
-	return svc.Source.Save(ctx, pool, members, func(taken []btrfs.Snapshot) error { return svc.pinAll(pool, taken, pin) })
+	err := svc.Source.Save(ctx, pool, members, func(taken []btrfs.Snapshot) error {
+		for i, snap := range taken {
+			members[i].Task.Base = snap.Origin
+		}
+		return svc.pinAll(pool, taken, pin)
+	})
+	if err != nil {
+		return fmt.Errorf("pin the unsent changes: %w", err)
+	}
+	return nil
 }
 
 // leftBehind names the data of a share that only this appliance may have: its saved states, and the parts that were not sent.
@@ -180,11 +198,24 @@ func (svc *Service) leftBehind(ctx context.Context, pool *pools.Pool, members []
 			notices = append(notices, Notice{Kind: UnsentWorkLeft, Task: root.Task.Name, Snapshot: e.Name, Appliance: standIn})
 		}
 	}
-	unsent := seq.Filter(root.Share.Nested, func(rel string) bool {
-		return !slices.ContainsFunc(members, func(m source.Subvolume) bool { return m.Share.Name == path.Join(root.Share.Name, rel) })
-	})
-	if len(unsent) > 0 {
-		notices = append(notices, Notice{Kind: UnsentPartsLeft, Names: unsent, Appliance: standIn})
+	var sent []btrfs.Share
+	for _, m := range members {
+		sent = append(sent, m.Share)
 	}
-	return notices, nil
+	return append(notices, unsentParts(sent, standIn)...), nil
+}
+
+// unsentParts returns a notice if the first of some subvolumes has parts besides the others.
+func unsentParts(sent []btrfs.Share, heir string) []Notice {
+	var unsent []string
+	for _, rel := range sent[0].Nested {
+		name := path.Join(sent[0].Name, rel)
+		if !slices.ContainsFunc(sent, func(s btrfs.Share) bool { return s.Name == name }) {
+			unsent = append(unsent, name)
+		}
+	}
+	if len(unsent) == 0 {
+		return nil
+	}
+	return []Notice{{Kind: UnsentPartsLeft, Names: unsent, Appliance: heir}}
 }

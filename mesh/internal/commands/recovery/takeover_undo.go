@@ -121,7 +121,7 @@ func (svc *Service) standInsFor(ctx context.Context, home certs.ID) ([]standIn, 
 		if t.StandIn && t.Target == home && !hasReturned {
 			all = append(all, standIn{
 				name: t.ShareName, subvolume: t.Share.Subvolume, id: t.ID, pool: svc.Pools.Of(t.Pool, t.PoolName),
-				replica: replica, task: t, isUndone: t.Role == shares.Copy && replica == nil,
+				replica: replica, task: t, isUndone: t.Role == shares.Copy && replica == nil && !t.StillWritable,
 			})
 		}
 	}
@@ -142,7 +142,7 @@ func (svc *Service) originalOf(s standIn, report inventory.Report) (inventory.Ta
 	return inventory.Task{}, false
 }
 
-// undoTree ends the failover of one share. The share itself comes last, so repeating an interrupted call completes it.
+// undoTree ends the failover of one share.
 func (svc *Service) undoTree(
 	ctx context.Context, tree []standIn, home state.Peer, report inventory.Report, change *Change, dry bool,
 ) error {
@@ -163,12 +163,13 @@ func (svc *Service) undoTree(
 		}
 	}
 	change.Path = live[0].Path
-	for i, s := range slices.Backward(tree) {
-		if !dry {
-			if err := svc.standDown(ctx, pool, s, live[i]); err != nil {
-				return fmt.Errorf("end the failover of %s: %w", s.name, err)
-			}
+	change.Notices = unsentParts(live, home.Name)
+	if !dry {
+		if err := svc.standDown(ctx, pool, tree, live); err != nil {
+			return fmt.Errorf("end the failover of %s: %w", root.name, err)
 		}
+	}
+	for i, s := range slices.Backward(tree) {
 		notices, err := workLeftIn(ctx, pool, s, live[i])
 		if err != nil {
 			return err
@@ -206,21 +207,30 @@ func idleSubvolume(ctx context.Context, pool *pools.Pool, uuid btrfs.UUID, t inv
 	return live, err
 }
 
-func (svc *Service) standDown(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Share) error {
-	var home certs.ID
-	if !live.UUID.IsZero() {
-		home = s.task.Target
-		if err := pool.Freeze(ctx, live); err != nil {
+// standDown changes the role of a share first and makes it read-only last, like retire. live corresponds to tree.
+func (svc *Service) standDown(ctx context.Context, pool *pools.Pool, tree []standIn, live []btrfs.Share) error {
+	for i, s := range tree {
+		var home certs.ID
+		if !live[i].UUID.IsZero() {
+			home = s.task.Target
+		}
+		if err := svc.Tasks.StandDown(s.subvolume, home); err != nil {
 			return err
 		}
 	}
-	if err := svc.Tasks.StandDown(s.subvolume, home); err != nil {
-		return err
+	for i, s := range slices.Backward(tree) {
+		if !live[i].UUID.IsZero() {
+			if err := pool.Freeze(ctx, live[i]); err != nil {
+				return err
+			}
+		}
+		if s.replica != nil {
+			if err := pool.EndPromotion(ctx, s.replica.Replica); err != nil {
+				return err
+			}
+		}
 	}
-	if s.replica == nil {
-		return nil
-	}
-	return pool.EndPromotion(ctx, s.replica.Replica)
+	return nil
 }
 
 // workLeftIn returns a notice if a stand-in has, or may have had, files that its home lacks.

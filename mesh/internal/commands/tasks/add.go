@@ -213,7 +213,12 @@ func (nt *newTask) attach(tx *state.Tx, all []state.Task, home certs.ID) error {
 		return err
 	}
 	if old := nt.resumes; old != nil {
-		return shares.Succeed(tx, &nt.Task, *old, lifecycle.PhaseOf(*old) != task.Disabled && nt.isFailbackOf(*old))
+		previous, err := shares.Of(tx, *old)
+		if err != nil {
+			return err
+		}
+		wasPaused := lifecycle.PhaseOf(*old) == task.Disabled && !shares.HasMoved(previous.Role)
+		return shares.Succeed(tx, &nt.Task, *old, !wasPaused && nt.isFailbackOf(*old))
 	}
 	if home.IsZero() {
 		return nil

@@ -3,7 +3,6 @@ package tasks
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -44,8 +43,17 @@ func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error 
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}
-	if i := slices.IndexFunc(all, p.revives); i >= 0 {
-		return svc.revive(ctx, all[i], p)
+	for _, t := range all {
+		if t.Phase != task.Archived || lifecycle.KindOf(t) != lifecycle.Replicate || t.Target != p.Target || t.TargetPool != p.TargetPool {
+			continue
+		}
+		isSame, err := state.Read(svc.Store, func(tx *state.Tx) (bool, error) { return p.continues(tx, t) })
+		if err != nil {
+			return err
+		}
+		if isSame {
+			return svc.revive(ctx, t, p)
+		}
 	}
 	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
 		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged, Batch: batch,
@@ -54,11 +62,17 @@ func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error 
 	return err
 }
 
-// revives reports whether t is an archived task for the copy that p describes.
-func (p Placement) revives(t state.Task) bool {
-	samePlace := t.Target == p.Target && t.TargetPool == p.TargetPool
-	sameShare := t.ShareUUID == p.Share.UUID || IsRestoredInPlace(t, p.Share, p.Original)
-	return t.Phase == task.Archived && lifecycle.KindOf(t) == lifecycle.Replicate && samePlace && sameShare
+// continues reports whether the share of p is that of an archived task.
+func (p Placement) continues(tx *state.Tx, t state.Task) (bool, error) {
+	if t.ShareUUID == p.Share.UUID || IsRestoredInPlace(t, p.Share, p.Original) {
+		return true, nil
+	}
+	then, err := shares.Of(tx, t)
+	if err != nil || then.Name != p.Share.Name || !shares.HasMoved(then.Role) {
+		return false, err
+	}
+	now, _, err := tx.Share(p.Share.UUID) // a failback may have created it anew
+	return now.ID == then.ID, err
 }
 
 // IsRestoredInPlace reports whether share, which was restored from original, has taken the place of the share of t.

@@ -237,6 +237,8 @@ type Task struct {
 
 	// ShareExists is set for an archived task whose share is still there. Such a task has no Drift.
 	ShareExists bool `json:"share_exists,omitempty"`
+	// StillWritable is set if the share has stood down and is not read-only.
+	StillWritable bool `json:"still_writable,omitempty"`
 
 	Parts  []Part        `json:"parts,omitempty"`  // the nested subvolumes that have a task
 	Alarms []model.Alarm `json:"alarms,omitempty"` // of its local snapshots

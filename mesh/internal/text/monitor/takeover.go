@@ -51,6 +51,23 @@ func (svc *Service) twinWarnings(inv *inventory.Inventory) (list []control.Condi
 		split.Scope = noteScope(split.Code, t.ShareName, "shares are live on two appliances")
 		list = append(list, split)
 	}
+	return append(list, svc.unfinishedEnds(inv)...)
+}
+
+// unfinishedEnds reports the local shares for which the command that ends a failover was interrupted.
+func (svc *Service) unfinishedEnds(inv *inventory.Inventory) (list []control.Condition) {
+	isUnfinished := func(t inventory.Task) bool { return t.StillWritable && (t.StandIn || health.IsTakenOver(inv, t)) }
+	for _, t := range outermost(seq.Filter(inv.TasksOf(svc.Me), isUnfinished)) {
+		heir := svc.Peers.NameOf(t.Target)
+		repeat := shell.Command("sudo btrmesh handover %s --to %s --for-good", t.ShareName, heir)
+		if t.StandIn {
+			repeat = shell.Command("sudo btrmesh failover %s --from %s --undo", t.ShareName, heir)
+		}
+		c := view.Condition("share.still_writable", t.PoolName+":"+t.ShareName, control.Degraded, []string{repeat},
+			"%s was left to %s, but is still writable here.", t.ShareName, heir)
+		c.Scope = noteScope(c.Code, t.ShareName, "shares were left to another appliance, but are still writable here")
+		list = append(list, c)
+	}
 	return list
 }
 

@@ -51,6 +51,8 @@ func copyDefect(p health.Protection, t inventory.Task, target string) string {
 	for _, c := range p.Copies {
 		switch {
 		case c.Route() != t.Route():
+		case c.State == inventory.Promoted:
+			return "the copy on " + target + " was made live"
 		case c.State == inventory.Damaged:
 			return "the copy on " + target + " is damaged"
 		case c.State == inventory.Unconfirmed:
