@@ -114,10 +114,29 @@ func (r *reconciler) apply(p state.Policy) {
 		}
 	}
 	for i := range goals {
+		r.joinParent(p, &goals[i])
 		r.tidy(goals[i])
-		goals[i].Surplus = surplus(p, goals[i])
+		goals[i].Surplus = r.surplus(p, goals[i])
 	}
 	r.Goals = append(r.Goals, goals...)
+}
+
+// joinParent adds a copy of a part that had to go elsewhere than the share around it, so that one place has the whole share.
+func (r *reconciler) joinParent(p state.Policy, g *Goal) {
+	if len(p.Targets) > 0 || g.IsShort() || slices.ContainsFunc(r.tasks[g.Share.UUID], func(t Task) bool { return r.isWithParent(*g, t) }) {
+		return
+	}
+	for _, outer := range r.tasks[g.Share.Parent] {
+		h := r.holders[outer.Target]
+		if outer.Policy == p.Name && outer.Phase == task.Active && h.Online && !h.Draining {
+			r.addNamed(g, outer.place())
+			return
+		}
+	}
+}
+
+func (r *reconciler) isWithParent(g Goal, t Task) bool {
+	return hasHolder(r.tasks[g.Share.Parent], t.place())
 }
 
 // count sets the tasks that count as copies: one per rotating disk, or else one per appliance that is not given up.
@@ -156,8 +175,11 @@ func (r *reconciler) isGivenUp(t Task, after time.Duration) bool {
 }
 
 // surplus returns the name of a task that p would not create again, or "".
-func surplus(p state.Policy, g Goal) string {
-	i := slices.IndexFunc(g.Tasks, func(t Task) bool { return t.Policy == p.Name })
+func (r *reconciler) surplus(p state.Policy, g Goal) string {
+	i := slices.IndexFunc(g.Tasks, func(t Task) bool { return t.Policy == p.Name && !r.isWithParent(g, t) })
+	if i < 0 {
+		i = slices.IndexFunc(g.Tasks, func(t Task) bool { return t.Policy == p.Name })
+	}
 	if i < 0 || len(g.Tasks) <= g.Wanted || len(p.Targets) > 0 {
 		return ""
 	}

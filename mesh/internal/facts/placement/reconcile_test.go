@@ -121,6 +121,11 @@ func TestReconcile_Cases(t *testing.T) {
 			m.Shares[0].WasRestored = true
 			m.restore(2, "a/b")
 		}},
+		{"part that went elsewhere joins its share", "a a/b", "a:3 a/b:2 a/b:3", func(m *mesh) {
+			m.step()
+			m.tasks[1].Target = appliance(2)
+			m.tasks[1].Name = "elsewhere"
+		}},
 		{"drain of a surplus copy", "a", "a:2", func(m *mesh) {
 			m.policy.Copies = 2
 			m.step()
