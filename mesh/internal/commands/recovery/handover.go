@@ -130,8 +130,7 @@ func (h *handingOver) selectTasks(ctx context.Context) ([]state.Task, error) {
 	for _, share := range wanted {
 		t, found := byShare[share]
 		if !found {
-			return nil, control.Errorf(control.CodeTaskNotFound, "%s is not replicated to %s.", share.Share, h.req.Target.Name).
-				Hint(shell.Command("sudo btrmesh protect %s --to %s", share.Share, h.req.Target.Name))
+			return nil, h.errNotReplicated(share)
 		}
 		isIncluded := func(outer state.Task) bool {
 			return outer.Pool == t.Pool && outer.TargetPool == t.TargetPool && nesting.Contains(outer.Share, t.Share)
@@ -144,6 +143,21 @@ func (h *handingOver) selectTasks(ctx context.Context) ([]state.Task, error) {
 		return nil, control.Errorf(control.CodeTaskNotFound, "no share is replicated to %s.", h.req.Target.Name).Hint("btrmesh status")
 	}
 	return roots, nil
+}
+
+// errNotReplicated explains why a share has no task that could hand it over.
+func (h *handingOver) errNotReplicated(share Target) error {
+	e := control.Errorf(control.CodeTaskNotFound, "%s is not replicated to %s.", share.Share, h.req.Target.Name)
+	for _, t := range h.Inventory.ReportOf(h.Me).Tasks {
+		switch {
+		case t.Pool != share.Pool || t.ShareName != share.Share || t.Phase == task.Archived:
+		case t.Drift == inventory.Deleted:
+			return e.Fact("the share was deleted").Hint("btrmesh status")
+		case shares.HasMoved(t.Role) && !t.IsGone():
+			return e.Fact("another appliance has taken it over").Hint("btrmesh status")
+		}
+	}
+	return e.Hint(shell.Command("sudo btrmesh protect %s --to %s", share.Share, h.req.Target.Name))
 }
 
 // tasksTo returns a task of each existing share that is replicated to a target. It prefers one that is in a handover.
