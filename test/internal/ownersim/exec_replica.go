@@ -45,8 +45,10 @@ func (s *sim) execReverse(ctx context.Context, c command) error {
 	if err != nil {
 		return err
 	}
+	relays := filter(s.listTasks(c.on), func(t control.Task) bool { return t.Relay })
 	for name, setting := range c.on.tasks { // the interval also applies to resumed tasks of the parts
-		if slices.Contains(s.familiesIn(head), s.contents[s.lastHeld[taskID{c.on, name}]].family) {
+		isRelay := slices.ContainsFunc(relays, func(t control.Task) bool { return t.Name == name })
+		if !isRelay && slices.Contains(s.familiesIn(head), s.contents[s.lastHeld[taskID{c.on, name}]].family) {
 			c.on.tasks[name] = setting.with(c.settings)
 		}
 	}

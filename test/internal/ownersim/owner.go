@@ -312,7 +312,12 @@ func (s *sim) promote() bool {
 	if !ok || strings.Contains(s.name, "/") {
 		return false
 	}
-	if _, taken := s.disks.share(head.on, s.name); taken && head.pool == Pool { // a failback: the old share makes way
+	if old, taken := s.disks.share(head.on, s.name); taken && head.pool == Pool { // a failback: the old share makes way
+		if old.family == head.family { // its tasks follow the swap
+			for _, v := range s.disks.tree(old) {
+				delete(s.protected, v.UUID)
+			}
+		}
 		s.move(head.on, s.name, s.newName())
 	}
 	return s.try(head.on, "replica", "promote", s.disks.address(head), "--as", s.name)

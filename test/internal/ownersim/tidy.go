@@ -178,6 +178,9 @@ func (s *sim) tidyRuns(n *node, targets map[btrfs.UUID]*node) {
 			s.must(s.run(n, addTaskCommand(share.Path, place{to, Pool})...))
 			continue
 		}
+		if t.Phase.InHandover() { // a rollback has recreated the share
+			s.must(s.run(n, "task", "takeback", t.Name))
+		}
 		if !t.Enabled {
 			s.must(s.run(n, "task", "enable", t.Name))
 		}

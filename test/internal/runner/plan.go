@@ -30,7 +30,8 @@ const maxBatch = 25
 // withoutRace lists sequential code, test tools, and simulations that take too long under the race detector.
 var withoutRace = []string{
 	"btrfs/btrfstest", "btrfs/sendstream", "certs", "cmd/btrmesh", "cmd/btrmesh/demo", "mesh/gossip", "mesh/plan",
-	"mesh/internal/facts/placement", "mesh/say", "stream/wire", "test", "test/bench", "test/drills", "test/guides", "test/journal", "test/shaper",
+	"mesh/internal/facts/placement", "mesh/say", "stream/wire", "test", "test/bench", "test/drills", "test/guides",
+	"test/journal", "test/shaper",
 }
 
 // selection chooses the tests of a run.
