@@ -232,3 +232,18 @@ func TestFailback_ResumesTheTasksThatThePredecessorHadStopped(t *testing.T) {
 		})
 	}
 }
+
+func TestFailback_WaitsForASlowStandInOnAFreshPool(t *testing.T) {
+	withFailover(t, func(a, b, successor *meshtest.Member) {
+		b.Admit(successor)
+		b.Replace(a.Name, successor)
+		b.HandOverAll(successor)
+		b.SwitchService(false)
+		successor.WantRefusal(successor.TryFailback(b), control.CodeNotHandedOver)
+		successor.Restart()
+		b.SwitchService(true)
+		time.Sleep(settling)
+		successor.Succeeds(successor.TryFailback(b))
+		successor.WantFile("photos/raw", "work", "done")
+	})
+}

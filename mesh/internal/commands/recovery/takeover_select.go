@@ -76,7 +76,7 @@ func (t *takingOver) awaitSource(ctx context.Context) (unsent []Change, err erro
 	if len(handingOver) == 0 {
 		return nil, nil
 	}
-	if err := t.grantReturn(handingOver); err != nil {
+	if err := t.grantReturn(ctx, handingOver); err != nil {
 		return nil, err
 	}
 	if !t.dry {
@@ -136,7 +136,7 @@ func (t *takingOver) checkHandedOver() error {
 }
 
 // grantReturn lets the source write the shares that it is handing over, if they came from here.
-func (t *takingOver) grantReturn(senders []inventory.Task) error {
+func (t *takingOver) grantReturn(ctx context.Context, senders []inventory.Task) error {
 	granted := map[string][]string{} // by pool
 	for _, sender := range senders {
 		pool, exists := t.Pools.Named(sender.TargetPool)
@@ -160,6 +160,9 @@ func (t *takingOver) grantReturn(senders []inventory.Task) error {
 		}
 		if isAllowed {
 			continue
+		}
+		if pool, err = t.Pools.Claim(ctx, pool, t.dry); err != nil { // with a grant, an unclaimed pool passes for a wrong mount
+			return err
 		}
 		if _, err := t.Storage.Allow(pool, t.req.Source, terms, t.dry); err != nil {
 			return err
