@@ -83,6 +83,13 @@ func (v *Volume) Claim(id string) error {
 	return v.Fake.Lock()
 }
 
+// MarkUnused makes the volume look like a new disk, which has no private directory until it is claimed.
+func (v *Volume) MarkUnused() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.erased = true
+}
+
 // erasable lets a volume lose its owner together with its private data.
 type erasable struct {
 	*btrfstest.Fake

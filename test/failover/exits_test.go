@@ -235,6 +235,7 @@ func TestFailback_ResumesTheTasksThatThePredecessorHadStopped(t *testing.T) {
 
 func TestFailback_WaitsForASlowStandInOnAFreshPool(t *testing.T) {
 	withFailover(t, func(a, b, successor *meshtest.Member) {
+		successor.Volume.MarkUnused()
 		b.Admit(successor)
 		b.Replace(a.Name, successor)
 		b.HandOverAll(successor)
