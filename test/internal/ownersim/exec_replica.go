@@ -40,14 +40,17 @@ func (s *sim) execReverse(ctx context.Context, c command) error {
 			s.adopt(c.on, share.Path)
 		}
 	}
+	tasks, err := call(ctx, c.on, control.RouteTasks, "", control.TasksRequest{})
+	if err != nil {
+		return err
+	}
 	req := control.ReverseReplica{Pool: c.pool, EverySeconds: c.settings.EverySeconds}
 	done, err := call(ctx, c.on, control.RouteReplicaReverse, c.object, req)
 	if err != nil {
 		return err
 	}
-	relays := filter(s.listTasks(c.on), func(t control.Task) bool { return t.Relay })
 	for name, setting := range c.on.tasks { // the interval also applies to resumed tasks of the parts
-		isRelay := slices.ContainsFunc(relays, func(t control.Task) bool { return t.Name == name })
+		isRelay := slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Relay && t.Name == name })
 		if !isRelay && slices.Contains(s.familiesIn(head), s.contents[s.lastHeld[taskID{c.on, name}]].family) {
 			c.on.tasks[name] = setting.with(c.settings)
 		}
