@@ -71,7 +71,7 @@ func (p Placement) continues(tx *state.Tx, t state.Task) (bool, error) {
 	if err != nil || then.Name != p.Share.Name || !shares.HasMoved(then.Role) {
 		return false, err
 	}
-	now, _, err := tx.Share(p.Share.UUID) // a failback may have created it anew
+	now, _, err := tx.Share(p.Share.UUID) // a failback may have recreated it
 	return now.ID == then.ID, err
 }
 
