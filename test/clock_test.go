@@ -38,6 +38,7 @@ var systemClockUsers = map[string][]string{
 	"internal/commands/policy/capacity.go":          {"measure"},
 	"internal/commands/policy/intent.go":            {"ByProducts", "byProducts"},
 	"internal/commands/policy/observe.go":           {"observeMembers"},
+	"internal/commands/recovery/plan.go":            {"sizeOf"},
 	"internal/commands/recovery/takeover_select.go": {"awaitHandovers"},
 	"internal/commands/snapshots/paging.go":         {"load", "store"},
 	"internal/commands/space/recent.go":             {"requestIfDue", "ServeRecent", "finish"},

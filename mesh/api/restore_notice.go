@@ -69,6 +69,8 @@ func describeNotice(n recovery.Notice) string {
 		return about("the history has branched, and " + describeTip(n) + " may have work that the chosen snapshot lacks")
 	case recovery.UnorderedElsewhere:
 		return about("no record shows whether " + describeTip(n) + " is older or newer than the chosen snapshot")
+	case recovery.NewerMayExist:
+		return about(n.Appliance + say.Prefixed(":", n.Pool) + " was not searched, and may have a newer snapshot: " + n.Problem)
 	case recovery.PartOfOtherTime:
 		return subject + " is from snapshot " + n.Snapshot
 	case recovery.PartLeftEmpty:

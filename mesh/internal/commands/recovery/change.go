@@ -28,6 +28,7 @@ type Change struct {
 
 	Task    string   // that hands it over
 	Targets []string // the appliances to which a failover or failback replicates it
+	Plan    Plan
 	Notices []Notice
 	Err     error // why this share failed; the others go on
 }
@@ -37,6 +38,14 @@ type Changes struct {
 	Shares    []Change
 	Notices   []Notice
 	Returning bool // a handover gives the shares back to the appliance that they came from
+}
+
+// Plan returns the plan of all shares.
+func (c Changes) Plan() (all Plan) {
+	for _, share := range c.Shares {
+		all.add(share.Plan)
+	}
+	return all
 }
 
 // failure returns the error of the first share that has one.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
@@ -51,8 +52,7 @@ type choice struct {
 	parts  []nesting.Part
 	named  bool // the owner chose it over any newer one
 
-	massChanges map[string]string   // by path, the result of massChangeBefore
-	otherTips   map[string][]Notice // by path; empty if named
+	modified *receive.Received // root, if it has changed in the pool and the owner asks for it nevertheless
 }
 
 // find returns the snapshot of a history that s selects by name or time.
@@ -73,44 +73,36 @@ func (s Selector) find(history []model.Snapshot) (model.Snapshot, bool) {
 	return chosen, found
 }
 
-// choose selects a snapshot of a history, and its parts.
-func (f *finder) choose(history []model.Snapshot, which Selector, accept Tolerance) (choice, bool) {
-	c := choice{named: !which.IsNewest()}
-	var found bool
+// choose selects a snapshot of a history, without its parts.
+func (s Selector) choose(history []model.Snapshot, accept Tolerance) (c choice, found bool) {
+	c.named = !s.IsNewest()
 	if c.named {
-		c.root, found = which.find(history)
+		c.root, found = s.find(history)
 	} else {
 		c.root, c.passed, found = nesting.Newest(history, accept.Damage)
 	}
-	if !found {
-		return choice{}, false
-	}
-	return f.complete(c, which, accept), true
+	return c, found
 }
 
-// complete adds the parts of the chosen snapshot, and the mass changes and other tips of it and them.
-func (f *finder) complete(c choice, which Selector, accept Tolerance) choice {
-	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, Until: which.partsUntil, AcceptDamage: accept.Damage})
-	c.massChanges = map[string]string{}
-	c.otherTips = map[string][]Notice{}
-	examine := func(at string, s model.Snapshot) {
-		c.massChanges[at] = f.massChangeBefore(s)
-		if !c.named {
-			c.otherTips[at] = f.otherTips(s, partName(at))
-		}
-	}
-	examine(".", c.root)
+// complete adds the parts of the chosen snapshot.
+func (o *order) complete(c choice) choice {
+	root := c.root
+	root.Provenance.Parts = slices.Concat(root.Provenance.Parts, o.handedOver) // the first entry of a path counts
+	c.parts = nesting.Parts(root, o.finder, nesting.Options{Newest: !c.named, Until: o.Snapshot.partsUntil, AcceptDamage: o.Accept.Damage})
 	for i, p := range c.parts {
 		hasCopied := func(t state.Task) bool { return t.ShareUUID == p.Share && t.Enabled && !t.Base.IsZero() }
 		isAbsent := p.Elsewhere && p.State == nesting.Excluded
-		if isAbsent && !c.named && slices.ContainsFunc(f.tasks, hasCopied) { // its place does not answer
+		if isAbsent && !c.named && slices.ContainsFunc(o.finder.tasks, hasCopied) { // its place does not answer
 			c.parts[i].State = nesting.Missing
-		}
-		if p.State == nesting.Found {
-			examine(p.Path, p.Snapshot)
 		}
 	}
 	return c
+}
+
+// subvolumes returns the share itself, at the path ".", followed by its parts.
+func (c choice) subvolumes() []nesting.Part {
+	root := nesting.Part{Path: ".", Share: c.root.Share, State: nesting.Found, Snapshot: c.root, Exact: true, Passed: c.passed}
+	return append([]nesting.Part{root}, c.parts...)
 }
 
 // check fails if the result of c would be incomplete or damaged in a way that the owner has not accepted.

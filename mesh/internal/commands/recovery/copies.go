@@ -8,7 +8,6 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/facts/catalog"
-	"btrmesh/mesh/internal/facts/inventory"
 )
 
 // storedCopy is a snapshot in one place.
@@ -77,7 +76,7 @@ func (f *finder) intactCopiesOf(s model.Snapshot) []storedCopy {
 // sourcesOf returns the copies from which to create a subvolume, best first. If only vaults have the snapshot, a pool
 // whose newest snapshot has the same state takes precedence. That spares a download, and gives
 // the next run to that pool a parent.
-func (f *finder) sourcesOf(inv *inventory.Inventory, s model.Snapshot) []storedCopy {
+func (f *finder) sourcesOf(s model.Snapshot) []storedCopy {
 	copies := f.intactCopiesOf(s)
 	if len(copies) == 0 || !copies[0].isInVault() {
 		return copies
@@ -86,11 +85,19 @@ func (f *finder) sourcesOf(inv *inventory.Inventory, s model.Snapshot) []storedC
 		if c.shelf == nil || c.isInVault() {
 			return false
 		}
-		reported, _ := inv.Copy(c.shelf.Copy.Route())
+		reported, _ := f.reported().Copy(c.shelf.Copy.Route())
 		return reported.Snapshot == c.Origin
 	}
 	slices.SortStableFunc(copies, func(a, b storedCopy) int { return seq.TrueFirst(isCurrentInPool(a), isCurrentInPool(b)) })
 	return copies
+}
+
+// bestCopyOf returns the copy that a restore or salvage of s tries first. A modified snapshot is its own copy.
+func (f *finder) bestCopyOf(s model.Snapshot) storedCopy {
+	if copies := append(f.sourcesOf(s), f.copiesOf(s.Origin)...); len(copies) > 0 {
+		return copies[0]
+	}
+	return storedCopy{Snapshot: s}
 }
 
 func (f *finder) distance(c storedCopy) int {

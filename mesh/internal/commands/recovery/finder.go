@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -29,22 +30,24 @@ type finder struct {
 	nameOfPeer func(certs.ID) string
 
 	reported func() *inventory.Inventory
-	list     func(places.Replica) model.Listing[places.Snapshot]
+	list     func(*shelf) model.Listing[places.Snapshot]
 	// isOnHolder means that the other places of the share are not searched.
-	isOnHolder bool
+	isOnHolder     bool
+	hasAskedRelays bool
 	// wanted is a snapshot name to ask for where snapshots cannot be listed.
 	wanted string
 	// unreadable holds the source snapshots in which this command found damage, by local UUID.
 	unreadable map[btrfs.UUID]bool
+
+	sizes     map[btrfs.UUID]int64 // by origin
+	measuring time.Duration        // spent on the sizes of snapshots that need no transfer
 }
 
 func (svc *Service) newFinder(ctx context.Context) *finder {
 	return &finder{
 		me: svc.Me, gaps: map[certs.ID][]model.Gap{}, unreadable: map[btrfs.UUID]bool{}, reported: sync.OnceValue(svc.Inventory.Current),
-		nameOfPeer: svc.Peers.NameOf,
-		list: func(r places.Replica) model.Listing[places.Snapshot] {
-			return svc.Holders.OfCopy(r.Copy).Snapshots(ctx, r)
-		},
+		nameOfPeer: svc.Peers.NameOf, sizes: map[btrfs.UUID]int64{},
+		list: func(s *shelf) model.Listing[places.Snapshot] { return s.holder.Snapshots(ctx, s.Replica) },
 	}
 }
 

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
+	"path"
 	"strconv"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
@@ -56,4 +59,38 @@ func numbered(ctx context.Context, pool *pools.Pool, name string) string {
 func isUnused(ctx context.Context, pool *pools.Pool, name string) bool {
 	_, err := pool.Share(ctx, name)
 	return errors.Is(err, fs.ErrNotExist)
+}
+
+// makeShare calls do to create a share if its name is free. It converts errors about the name
+// to user errors.
+func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error) error {
+	_, err := pool.Share(ctx, as)
+	entries, _ := os.ReadDir(path.Join(pool.Path, as)) // an empty directory may be replaced
+	isDirectory := errors.Is(err, btrfs.ErrNotSubvolume)
+	switch {
+	case err == nil, isDirectory && len(entries) > 0:
+		err = fs.ErrExist
+	case isDirectory, errors.Is(err, fs.ErrNotExist):
+		err = do()
+	}
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return shareExists(ctx, pool, as)
+	case errors.Is(err, fs.ErrInvalid):
+		return control.Usage("%q cannot be a share.", as)
+	case errors.Is(err, fs.ErrNotExist):
+		return control.Usage("the parent directory of share %q does not exist in pool %s.", as, pool.Name)
+	}
+	return err
+}
+
+// checkParent spares the transfer for a share whose parent directory is missing. Other faults show later.
+func checkParent(pool *pools.Pool, as string) error {
+	if _, err := os.Lstat(pool.Path); err != nil {
+		return nil //nolint:nilerr // the pool has no path to look at
+	}
+	if _, err := os.Lstat(path.Join(pool.Path, path.Dir(as))); errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }

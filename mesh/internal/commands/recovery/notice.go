@@ -18,6 +18,7 @@ const (
 	NewerElsewhere                           // the place Appliance has the newer Snapshot, whose name may be unknown
 	DivergedElsewhere                        // likewise, but Snapshot ends another branch of the history
 	UnorderedElsewhere                       // likewise, but no record orders Snapshot and the restored one
+	NewerMayExist                            // Pool of Appliance was not searched, because of Problem
 	PartOfOtherTime                          // Snapshot
 	PartLeftEmpty
 	PartNotPlaced  // other data is at its path

@@ -31,49 +31,52 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, as string,
 		return Restored{}, err
 	}
 	defer leave()
-	b, err := svc.builderFor(ctx, pool, r, Request{As: as, Accept: accept.withUncopied()})
+	o, err := svc.orderOfReplica(ctx, pool, r, Request{As: as, Accept: accept.withUncopied()})
 	if err != nil {
 		return Restored{}, err
 	}
-	svc.includeHandedOver(b, r)
-	return svc.promote(ctx, b, r, dryRun)
+	o.handedOver = svc.handedOverIn(r)
+	return o.promote(ctx, dryRun)
 }
 
-// promote makes the share that b builds from r the live one.
-func (svc *Service) promote(ctx context.Context, b *builder, r inventory.Replica, dryRun bool) (Restored, error) {
-	b.keepAncestry = true
-	b.isLive = true
-	b.beforePublish = func(ctx context.Context, subvolumes []placed) error { return markPromoted(ctx, b, r, subvolumes) }
-	c, err := b.plan(ctx)
+// promote makes the share of a replica the live one.
+func (o *order) promote(ctx context.Context, dryRun bool) (Restored, error) {
+	o.purpose = forPromotion
+	p, err := o.planNew(ctx)
+	if err != nil {
+		return Restored{Plan: p.plan}, err
+	}
+	handover, err := o.checkParts(o.finder, *o.replica, p.choice)
 	if err != nil {
 		return Restored{}, err
 	}
-	handover, err := svc.checkParts(b.finder, r, c)
-	if err != nil {
-		return Restored{}, err
+	result := built{planned: p}
+	if !dryRun {
+		result, err = o.assemble(ctx, p, func(a *assembling) error { return a.publishPromoted(ctx) })
+		if err != nil {
+			return Restored{}, err
+		}
+		event.ReplicaPromoted(o.subject, o.As, o.pool.Name, result.root.Name).Publish(o.Log)
 	}
-	done, err := svc.becomeShare(ctx, b, r, dryRun, event.ReplicaPromoted)
-	if err != nil {
-		return Restored{}, err
-	}
-	done.Pool = r.Pool
+	done := result.restored()
+	done.Pool = o.replica.Pool
 	done.Notices = append(done.Notices, handover...)
-	return done, nil
+	return done, result.incomplete(o.As)
 }
 
-// markPromoted marks the replicas of a tree that is about to be published. If that never happens, the
-// marks lapse with the tree.
-func markPromoted(ctx context.Context, b *builder, root inventory.Replica, subvolumes []placed) error {
-	for _, one := range subvolumes {
+// publishPromoted marks the replicas of a tree, and publishes it. If that fails, the marks lapse with the tree.
+func (a *assembling) publishPromoted(ctx context.Context) error {
+	root := *a.replica
+	for _, one := range a.placed {
 		r, found := root, true
 		if one.path != "." {
-			r, found = b.finder.storedReplica(root, one.snapshot.Share)
+			r, found = a.finder.storedReplica(root, one.snapshot.Share)
 		}
 		if !found { // it came from another pool
 			continue
 		}
 		snap := receive.Received{Sidecar: receive.Sidecar{Subject: receive.Subject{Snapshot: one.snapshot.Origin}}}
-		mark, err := b.pool.MarkPromoted(ctx, r.Replica, snap, one.uuid, path.Join(b.as, one.path))
+		mark, err := a.pool.MarkPromoted(ctx, r.Replica, snap, one.uuid, path.Join(a.As, one.path))
 		if errors.Is(err, receive.ErrPromoted) {
 			return alreadyPromoted(r, mark)
 		}
@@ -81,7 +84,7 @@ func markPromoted(ctx context.Context, b *builder, root inventory.Replica, subvo
 			return err
 		}
 	}
-	return nil
+	return a.publish(ctx)
 }
 
 // checkParts looks for parts that are promoted already, or whose handover has not finished. While their

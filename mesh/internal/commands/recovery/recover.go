@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/receive"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
@@ -188,20 +188,23 @@ func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*l
 		return err
 	}
 	defer func() { r.plan.finder.own = nil }()
-	b := &builder{
-		Service: r.Service, finder: r.plan.finder, pool: pool, as: s.name, subject: s.name, accept: r.plan.accept, isLive: true,
-		choose:   func() (choice, error) { return r.plan.choose(s) },
-		progress: func(_ string, bytes func() int64) { r.operation.CountWith(bytes) },
-		fetched: func(ctx context.Context, snap model.Snapshot, got receive.Received) error {
-			member := memberWith(members, snap)
-			if member == nil || len(member.tasks) == 0 || !member.tasks[0].Recovering {
-				return nil
-			}
-			return r.holdBase(ctx, pool, snap, got, member.tasks[0].Name)
-		},
-		beforePublish: func(_ context.Context, subvolumes []placed) error { return r.bind(members, subvolumes) },
+	o := r.plan.orderOf(s, r.newFetcher(r.plan.finder, pool, progress{r.operation}))
+	o.keepers = map[btrfs.UUID]string{}
+	for _, member := range seq.Filter(members, func(m *lostShare) bool { return len(m.tasks) > 0 && m.tasks[0].Recovering }) {
+		for _, snap := range member.history {
+			o.keepers[snap.Origin] = member.tasks[0].Name
+		}
 	}
-	result, err := b.build(ctx)
+	p, err := o.planNew(ctx)
+	if err != nil {
+		return err
+	}
+	result, err := o.assemble(ctx, p, func(a *assembling) error {
+		if err := r.bind(members, a.placed); err != nil {
+			return err
+		}
+		return a.publish(ctx)
+	})
 	if err != nil {
 		return err
 	}
@@ -209,7 +212,7 @@ func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*l
 		if member := memberWith(members, one.snapshot); member != nil {
 			member.present = one.uuid
 			member.salvaged = one.madeFrom.IsZero()
-			r.noteLostFlags(member)
+
 		}
 	}
 	for _, notice := range result.notices {
@@ -218,12 +221,6 @@ func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*l
 	}
 	r.skipped.Add(result.skipped.Below(s.name))
 	return nil
-}
-
-func (r *recovering) noteLostFlags(s *lostShare) {
-	if flags := s.shelves[0].Task.InodeFlags; flags.Warning() != "" {
-		r.notices = append(r.notices, Notice{Kind: FlagsLost, Share: s.name, Flags: flags})
-	}
 }
 
 // memberWith returns the share whose history has a snapshot, or nil.
@@ -277,7 +274,7 @@ func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *los
 		return nil
 	}
 	if !s.salvaged {
-		hasParent, err := r.holdParent(ctx, pool, r.plan.finder, t.shelf, t.Name, progress{r.operation})
+		hasParent, err := r.newFetcher(r.plan.finder, pool, progress{r.operation}).holdParent(ctx, t.shelf, t.Name)
 		if err != nil || hasParent {
 			return err
 		}

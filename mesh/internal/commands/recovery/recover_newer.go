@@ -39,7 +39,7 @@ func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare
 		if t.shelf == nil {
 			continue
 		}
-		states := model.Positions(p.historyOf([]*shelf{t.shelf}))
+		states := model.Positions(p.finder.historyOf([]*shelf{t.shelf}))
 		if !t.Recovering { // the share continues this replica
 			states = append(states, live)
 		}
@@ -49,7 +49,7 @@ func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare
 		if t.shelf == nil || !t.Recovering {
 			continue
 		}
-		newest, _, found := nesting.Newest(p.historyOf([]*shelf{t.shelf}), true)
+		newest, _, found := nesting.Newest(p.finder.historyOf([]*shelf{t.shelf}), true)
 		if found && newest.Share != s.present && !commits.Compare(live, newest.Position()).Covers() {
 			s.newer = append(s.newer, NewerSnapshot{Name: newest.Name, In: t.shelf.Copy, Task: t.Name})
 		}

@@ -25,16 +25,16 @@ type Options struct {
 	Accept Tolerance
 }
 
-// Plan is the work that remains to rebuild this appliance. It is derived from the holders, the pools and
+// Rebuild is the work that remains to rebuild this appliance. It is derived from the holders, the pools and
 // the stored tasks, so a recovery can be repeated after any interruption.
-type Plan struct {
+type Rebuild struct {
 	Shares   []PlannedShare // outer before nested
 	Policies []state.Policy // as they will be stored
 	Notices  []Notice
 	Gaps     []model.Gap
 }
 
-// PlannedShare is a share of a Plan.
+// PlannedShare is a share of a Rebuild.
 type PlannedShare struct {
 	Name, Pool string
 	From       *inventory.Copy // nil if the share is here already
@@ -45,7 +45,7 @@ type PlannedShare struct {
 	Newer      []NewerSnapshot // than the share that is here
 }
 
-// recoveryPlan is a Plan with the means to execute it.
+// recoveryPlan is a Rebuild with the means to execute it.
 type recoveryPlan struct {
 	finder   *finder
 	accept   Tolerance
@@ -75,16 +75,16 @@ type lostShare struct {
 }
 
 // Plan returns the work that Recover would do.
-func (svc *Service) Plan(ctx context.Context, options Options) (Plan, error) {
+func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) {
 	p, err := svc.plan(ctx, options)
 	if err != nil {
-		return Plan{}, err
+		return Rebuild{}, err
 	}
 	policies, err := svc.policiesFor(p, p.shares)
 	if err != nil {
-		return Plan{}, err
+		return Rebuild{}, err
 	}
-	shown := Plan{Policies: policies, Notices: append(p.notices, untrustedHolders(p.shares)...), Gaps: p.gaps}
+	shown := Rebuild{Policies: policies, Notices: append(p.notices, untrustedHolders(p.shares)...), Gaps: p.gaps}
 	for _, s := range p.shares {
 		best := s.shelves[0]
 		one := PlannedShare{Name: s.name, Pool: s.pool.Name, Taken: s.chosen.Taken, Problem: s.problem, Newer: s.newer}
@@ -169,15 +169,6 @@ func (p *recoveryPlan) note(n Notice) {
 	}
 }
 
-// choose selects the newest intact state of s.
-func (p *recoveryPlan) choose(s *lostShare) (choice, error) {
-	c, found := p.finder.choose(p.historyOf(s.shelves), Selector{}, p.accept)
-	if !found {
-		return choice{}, fail.NoSnapshotsFound(s.name)
-	}
-	return c, nil
-}
-
 // chooseFor checks that s can be restored, or compares the share that is here with its replicas.
 func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare) error {
 	if !s.present.IsZero() {
@@ -186,15 +177,17 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 	if s.outer != nil {
 		return nil
 	}
-	c, err := p.choose(s)
+	pool, leave, err := svc.Pools.Look(ctx, s.pool)
 	if err != nil {
 		return err
 	}
-	if err := p.finder.check(c, s.name, p.accept); err != nil {
+	defer leave()
+	c, err := p.orderOf(s, svc.newFetcher(p.finder, pool, progress{})).plan(ctx)
+	if err != nil {
 		return err
 	}
 	s.parts = c.parts
-	for _, notice := range c.notices(nil, nil) {
+	for _, notice := range c.notices {
 		notice.Share = s.name
 		if notice.Kind == AfterMassChange {
 			notice.Kind = PlannedAfterMassChange
@@ -236,4 +229,8 @@ func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(c.ID.Holder), Lost: lost.Short(), Successor: svc.Name()})
 		}
 	}
+}
+
+func (p *recoveryPlan) orderOf(s *lostShare, x fetcher) *order {
+	return &order{fetcher: x, Request: Request{As: s.name, Accept: p.accept}, purpose: forRecovery, subject: s.name, shelves: s.shelves}
 }

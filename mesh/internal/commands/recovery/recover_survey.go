@@ -110,12 +110,12 @@ func (s *shelf) copiesSameShare(other *shelf) bool {
 	return descendsFrom(newest(s), newest(other).Share) || descendsFrom(newest(other), newest(s).Share)
 }
 
-// historyOf merges the snapshots of the lineage of s in some of its replicas.
-func (p *recoveryPlan) historyOf(shelves []*shelf) []model.Snapshot {
+// historyOf merges the snapshots of a share in some of its replicas.
+func (f *finder) historyOf(shelves []*shelf) []model.Snapshot {
 	var histories [][]model.Snapshot
 	for _, s := range shelves {
 		isEarlierShare := func(snap model.Snapshot) bool { return snap.Lineage != s.Lineage && snap.Share != s.Copy.Share }
-		histories = append(histories, slices.DeleteFunc(p.finder.records(s), isEarlierShare))
+		histories = append(histories, slices.DeleteFunc(f.records(s), isEarlierShare))
 	}
 	return model.Merge(histories...)
 }
@@ -123,7 +123,7 @@ func (p *recoveryPlan) historyOf(shelves []*shelf) []model.Snapshot {
 // rank chooses the snapshot of s and orders its replicas: first those that have it intact, then by the
 // position of their newest snapshots. Direct copies precede relayed ones.
 func (p *recoveryPlan) rank(s *lostShare) {
-	s.history = p.historyOf(s.shelves)
+	s.history = p.finder.historyOf(s.shelves)
 	s.chosen, _, _ = nesting.Newest(s.history, p.accept.Damage)
 	position := map[btrfs.UUID]int{}
 	for i, snap := range s.history {

@@ -49,57 +49,52 @@ func (svc *Service) restoredPart(ctx context.Context, pool *pools.Pool, name str
 	return btrfs.Share{}, false, nil
 }
 
-// confirm takes the place of build if the name is that of a restoredPart. It fails unless that has the requested files.
-func (b *builder) confirm(ctx context.Context, dryRun bool) (built, error) {
-	c, err := b.chooseChecked(ctx)
+// confirm takes the place of create if the name is that of a restoredPart. It fails unless that has the requested files.
+func (o *order) confirm(ctx context.Context, dryRun bool) (built, error) {
+	c, err := o.plan(ctx)
 	if err != nil {
 		return built{}, err
 	}
-	wanted := []nesting.Part{{Path: ".", State: nesting.Found, Snapshot: c.root}}
-	for _, p := range slices.Concat(wanted, c.parts) {
+	for _, p := range c.subvolumes() {
 		if p.State != nesting.Found {
 			continue
 		}
-		isEqual, err := b.equals(ctx, path.Join(b.as, p.Path), p.Snapshot, dryRun)
+		isEqual, err := o.equals(ctx, path.Join(o.As, p.Path), p.Snapshot, dryRun)
 		if err != nil {
 			return built{}, err
 		}
 		if !isEqual {
-			return built{}, shareExists(ctx, b.pool, b.as)
+			return built{}, shareExists(ctx, o.pool, o.As)
 		}
 	}
-	return built{choice: c, notices: c.notices(nil, nil)}, nil
+	return built{planned: c}, nil
 }
 
 // equals reports whether a comparison shows that a subvolume has the files of a snapshot. A dry run fetches no copy for that.
-func (b *builder) equals(ctx context.Context, name string, s model.Snapshot, dryRun bool) (isEqual bool, err error) {
-	share, exists, err := findSubvolume(ctx, b.pool, name)
+func (o *order) equals(ctx context.Context, name string, s model.Snapshot, dryRun bool) (isEqual bool, err error) {
+	share, exists, err := findSubvolume(ctx, o.pool, name)
 	if err != nil || !exists {
 		return false, err
 	}
-	restoration, _, err := b.Catalog.In(b.pool).Restoration(share)
+	restoration, _, err := o.Catalog.In(o.pool).Restoration(share)
 	if err != nil {
 		return false, fmt.Errorf("read the origin of %s: %w", name, err)
 	}
-	copies := b.finder.intactCopiesOf(s)
+	copies := o.finder.intactCopiesOf(s)
 	if len(copies) == 0 || restoration.Of != s.Share {
 		return false, nil
 	}
-	compare := func(with btrfs.UUID) error {
-		defer b.Catalog.InUse.Acquire(with)()
-		changes, err := b.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: share, To: with, Keep: share.Nested})
+	if dryRun && !copies[0].isAtHand() {
+		return false, nil
+	}
+	err = o.obtain(ctx, copies, inFull, func(_ storedCopy, with receive.Received) error {
+		changes, err := o.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: share, To: with.UUID, Keep: share.Nested})
 		if err != nil {
 			return fmt.Errorf("compare %s with snapshot %s: %w", name, s.Name, err)
 		}
 		isEqual = changes.Restored+changes.Replaced+changes.Removed == 0
 		return nil
-	}
-	switch c := copies[0]; {
-	case c.isAtHand():
-		err = compare(c.Local)
-	case !dryRun:
-		err = b.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, b.orderFor(c, "."), func(got receive.Received) error { return compare(got.UUID) })
-	}
+	})
 	return isEqual, err
 }
 

@@ -12,14 +12,12 @@ import (
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/pools"
-	"btrmesh/state/task"
 )
 
 // Restored describes the share that was made from a replica, or that a dry run would make.
@@ -27,6 +25,7 @@ type Restored struct {
 	Snapshot model.Snapshot
 	Pool     pools.View
 	Nested   int // subvolumes that were restored inside it
+	Plan     Plan
 	Notices  []Notice
 }
 
@@ -43,28 +42,38 @@ func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Reques
 	}
 	defer leave()
 	req.Accept = req.Accept.withUncopied()
-	b, err := svc.builderFor(ctx, pool, r, req)
+	o, err := svc.orderOfReplica(ctx, pool, r, req)
 	if err != nil {
 		return Restored{}, err
 	}
-	done, err := svc.restoreReplica(ctx, b, r, dryRun)
+	done, err := o.restoreReplica(ctx, dryRun)
 	done.Pool = into
 	return done, err
 }
 
-func (svc *Service) restoreReplica(ctx context.Context, b *builder, r inventory.Replica, dryRun bool) (Restored, error) {
-	_, exists, err := svc.restoredPart(ctx, b.pool, b.as)
+func (o *order) restoreReplica(ctx context.Context, dryRun bool) (Restored, error) {
+	_, exists, err := o.restoredPart(ctx, o.pool, o.As)
 	if err != nil {
 		return Restored{}, err
 	}
-	if !exists {
-		return svc.becomeShare(ctx, b, r, dryRun, event.ReplicaRestored)
+	if exists {
+		result, err := o.confirm(ctx, dryRun)
+		return result.restored(), err
 	}
-	result, err := b.confirm(ctx, dryRun)
+	p, err := o.planNew(ctx)
+	if err != nil || dryRun {
+		return built{planned: p}.restored(), err
+	}
+	result, err := o.create(ctx, p)
 	if err != nil {
 		return Restored{}, err
 	}
-	return svc.describeRestored(b.finder, r, result), nil
+	event.ReplicaRestored(o.subject, o.As, o.pool.Name, result.root.Name).Publish(o.Log)
+	return result.restored(), result.incomplete(o.As)
+}
+
+func (b built) restored() Restored {
+	return Restored{Snapshot: b.root, Nested: max(len(b.placed)-1, 0), Plan: b.plan, Notices: b.notices}
 }
 
 // poolToRestore returns the pool of r. For a replica in a vault, it returns the given pool, that of the share, or the only one.
@@ -122,7 +131,8 @@ func (svc *Service) findBeside(ctx context.Context, r inventory.Replica) (*finde
 
 // addLocal adds a local replica to the finder for a restore of root.
 func (svc *Service) addLocal(f *finder, r, root inventory.Replica) *shelf {
-	s := f.add(svc.Holders.Describe(r))
+	described := svc.Holders.Describe(r)
+	s := f.add(described, svc.Holders.OfCopy(described.Copy))
 	s.snapshots = places.SnapshotsOf(r)
 	s.loaded = true
 	if r.ID.Pool == root.ID.Pool && !r.Pool.IsVault() {
@@ -131,29 +141,9 @@ func (svc *Service) addLocal(f *finder, r, root inventory.Replica) *shelf {
 	return s
 }
 
-// builderFor prepares the restore of a local replica.
-func (svc *Service) builderFor(ctx context.Context, pool *pools.Pool, r inventory.Replica, req Request) (*builder, error) {
-	f, own, err := svc.findBeside(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	b := &builder{Service: svc, finder: f, pool: pool, as: req.As, subject: r.Address, accept: req.Accept}
-	askedRelays := false
-	b.choose = func() (choice, error) {
-		c, err := chooseInReplica(b, own, r, req)
-		isFlawed := err == nil && (c.passed != "" || f.check(c, r.Address, Tolerance{}) != nil)
-		if !isFlawed || askedRelays {
-			return c, err
-		}
-		askedRelays = true
-		svc.askRelayTargets(ctx, f, r)
-		return chooseInReplica(b, own, r, req)
-	}
-	return b, nil
-}
-
 // askRelayTargets adds the copies that this appliance has passed on.
 func (svc *Service) askRelayTargets(ctx context.Context, f *finder, r inventory.Replica) {
+	f.hasAskedRelays = true
 	var targets []certs.ID
 	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
 		isRelay := t.Kind == lifecycle.Relay && t.Pool == r.ID.Pool
@@ -164,14 +154,13 @@ func (svc *Service) askRelayTargets(ctx context.Context, f *finder, r inventory.
 	svc.ask(ctx, f, targets)
 }
 
-// chooseInReplica selects a snapshot of one replica. Its copies in other places count towards its condition.
-func chooseInReplica(b *builder, own *shelf, r inventory.Replica, req Request) (choice, error) {
-	f := b.finder
-	stored := r.Snapshots
+// historyOfReplica returns the snapshots of r, which is the first shelf. Their copies in other places count towards
+// their condition.
+func (f *finder) historyOfReplica(r inventory.Replica) []model.Snapshot {
 	for _, share := range browse.SubvolumesOf(r.Replica) {
 		f.history(share, nil) // lists the other copies
 	}
-	history := f.records(own)
+	history := f.records(f.shelves[0])
 	for i, s := range history {
 		switch copies := f.copiesOf(s.Origin); {
 		case len(copies) == 0:
@@ -181,94 +170,22 @@ func chooseInReplica(b *builder, own *shelf, r inventory.Replica, req Request) (
 			history[i].Condition = copies[0].Condition
 		}
 	}
-	b.changed = nil
-	if c, found := f.choose(history, req.Snapshot, req.Accept); found {
-		return c, nil
-	}
+	return history
+}
 
-	// Only a snapshot that was modified here is left. It may hold work that the owner wants.
+// chooseModified selects a snapshot of a replica that was modified here. It may hold work that the owner wants.
+func (o *order) chooseModified(history []model.Snapshot) (choice, error) {
+	stored := o.replica.Snapshots
 	i := len(stored) - 1
-	if !req.Snapshot.IsNewest() {
-		i = slices.IndexFunc(stored, func(s receive.Received) bool { return s.Dir == req.Snapshot.Text })
+	if !o.Snapshot.IsNewest() {
+		i = slices.IndexFunc(stored, func(s receive.Received) bool { return s.Dir == o.Snapshot.Text })
 	}
-	if i < 0 || r.Pool.IsVault() {
-		return choice{}, fail.SnapshotNotFound(own.Task.Name, req.Snapshot.Text, newestNames(history))
+	if i < 0 || o.replica.Pool.IsVault() {
+		return choice{}, fail.SnapshotNotFound(o.finder.shelves[0].Task.Name, o.Snapshot.Text, newestNames(history))
 	}
 	if damage := history[i].Damage; damage.Condition() != model.Intact {
 		return choice{}, control.Errorf(control.CodeSnapshotDamaged, "snapshot %s of %s is damaged, and it changed after it was received.",
-			stored[i].Dir, b.subject)
+			stored[i].Dir, o.subject)
 	}
-	b.changed = &stored[i]
-	c := choice{root: history[i], named: !req.Snapshot.IsNewest()}
-	return f.complete(c, req.Snapshot, req.Accept), nil
-}
-
-// becomeShare makes a share of a replica unless this is a dry run.
-func (svc *Service) becomeShare(
-	ctx context.Context, b *builder, r inventory.Replica, dryRun bool, announce func(replica, share, pool, snapshot string) event.Event,
-) (Restored, error) {
-	if dryRun {
-		c, err := b.plan(ctx)
-		if err != nil {
-			return Restored{}, err
-		}
-		planned := built{choice: c, notices: c.notices(nil, nil)}
-		if b.changed != nil {
-			planned.notices = append(planned.notices, Notice{Kind: Modified, Problem: b.changed.Problem})
-		}
-		return svc.describeRestored(b.finder, r, planned), nil
-	}
-	result, err := b.build(ctx)
-	if err != nil {
-		return Restored{}, err
-	}
-	announce(r.Address, b.as, b.pool.Name, result.root.Name).Publish(svc.Log)
-	if err := result.incomplete(b.as); err != nil {
-		return Restored{}, err
-	}
-	return svc.describeRestored(b.finder, r, result), nil
-}
-
-func (svc *Service) describeRestored(f *finder, r inventory.Replica, result built) Restored {
-	done := Restored{Snapshot: result.root, Nested: max(len(result.placed)-1, 0)}
-	inv := svc.Inventory.Current()
-	for _, notice := range result.notices {
-		// The parts of a handover end with their own last snapshots.
-		if notice.Kind == PartOfOtherTime {
-			part := result.parts[slices.IndexFunc(result.parts, func(p nesting.Part) bool { return p.Path == notice.Part })]
-			inner, _ := f.storedReplica(r, part.Share)
-			if writer, _ := inv.Writer(inner.Route()); writer.Phase == task.HandedOver {
-				continue
-			}
-		}
-		done.Notices = append(done.Notices, notice)
-	}
-	if newest := r.Newest(); !result.named && newest.Problem != "" && newest.Dir != result.root.Name {
-		done.Notices = append(done.Notices, Notice{Kind: PassedModified, Snapshot: newest.Dir})
-	}
-	done.Notices = append(done.Notices, svc.defects(r, result.root, "")...)
-	for _, one := range result.placed {
-		if inner, found := f.storedReplica(r, one.snapshot.Share); found && one.path != "." {
-			done.Notices = append(done.Notices, svc.defects(inner, one.snapshot, one.path)...)
-		}
-	}
-	return done
-}
-
-// defects lists what the reports say against a subvolume that was made from a snapshot of r.
-func (svc *Service) defects(r inventory.Replica, s model.Snapshot, part string) []Notice {
-	var notices []Notice
-	if flags := svc.Inventory.InodeFlags(r); flags.Warning() != "" {
-		notices = append(notices, Notice{Kind: FlagsLost, Part: part, Flags: flags})
-	}
-	inv := svc.Inventory.Current()
-	if t, _ := inv.Writer(r.Route()); len(t.Omits) > 0 && !s.Provenance.ListsParts {
-		notices = append(notices, Notice{Kind: Omitted, Part: part, Names: t.Omits})
-	}
-	for _, c := range inv.CopiesOf(s.Share) {
-		if c.State == inventory.Promoted && c.ID != r.ID {
-			notices = append(notices, Notice{Kind: PromotedElsewhere, Part: part, Appliance: svc.Peers.NameOf(c.ID.Holder)})
-		}
-	}
-	return notices
+	return choice{root: history[i], named: !o.Snapshot.IsNewest(), modified: &stored[i]}, nil
 }

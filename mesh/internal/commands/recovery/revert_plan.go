@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,11 +13,11 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/pools"
-	"btrmesh/state"
 )
 
 // A share is reverted in place in three stages:
@@ -29,9 +30,9 @@ import (
 
 // revertPlan is a reversion that has not been recorded yet.
 type revertPlan struct {
+	fetcher
 	kind    model.ReversionKind
-	pool    *pools.Pool
-	finder  *finder
+	chosen  Plan          // as if the share were created
 	steps   []*revertStep // the share itself, then the others from the outside in
 	notices []Notice
 
@@ -46,6 +47,7 @@ type revertStep struct {
 	path     string
 	live     boundShare       // zero if it has to be created
 	snapshot model.Snapshot   // zero if the subvolume stays as it is
+	keepers  []string         // the tasks of a subvolume that is created
 	declined []model.Snapshot // of a subvolume that is created; see model.ForksOfRestore
 	replica  string           // see model.RevertedPart
 	ends     model.Promotion
@@ -62,10 +64,10 @@ func (s *revertStep) isLive() bool { return !s.live.UUID.IsZero() }
 
 func (p *revertPlan) root() *revertStep { return p.steps[0] }
 
-// planRevert matches a choice with the live tree of root. accept allows nested subvolumes that cannot be reverted.
-func (svc *Service) planRevert(
-	ctx context.Context, p *revertPlan, shares map[string]boundShare, root boundShare, c choice, accept Tolerance,
-) error {
+// planRevert matches the plan c of o with the live tree of root, and completes p with the result.
+func (o *order) planRevert(ctx context.Context, p *revertPlan, shares map[string]boundShare, root boundShare, c planned) error {
+	p.chosen = c.plan
+	p.notices = append(p.notices, seq.Filter(c.notices, func(n Notice) bool { return n.Kind != PartLeftEmpty })...)
 	steps := map[string]*revertStep{}
 	for name, s := range shares {
 		if rel, isInside := inside(root.Name, name); isInside && !s.namesake {
@@ -87,12 +89,15 @@ func (svc *Service) planRevert(
 		switch isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume); {
 		case hasTask || isAbsent:
 			steps[part.Path] = &revertStep{path: part.Path, live: live, snapshot: part.Snapshot}
+			if keeper, isKept := o.keepers[part.Snapshot.Origin]; isKept && !hasTask {
+				steps[part.Path].keepers = []string{keeper}
+			}
 			if c.named && !hasTask {
 				steps[part.Path].declined = p.finder.history(part.Snapshot.Share, p.finder.tasksOf(part.Snapshot))
 			}
 		case err != nil:
 			return fmt.Errorf("inspect %s: %w", name, err)
-		case !accept.Missing:
+		case !o.Accept.Missing:
 			return control.Errorf(control.CodePartMissing, "the nested subvolume %s has no task, so its present state cannot be saved.", name).
 				Hint(shell.Command("sudo btrmesh protect %s", name))
 		}
@@ -112,7 +117,7 @@ func (svc *Service) planRevert(
 			p.notices = append(p.notices, Notice{Kind: PartIsNewer, Part: rel})
 		}
 	}
-	return svc.checkNoOtherReversion(p)
+	return o.checkNoOtherReversion(p)
 }
 
 // followRenames finds the parts that another appliance has renamed. The step at the new path takes over the live
@@ -191,12 +196,17 @@ func (f *finder) hasOwn(share btrfs.UUID, name string) bool {
 	return slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Share == share && e.Name == name })
 }
 
-// holders returns the tasks that keep the snapshot of a step.
-func (p *revertPlan) holders(step *revertStep) []state.Task {
-	if step.isLive() {
-		return step.live.tasks
+// holders returns the names of the tasks that keep the snapshot of a step.
+func (p *revertPlan) holders(step *revertStep) []string {
+	tasks := step.live.tasks
+	if !step.isLive() {
+		tasks = p.finder.tasksOf(step.snapshot)
 	}
-	return p.finder.tasksOf(step.snapshot)
+	names := slices.Clone(step.keepers)
+	for _, t := range tasks {
+		names = append(names, t.Name)
+	}
+	return names
 }
 
 // placeholders returns the paths, relative to the subvolume at outer, at which others are created in it.
@@ -240,7 +250,7 @@ func (p *revertPlan) describe() Change {
 	root := p.root()
 	change := Change{
 		Share: root.live.Name, Pool: p.pool.Name, Path: root.live.Path, Snapshot: root.snapshot.Name, Taken: root.snapshot.Taken,
-		InPlace: true, Unchanged: p.isUnchanged(), Notices: p.notices,
+		InPlace: true, Unchanged: p.isUnchanged(), Notices: p.notices, Plan: p.inPlace(),
 	}
 	var files btrfs.Reversion
 	isCounted := true
@@ -261,6 +271,34 @@ func (p *revertPlan) describe() Change {
 		change.Files = &files
 	}
 	return change
+}
+
+// inPlace returns the Plan of a staged reversion.
+func (p *revertPlan) inPlace() Plan {
+	plan := Plan{Parts: slices.Clone(p.chosen.Parts), Gaps: p.chosen.Gaps}
+	space := Space{Pool: p.pool.Name, Free: p.chosen.Space[0].Free}
+	for i := range plan.Parts {
+		row := &plan.Parts[i]
+		if row.Action != Missing {
+			row.Action = Keep
+		}
+		n := slices.IndexFunc(p.steps, func(s *revertStep) bool { return s.changes() && path.Join(plan.Parts[0].Name, s.path) == row.Name })
+		if n < 0 {
+			continue
+		}
+		step := p.steps[n]
+		row.From = cmp.Or(step.from, row.From)
+		row.Action = Create
+		if step.isLive() {
+			row.Action = Revert
+		}
+		space.Need += step.files.NeedBytes
+		if step.from != "" && len(p.finder.takenOf(step.live.UUID)) == 0 { // otherwise only the differences are fetched
+			space.Need += row.Bytes
+		}
+	}
+	plan.Space = []Space{space}
+	return plan
 }
 
 func addReversions(a, b btrfs.Reversion) btrfs.Reversion {

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,10 +11,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/pools"
 )
@@ -114,127 +111,54 @@ func checkSpace(pool *pools.Pool, need int64) error {
 	return nil
 }
 
-// stageStep tries the intact copies of a snapshot, cheapest first.
+// stageStep brings the snapshot of a step into the pool, and counts the changes.
 func (s *staging) stageStep(ctx context.Context, p *revertPlan, step *revertStep) error {
 	name := path.Join(p.root().live.Name, step.path)
-	var failure error
-	foundDamage := false
-	for _, c := range p.finder.intactCopiesOf(step.snapshot) {
+	copies := p.finder.sourcesOf(step.snapshot)
+	remote := slices.IndexFunc(copies, func(c storedCopy) bool { return !c.isAtHand() })
+	wouldFetch := s.dry && remote >= 0
+	if wouldFetch {
+		step.from = s.placeOf(copies[remote].shelf.Copy)
+		copies = copies[:remote]
+	}
+	s.progress.step("%s: reading snapshot %s", name, step.snapshot.Name)
+	err := p.obtain(ctx, copies, asIncrement, func(c storedCopy, subvolume receive.Received) error {
+		local, err := s.keep(ctx, p, step, c, subvolume)
+		if err != nil {
+			return err
+		}
+		s.releases = append(s.releases, s.Catalog.InUse.Acquire(local))
+		if err := s.compare(ctx, p, step, local); err != nil {
+			return err
+		}
+		step.snapshot = c.Snapshot
+		step.from = ""
 		if !c.isAtHand() {
-			step.from = s.Peers.NameOf(c.shelf.Copy.ID.Holder) + ":" + c.shelf.Copy.PoolName
+			step.from = s.placeOf(c.shelf.Copy)
 		}
-		if !c.isAtHand() && s.dry {
-			return nil
-		}
-		s.progress.step("%s: reading snapshot %s", name, c.Name)
-		local, err := s.obtain(ctx, p, step, c, !foundDamage)
-		if mayNeedFullFetch := !c.isAtHand() && !foundDamage && isSendFailure(err); mayNeedFullFetch {
-			s.Log.Warn("incremental fetch failed; fetching the whole snapshot", "share", name, "snapshot", c.Name, "err", err)
-			local, err = s.obtain(ctx, p, step, c, false)
-		}
-		if err == nil {
-			err = s.compare(ctx, p, step, local)
-		}
-		switch {
-		case err == nil:
-			step.snapshot = c.Snapshot
-			return nil
-		case errors.Is(err, places.ErrUnreadable):
-			p.finder.noteUnreadable(c)
-			foundDamage = true
-		case ctx.Err() != nil || !local.IsZero(): // another copy would fail in the same way
-			return p.explain(step, err)
-		case failure == nil:
-			failure = err
-		}
-	}
-	return cmp.Or(failure, p.finder.checkIntact(step.snapshot, name), error(fail.NoSnapshotsFound(name)))
-}
-
-// isSendFailure reports whether a holder could not produce a stream although it can read the snapshot. The kernel fails on
-// some series of directory renames, more often when the parent is the newer snapshot.
-func isSendFailure(err error) bool {
-	return err != nil && !errors.Is(err, places.ErrUnreadable) && control.AsError(err).Code == control.CodeRunFailed
-}
-
-// obtain returns the local UUID of a subvolume in the pool that equals a copy, and that the tasks of the step hold.
-// increment allows a transfer to build on a local snapshot.
-func (s *staging) obtain(ctx context.Context, p *revertPlan, step *revertStep, c storedCopy, increment bool) (btrfs.UUID, error) {
-	var names []string
-	for _, t := range p.holders(step) {
-		names = append(names, t.Name)
-	}
-	switch {
-	case c.shelf == nil:
-		return s.holdOwn(ctx, p, c, names)
-	case c.isAtHand() && (s.dry || !step.isLive()):
-		s.releases = append(s.releases, s.Catalog.InUse.Acquire(c.Local))
-		return c.Local, nil
-	case len(names) == 0:
-		return btrfs.UUID{}, fmt.Errorf("no task can keep snapshot %s of %s", c.Name, step.path)
-	case c.isAtHand():
-		entries := c.shelf.stored.Entries
-		i := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == c.Local })
-		if i < 0 {
-			return btrfs.UUID{}, fmt.Errorf("snapshot %s changed meanwhile; repeat the command", c.Name)
-		}
-		return s.holdCopy(ctx, p.pool, entries[i], names)
-	}
-	order := places.Order{
-		Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: p.pool, Increment: increment, Progress: s.progress.count,
-	}
-	if c.assumed {
-		order.Origin = btrfs.UUID{}
-	}
-	var local btrfs.UUID
-	err := s.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, order, func(got receive.Received) (err error) {
-		local, err = s.holdCopy(ctx, p.pool, catalog.Entry{Snapshot: c.Snapshot, Received: got}, names)
-		return err
+		return nil
 	})
-	if err != nil {
-		return btrfs.UUID{}, err
+	switch {
+	case !errors.Is(err, errNoIntactCopy):
+		return p.explain(step, err)
+	case wouldFetch:
+		return nil
+	default:
+		return p.finder.errDamaged(step.snapshot, name)
 	}
-	return local, nil
 }
 
-func (s *staging) holdOwn(ctx context.Context, p *revertPlan, c storedCopy, tasks []string) (btrfs.UUID, error) {
-	s.releases = append(s.releases, s.Catalog.InUse.Acquire(c.Local))
-	if _, err := p.pool.Subvolume(c.Local); err != nil { // retention may just have deleted it; another place can supply it
-		return btrfs.UUID{}, fmt.Errorf("find local snapshot %s: %w", c.Name, err)
-	}
-	unmodified, err := p.pool.IsAsTaken(ctx, c.source.Source)
-	if err != nil {
-		return btrfs.UUID{}, fmt.Errorf("check local snapshot %s: %w", c.Name, err)
-	}
-	if !unmodified {
-		p.finder.noteModified(c)
-		return btrfs.UUID{}, places.ErrUnreadable
-	}
-	if s.dry {
+// keep makes the tasks of a step hold its snapshot, and returns the local UUID of that.
+func (s *staging) keep(ctx context.Context, p *revertPlan, step *revertStep, c storedCopy, subvolume receive.Received) (btrfs.UUID, error) {
+	names := p.holders(step)
+	isPromoted := c.shelf != nil && c.isAtHand() && !step.isLive()
+	switch {
+	case s.dry || isPromoted:
 		return c.Local, nil
+	case len(names) == 0 && c.shelf != nil:
+		return btrfs.UUID{}, fmt.Errorf("no task can keep snapshot %s of %s", c.Name, step.path)
 	}
-	return c.Local, holdFor(ctx, p.pool, c.source.Source, tasks)
-}
-
-func (s *staging) holdCopy(ctx context.Context, pool *pools.Pool, of catalog.Entry, tasks []string) (btrfs.UUID, error) {
-	snap, err := s.Catalog.In(pool).HoldCopy(ctx, of, tasks[0])
-	if err != nil {
-		return btrfs.UUID{}, fmt.Errorf("keep snapshot %s: %w", of.Name, err)
-	}
-	s.releases = append(s.releases, s.Catalog.InUse.Acquire(snap.UUID))
-	return snap.UUID, holdFor(ctx, pool, snap, tasks[1:])
-}
-
-func holdFor(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []string) error {
-	for _, name := range tasks {
-		if snap.HeldBy(name) {
-			continue
-		}
-		if err := pool.HoldSnapshot(ctx, snap, name); err != nil {
-			return fmt.Errorf("keep snapshot %s for %s: %w", snap.Name, name, err)
-		}
-	}
-	return nil
+	return p.hold(ctx, c, subvolume, names...)
 }
 
 // compare counts the changes of a step towards the local snapshot to. It returns places.ErrUnreadable if the
@@ -246,7 +170,7 @@ func (s *staging) compare(ctx context.Context, p *revertPlan, step *revertStep, 
 			Verify: !s.dry, Progress: s.progress.percent(step.live.Name, "checked"),
 		})
 	} else {
-		step.files, err = s.countAll(ctx, p.pool, to)
+		step.files, err = s.countAll(ctx, p, to)
 	}
 	if errors.Is(err, syscall.EIO) {
 		return places.ErrUnreadable
@@ -259,8 +183,8 @@ func (s *staging) compare(ctx context.Context, p *revertPlan, step *revertStep, 
 }
 
 // countAll returns the changes of creating a subvolume from a snapshot, all of which must be readable.
-func (s *staging) countAll(ctx context.Context, pool *pools.Pool, snapshot btrfs.UUID) (btrfs.Reversion, error) {
-	all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: snapshot})
+func (s *staging) countAll(ctx context.Context, p *revertPlan, snapshot btrfs.UUID) (btrfs.Reversion, error) {
+	all, err := p.pool.CountChanges(ctx, btrfs.CountRequest{After: snapshot})
 	if err != nil {
 		return btrfs.Reversion{}, err
 	}
@@ -268,5 +192,5 @@ func (s *staging) countAll(ctx context.Context, pool *pools.Pool, snapshot btrfs
 	if s.dry {
 		return files, nil
 	}
-	return files, readAll(ctx, pool, snapshot, s.progress.count)
+	return files, p.readAll(ctx, snapshot)
 }

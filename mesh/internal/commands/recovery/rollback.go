@@ -79,7 +79,7 @@ type rollingBack struct {
 	cancel context.CancelCauseFunc // is called if a pool is unmounted
 
 	plans   []*revertPlan
-	deleted []*builder // for the shares that are gone
+	deleted []*order // for the shares that are gone
 	result  Changes
 }
 
@@ -218,7 +218,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 	case r.req.Resume:
 		return true, r.resumeShare(ctx, in, live)
 	case r.req.Undo:
-		return true, r.planUndo(in, live)
+		return true, r.planUndo(ctx, in, live)
 	}
 	which := r.req.To
 	which.partsUntil = which.Before
@@ -228,28 +228,30 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 			return false, err
 		}
 	}
-	accept := Tolerance{Missing: r.req.AllowMissing}
+	o := r.orderOf(in, t, share, which)
 	if !exists {
-		r.deleted = append(r.deleted, r.builderOfTask(in.Pool, in.finder, t, Request{Snapshot: which, As: share, Accept: accept}, r.progress))
+		r.deleted = append(r.deleted, o)
 		return true, nil
 	}
-	c, err := r.chooseForTask(in.finder, t, Request{Snapshot: which, Accept: accept})
+	c, err := o.plan(ctx)
 	if err != nil {
 		return false, err
 	}
-	if err := in.finder.check(c, share, accept); err != nil {
-		return false, err
-	}
-	p := &revertPlan{kind: model.RolledBack, pool: in.Pool, finder: in.finder, beforeAlarm: r.req.BeforeAlarm}
-	p.notices = seq.Filter(c.notices(nil, nil), func(n Notice) bool { return n.Kind != PartLeftEmpty })
+	p := &revertPlan{fetcher: o.fetcher, kind: model.RolledBack, beforeAlarm: r.req.BeforeAlarm}
 	if last, found := in.reversions.Of(live.UUID); found && last.Snapshot == c.root.Name { // the command is repeated
 		p.notices = append(p.notices, in.finder.interimPins(last)...)
 	}
 	r.plans = append(r.plans, p)
 	if which.IsNewest() {
-		r.planLostParts(ctx, in, share, c)
+		r.planLostParts(ctx, in, share, c.choice)
 	}
-	return true, r.planRevert(ctx, p, in.shares, live, c, accept)
+	return true, o.planRevert(ctx, p, in.shares, live, c)
+}
+
+func (r *rollingBack) orderOf(in rollbackPool, t state.Task, share string, which Selector) *order {
+	t.Share = share // no run may have noticed a rename yet
+	req := Request{Snapshot: which, As: share, Accept: Tolerance{Missing: r.req.AllowMissing}}
+	return r.newFetcher(in.finder, in.Pool, r.progress).orderOfTask(t, req)
 }
 
 func (r *rollingBack) resumeShare(ctx context.Context, in rollbackPool, live boundShare) error {
@@ -278,7 +280,7 @@ func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare, notices ...
 }
 
 // planUndo plans the return to the state that the last rollback of a share has pinned.
-func (r *rollingBack) planUndo(in rollbackPool, live boundShare) error {
+func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live boundShare) error {
 	last, found := in.reversions.Of(live.UUID)
 	if in.finder.hasOwn(live.UUID, last.FirstSaved) {
 		r.result.Notices = append(r.result.Notices, Notice{Kind: EarlierRollback, Share: live.Name, Snapshot: last.FirstSaved})
@@ -294,7 +296,8 @@ func (r *rollingBack) planUndo(in rollbackPool, live boundShare) error {
 		r.addUnchanged(in, live)
 		return nil
 	}
-	p := &revertPlan{kind: model.Undone, pool: in.Pool, finder: in.finder, notices: in.finder.interimPins(last)}
+	o := r.orderOf(in, live.tasks[0], live.Name, Selector{Text: last.Saved})
+	p := &revertPlan{fetcher: o.fetcher, kind: model.Undone, notices: in.finder.interimPins(last)}
 	for _, part := range last.Parts {
 		name := path.Join(live.Name, part.Path)
 		step := &revertStep{path: part.Path, live: in.shares[name]}
@@ -316,14 +319,23 @@ func (r *rollingBack) planUndo(in rollbackPool, live boundShare) error {
 			p.steps = append(p.steps, step)
 		}
 	}
+	saved := choice{root: p.root().snapshot, named: true}
+	for _, step := range seq.Filter(p.steps[1:], (*revertStep).changes) {
+		saved.parts = append(saved.parts, nesting.Part{Path: step.path, State: nesting.Found, Snapshot: step.snapshot, Exact: true})
+	}
+	described, err := o.describe(ctx, saved, nil)
+	if err != nil {
+		return err
+	}
+	p.chosen = described.plan
 	r.plans = append(r.plans, p)
 	return r.checkNoOtherReversion(p)
 }
 
 // apply records all reversions before it carries out the first, so that a crash leaves none forgotten.
 func (r *rollingBack) apply(ctx context.Context) error {
-	for _, b := range r.deleted {
-		if _, err := b.plan(ctx); err != nil {
+	for _, o := range r.deleted {
+		if _, err := o.planNew(ctx); err != nil {
 			return err
 		}
 	}
@@ -347,8 +359,8 @@ func (r *rollingBack) apply(ctx context.Context) error {
 			change.Notices = append(change.Notices, a.notices()...)
 		}
 	}
-	for _, b := range r.deleted {
-		r.result.Shares = append(r.result.Shares, r.recreate(ctx, b))
+	for _, o := range r.deleted {
+		r.result.Shares = append(r.result.Shares, r.recreate(ctx, o))
 	}
 	return r.result.failure()
 }

@@ -15,45 +15,41 @@ import (
 // planLostParts adds the deleted parts of a share whose tasks still expect them. Its latest state c lacks them if a run
 // followed the accident.
 func (r *rollingBack) planLostParts(ctx context.Context, in rollbackPool, share string, c choice) {
-	var planned []string
+	var covered []string
 	for _, part := range c.parts {
-		planned = append(planned, path.Join(share, part.Path))
+		covered = append(covered, path.Join(share, part.Path))
 	}
 	expected := in.finder.tasksWhere(func(t state.Task) bool { return t.Enabled && !t.Base.IsZero() && nesting.Contains(share, t.Share) })
 	slices.SortStableFunc(expected, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
 	for _, t := range expected {
-		comesWithOuter := slices.ContainsFunc(r.deleted, func(b *builder) bool { return b.pool == in.Pool && nesting.Contains(b.as, t.Share) })
-		if comesWithOuter || slices.Contains(planned, t.Share) {
+		comesWithOuter := slices.ContainsFunc(r.deleted, func(o *order) bool { return o.pool == in.Pool && nesting.Contains(o.As, t.Share) })
+		if comesWithOuter || slices.Contains(covered, t.Share) {
 			continue
 		}
 		_, isReplaced := in.shares[t.Share]
 		if _, err := in.Subvolume(t.ShareUUID); isReplaced || !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		planned = append(planned, t.Share)
-		b := r.builderOfTask(in.Pool, in.finder, t, Request{As: t.Share, Accept: Tolerance{Missing: r.req.AllowMissing}}, r.progress)
-		if _, err := b.plan(ctx); err != nil { // the state that was asked for is complete without it
+		covered = append(covered, t.Share)
+		o := r.orderOf(in, t, t.Share, Selector{})
+		if _, err := o.planNew(ctx); err != nil { // the state that was asked for is complete without it
 			r.result.Notices = append(r.result.Notices, Notice{Kind: PartStaysDeleted, Share: t.Share, Problem: Reason(err)})
 			continue
 		}
-		r.deleted = append(r.deleted, b)
+		r.deleted = append(r.deleted, o)
 	}
 }
 
 // recreate restores a share that is gone. Its tasks follow at their next run.
-func (r *rollingBack) recreate(ctx context.Context, b *builder) Change {
-	change := Change{Share: b.as, Pool: b.pool.Name, Path: path.Join(b.pool.Path, b.as)}
-	var result built
-	if r.dry {
-		result.choice, change.Err = b.plan(ctx)
-		result.notices = result.choice.notices(nil, nil)
-	} else {
-		result, change.Err = b.build(ctx)
+func (r *rollingBack) recreate(ctx context.Context, o *order) Change {
+	p, err := o.planNew(ctx)
+	result := built{planned: p}
+	if err == nil && !r.dry {
+		result, err = o.createForTask(ctx, p)
 	}
-	change.Err = cmp.Or(withoutOtherName(change.Err, ""), result.incomplete(b.as))
-	change.Snapshot = result.root.Name
-	change.Taken = result.root.Taken
-	change.Nested = countFound(result.parts)
-	change.Notices = slices.Concat(result.notices, b.continueReplicas(ctx, result, r.progress), taskNotices(b.finder, result))
-	return change
+	return Change{
+		Share: o.As, Pool: o.pool.Name, Path: path.Join(o.pool.Path, o.As), Nested: countFound(result.parts),
+		Snapshot: result.root.Name, Taken: result.root.Taken, Plan: result.plan, Notices: result.notices,
+		Err: cmp.Or(withoutOtherName(err, ""), result.incomplete(o.As)),
+	}
 }

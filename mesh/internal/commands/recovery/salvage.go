@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/btrfs/receive"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
@@ -19,7 +20,7 @@ func (a *assembling) salvage(ctx context.Context, s model.Snapshot, at string) e
 		return fail.NoSnapshotsFound(path.Join(a.subject, at))
 	}
 	salvage := a.copyReadable
-	if copies[0].isAtHand() && (len(copies) == 1 || a.keepAncestry) {
+	if copies[0].isAtHand() && (len(copies) == 1 || a.purpose == forPromotion) {
 		copies = copies[:1]
 		salvage = a.removeDamaged
 	}
@@ -40,16 +41,13 @@ func (a *assembling) salvage(ctx context.Context, s model.Snapshot, at string) e
 // result. Unlike a copy of the files, that can be replicated incrementally.
 func (a *assembling) removeDamaged(ctx context.Context, copies []storedCopy, at string) (browse.Skipped, error) {
 	c := copies[0]
-	subvolume, release, err := a.open(ctx, c)
-	if err != nil {
-		return browse.Skipped{}, err
-	}
-	defer release()
+	defer a.Catalog.InUse.Acquire(c.Local)()
 	skipped, err := a.readFiles(ctx, copies, at, nil)
 	if err != nil {
 		return browse.Skipped{}, err
 	}
-	if err := a.snapshot(ctx, c, subvolume, at); err != nil {
+	err = a.withCopy(ctx, c, inFull, func(subvolume receive.Received) error { return a.snapshot(ctx, c, subvolume, at) })
+	if err != nil {
 		return browse.Skipped{}, err
 	}
 	for _, name := range skipped.Paths() {

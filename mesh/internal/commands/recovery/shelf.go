@@ -22,6 +22,7 @@ const snapshotLayout = "20060102T150405Z"
 // shelf is one replica.
 type shelf struct {
 	places.Replica
+	holder      places.Holder
 	stored      *inventory.Replica // nil unless it is in the destination pool
 	continuedBy btrfs.UUID         // the local subvolume that a failover made from it, or zero
 
@@ -43,13 +44,13 @@ func (svc *Service) ask(ctx context.Context, f *finder, appliances []certs.ID) {
 	for i, listing := range listings {
 		f.gaps[appliances[i]] = listing.Gaps
 		for _, r := range listing.Items {
-			f.add(r)
+			f.add(r, svc.Holders.OfCopy(r.Copy))
 		}
 	}
 }
 
-func (f *finder) add(r places.Replica) *shelf {
-	s := &shelf{Replica: r, unreadable: map[btrfs.UUID]bool{}}
+func (f *finder) add(r places.Replica, holder places.Holder) *shelf {
+	s := &shelf{Replica: r, holder: holder, unreadable: map[btrfs.UUID]bool{}}
 	f.shelves = append(f.shelves, s)
 	return s
 }
@@ -60,7 +61,7 @@ func (f *finder) load(s *shelf) []places.Snapshot {
 		return s.snapshots
 	}
 	s.loaded = true
-	listing := f.list(s.Replica)
+	listing := f.list(s)
 	s.snapshots = listing.Items
 	s.gaps = listing.Gaps
 	if s.Unlisted && slices.ContainsFunc(f.tasks, s.isWrittenBy) {

@@ -123,12 +123,13 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (Change,
 		return Change{}, err
 	}
 	defer leave()
-	b, err := t.builderFor(ctx, pool, r, Request{As: t.shareName(r), Accept: t.req.Accept})
+	o, err := t.orderOfReplica(ctx, pool, r, Request{As: t.shareName(r), Accept: t.req.Accept})
 	if err != nil {
 		return Change{}, err
 	}
-	t.includeHandedOver(b, r)
-	c, err := b.choose()
+	o.progress = t.progress
+	o.handedOver = t.handedOverIn(r)
+	c, err := o.choose(ctx)
 	if err != nil {
 		return Change{}, err
 	}
@@ -151,12 +152,12 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (Change,
 	case r.Promoted != nil:
 		return t.describePromoted(ctx, pool, r, reversions)
 	case hadShare:
-		return t.inPlace(ctx, b, r, c, shares, former)
+		return t.inPlace(ctx, o, c, shares, former)
 	}
-	promoted, err := t.promote(ctx, b, r, t.dry)
+	promoted, err := o.promote(ctx, t.dry)
 	change := Change{
-		Share: b.as, Path: path.Join(pool.Path, b.as), Nested: countFound(c.parts),
-		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Notices: promoted.Notices,
+		Share: o.As, Path: path.Join(pool.Path, o.As), Nested: countFound(c.parts),
+		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Plan: promoted.Plan, Notices: promoted.Notices,
 	}
 	return change, withoutOtherName(err, shell.Command("to use another name: sudo btrmesh replica promote %s", r.Address))
 }
@@ -219,26 +220,28 @@ func (t *takingOver) promotionOf(own state.Task) inventory.Promotion {
 	return replica.Promotion
 }
 
-// inPlace gives the former share the state c of the replica r.
-func (t *takingOver) inPlace(
-	ctx context.Context, b *builder, r inventory.Replica, c choice, shares map[string]boundShare, former boundShare,
-) (Change, error) {
-	accept := Tolerance{Missing: t.req.Accept.Missing} // salvaged files cannot be restored in place
-	if err := b.finder.check(c, r.Address, accept); err != nil {
+// inPlace gives the former share the state c of the replica of o.
+func (t *takingOver) inPlace(ctx context.Context, o *order, c choice, shares map[string]boundShare, former boundShare) (Change, error) {
+	r := *o.replica
+	o.As = former.Name
+	o.Accept.Damage = false // salvaged files cannot be restored in place
+	if err := o.finder.check(c, r.Address, o.Accept); err != nil {
 		return Change{}, err
 	}
-	notices, err := t.checkParts(b.finder, r, c)
+	notices, err := t.checkParts(o.finder, r, c)
 	if err != nil {
 		return Change{}, err
 	}
-	p := &revertPlan{kind: t.req.kind(), pool: b.pool, finder: b.finder, source: r.Source, notices: notices}
+	p := &revertPlan{fetcher: o.fetcher, kind: t.req.kind(), source: r.Source, notices: notices}
 	c, err = t.spareUnsentParts(ctx, p, r, c, shares, former.Name)
 	if err != nil {
 		return Change{}, err
 	}
-	described := t.describeRestored(b.finder, r, built{choice: c, notices: c.notices(nil, nil)})
-	p.notices = append(p.notices, seq.Filter(described.Notices, func(n Notice) bool { return n.Kind != PartLeftEmpty })...)
-	if err := t.planRevert(ctx, p, shares, former, c, accept); err != nil {
+	described, err := o.describe(ctx, c, nil)
+	if err != nil {
+		return Change{}, err
+	}
+	if err := o.planRevert(ctx, p, shares, former, described); err != nil {
 		return Change{}, err
 	}
 	for _, step := range p.steps {

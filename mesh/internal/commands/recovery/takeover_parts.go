@@ -18,12 +18,12 @@ import (
 	"btrmesh/state"
 )
 
-// includeHandedOver makes b choose every subvolume that the source has handed over inside the share of r. The last
+// handedOverIn returns every subvolume that the source has handed over inside the share of r. The last
 // snapshot of the share may not list them all, for example if an earlier release took it.
-func (svc *Service) includeHandedOver(b *builder, r inventory.Replica) {
+func (svc *Service) handedOverIn(r inventory.Replica) []model.Part {
 	outer, _ := svc.Inventory.Current().Writer(r.Route())
 	if !outer.Phase.InHandover() {
-		return
+		return nil
 	}
 	var handedOver []model.Part
 	for _, t := range svc.Inventory.ReportOf(r.ID.Source).Tasks {
@@ -35,17 +35,7 @@ func (svc *Service) includeHandedOver(b *builder, r inventory.Replica) {
 		}
 	}
 	slices.SortFunc(handedOver, func(a, b model.Part) int { return cmp.Compare(a.Path, b.Path) })
-	choose := b.choose
-	b.choose = func() (choice, error) {
-		c, err := choose()
-		if err != nil || !c.root.Provenance.ListsParts {
-			return c, err
-		}
-		root := c.root
-		root.Provenance.Parts = slices.Concat(root.Provenance.Parts, handedOver) // the first entry of a path counts
-		c.parts = nesting.Parts(root, b.finder, nesting.Options{Newest: true, AcceptDamage: b.accept.Damage})
-		return c, nil
-	}
+	return handedOver
 }
 
 // spareUnsentParts returns c without the parts that would replace a subvolume which the source never had. A failover

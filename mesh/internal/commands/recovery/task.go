@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
@@ -23,26 +21,19 @@ import (
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
-
-// Request describes the share that a restore creates.
-type Request struct {
-	Snapshot Selector
-	As       string
-	Accept   Tolerance
-}
 
 // Outcome is the result of an operation of this package. It accompanies an error if shares were created.
 type Outcome struct {
 	Snapshot string // that a task restore used
+	Plan     Plan
 	Notices  []Notice
 }
 
 // RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.
 func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) (*operation.Handle[Outcome], error) {
 	if req.As == "" {
-		return nil, control.Usage("give the name of the restored share with --as.")
+		return nil, errNoName()
 	}
 	j := operation.Job{
 		Kind: "restore", Subject: restoreSubject(t), Options: req.Accept,
@@ -50,9 +41,19 @@ func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) 
 		CancelHint:  shell.Command("sudo btrmesh task cancel %s", t.Name),
 	}
 	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
-		return svc.restoreTask(ctx, t, req, o)
+		return svc.restoreTask(ctx, t, req, progress{o}, false)
 	})
 }
+
+// PreviewTaskRestore returns what RestoreTask would do.
+func (svc *Service) PreviewTaskRestore(ctx context.Context, t state.Task, req Request) (Outcome, error) {
+	if req.As == "" {
+		return Outcome{}, errNoName()
+	}
+	return svc.restoreTask(ctx, t, req, progress{}, true)
+}
+
+func errNoName() error { return control.Usage("give the name of the restored share with --as.") }
 
 // RunningRestore returns the running restore of a task, or nil.
 func (svc *Service) RunningRestore(t state.Task) *operation.Handle[Outcome] {
@@ -61,7 +62,7 @@ func (svc *Service) RunningRestore(t state.Task) *operation.Handle[Outcome] {
 
 func restoreSubject(t state.Task) string { return "task " + t.Name }
 
-func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, o *operation.Operation) (Outcome, error) {
+func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, p progress, dry bool) (Outcome, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	pool, leave, err := svc.Pools.Use(ctx, svc.Pools.Of(t.Pool, t.PoolName), cancel)
@@ -84,48 +85,51 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 	}
 	f.wanted = req.Snapshot.Text
 	req.Accept = req.Accept.withUncopied()
-	b := svc.builderOfTask(pool, f, t, req, progress{o})
+	o := svc.newFetcher(f, pool, p).orderOfTask(t, req)
 	if exists {
-		result, err := b.confirm(ctx, false)
-		return Outcome{Snapshot: result.root.Name, Notices: result.notices}, err
+		result, err := o.confirm(ctx, dry)
+		return result.outcome(), err
 	}
-	result, err := b.build(ctx)
+	chosen, err := o.planNew(ctx)
+	if err != nil || dry {
+		return chosen.outcome(), err
+	}
+	result, err := o.createForTask(ctx, chosen)
 	if err != nil {
 		return Outcome{}, err
 	}
-	if req.As == t.Share {
-		result.notices = append(result.notices, b.continueReplicas(ctx, result, progress{o})...)
-	}
-	outcome := Outcome{Snapshot: result.root.Name, Notices: append(result.notices, taskNotices(f, result)...)}
 	if err := result.incomplete(req.As); err != nil {
-		return outcome, err
+		return result.outcome(), err
 	}
-	if gaps := svc.gapsHidingNewer(f, result); len(gaps) > 0 {
+	if isHidden := func(n Notice) bool { return n.Kind == NewerMayExist }; slices.ContainsFunc(result.notices, isHidden) {
+		result.notices = slices.DeleteFunc(result.notices, isHidden)
 		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
 			req.As, result.root.Name)
-		return outcome, withGaps(e, gaps).Hint(shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name))
+		hint := shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name)
+		return result.outcome(), withGaps(e, result.plan.Gaps).Hint(hint)
 	}
-	return outcome, nil
+	return result.outcome(), nil
 }
 
-// builderOfTask prepares the restore of a task's share from the copies that f knows.
-func (svc *Service) builderOfTask(pool *pools.Pool, f *finder, t state.Task, req Request, p progress) *builder {
-	return &builder{
-		Service: svc, finder: f, pool: pool, as: req.As, subject: t.Share, accept: req.Accept,
-		choose: func() (choice, error) { return svc.chooseForTask(f, t, req) },
-		fetched: func(ctx context.Context, s model.Snapshot, got receive.Received) error {
-			if !req.Snapshot.IsNewest() && !f.needsBase(s) {
-				return nil
-			}
-			return svc.keepAsBase(ctx, pool, f, t, s, got)
-		},
-		progress: func(at string, bytes func() int64) {
-			if at != "." {
-				p.step("%s", path.Join(t.Share, at))
-			}
-			p.count(bytes)
-		},
+func (p planned) outcome() Outcome {
+	return Outcome{Snapshot: p.root.Name, Plan: p.plan, Notices: p.notices}
+}
+
+// createForTask is like create for the share of a task. If that gets its own name again, its next runs are prepared.
+func (o *order) createForTask(ctx context.Context, p planned) (built, error) {
+	result, err := o.create(ctx, p)
+	if err != nil {
+		return built{}, err
 	}
+	if o.As == o.task.Share {
+		result.notices = append(result.notices, o.continueReplicas(ctx, result)...)
+	}
+	for _, one := range result.placed {
+		if tasks := o.finder.tasksOf(one.snapshot); len(tasks) > 0 && one.madeFrom.IsZero() {
+			result.notices = append(result.notices, Notice{Kind: NotAnAncestor, Task: tasks[0].Name})
+		}
+	}
+	return result, nil
 }
 
 // findCopiesOf asks the places that should have copies of the shares of some tasks, or of the subvolumes in them,
@@ -192,32 +196,34 @@ func (f *finder) siblingsOf(t state.Task) []state.Task {
 	return f.tasksWhere(func(other state.Task) bool { return other.ShareUUID == t.ShareUUID })
 }
 
-func (svc *Service) chooseForTask(f *finder, t state.Task, req Request) (choice, error) {
-	history := f.history(t.ShareUUID, f.siblingsOf(t))
-	c, found := f.choose(history, req.Snapshot, req.Accept)
-	gaps := svc.gapsOfShare(f, f.siblingsOf(t), func(btrfs.UUID) bool { return false })
+// checkSearch fails if no snapshot of a task's share was found, or if a place that was not searched could change the
+// choice for a time.
+func (o *order) checkSearch(history []model.Snapshot, chosen model.Snapshot, found bool) error {
+	f := o.finder
+	t := *o.task
+	gaps := o.gapsOfShare(f, f.siblingsOf(t), func(btrfs.UUID) bool { return false })
 	listHint := shell.Command("btrmesh snapshot list %s", t.Name)
 	switch {
 	case len(gaps) > 0 && !found:
 		e := control.Errorf(control.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",
-			describeWanted(req.Snapshot), t.Share)
-		return choice{}, withGaps(e, gaps).Hint(listHint)
-	case len(gaps) > 0 && !req.Snapshot.Before.IsZero() && !followsBases(history, c.root, f.siblingsOf(t)):
+			describeWanted(o.Snapshot), t.Share)
+		return withGaps(e, gaps).Hint(listHint)
+	case len(gaps) > 0 && !o.Snapshot.Before.IsZero() && !followsBases(history, chosen, f.siblingsOf(t)):
 		e := control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", gaps[0].Appliance)
-		return choice{}, e.Hint(listHint)
+		return e.Hint(listHint)
 	case found:
-		return c, nil
-	case !req.Snapshot.Before.IsZero():
-		e := fail.NoSnapshotBefore(req.Snapshot.Text)
+		return nil
+	case !o.Snapshot.Before.IsZero():
+		e := fail.NoSnapshotBefore(o.Snapshot.Text)
 		if len(history) > 0 {
 			e = e.Fact("the oldest is %s", history[0].Name)
 		}
-		return choice{}, e
+		return e
 	case t.LocalOnly:
-		return choice{}, control.Errorf(control.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.",
-			t.Name, cmp.Or(req.Snapshot.Text, t.LastCommitted)).Hint(listHint)
+		return control.Errorf(control.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.",
+			t.Name, cmp.Or(o.Snapshot.Text, t.LastCommitted)).Hint(listHint)
 	default:
-		return choice{}, fail.SnapshotNotFound(t.Name, req.Snapshot.Text, newestNames(history))
+		return fail.SnapshotNotFound(t.Name, o.Snapshot.Text, newestNames(history))
 	}
 }
 
@@ -271,79 +277,10 @@ func (svc *Service) gapsOfShare(f *finder, tasks []state.Task, isKnown func(orig
 	return sortGaps(gaps)
 }
 
-// gapsHidingNewer returns the places that were not searched and may have something newer than a restore of
-// the newest state used.
-func (svc *Service) gapsHidingNewer(f *finder, result built) []model.Gap {
-	if result.named {
-		return nil
-	}
-	var gaps []model.Gap
-	for _, one := range result.placed {
-		// The pool that takes the snapshots always keeps the newest, so nothing elsewhere is newer.
-		tasks := f.tasksOf(one.snapshot)
-		isNewestTaken := one.copy.shelf == nil && one.copy.Origin == one.copy.Local && result.passed == ""
-		if isNewestTaken {
-			continue
-		}
-		history := f.history(one.snapshot.Share, tasks)
-		isKnown := func(origin btrfs.UUID) bool {
-			return slices.ContainsFunc(history, func(s model.Snapshot) bool { return s.Origin == origin })
-		}
-		gaps = append(gaps, svc.gapsOfShare(f, tasks, isKnown)...)
-	}
-	return sortGaps(gaps)
-}
-
-// taskNotices returns what the tasks of a restored share add to its notices.
-func taskNotices(f *finder, result built) []Notice {
-	var notices []Notice
-	for _, one := range result.placed {
-		tasks := f.tasksOf(one.snapshot)
-		if len(tasks) == 0 {
-			continue
-		}
-		t := tasks[0]
-		if flags := btrfs.InodeFlags(t.InodeFlags); one.copy.shelf != nil && flags.Warning() != "" {
-			notices = append(notices, Notice{Kind: FlagsLost, Part: t.Share, Flags: flags})
-		}
-		if one.madeFrom.IsZero() {
-			notices = append(notices, Notice{Kind: NotAnAncestor, Task: t.Name})
-		}
-	}
-	return notices
-}
-
 // needsBase reports whether the tasks of a fetched snapshot have no usable parent for their next runs.
 func (f *finder) needsBase(s model.Snapshot) bool {
 	tasks := f.tasksOf(s)
 	hasParent := len(tasks) > 0 && slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Source.HeldBy(tasks[0].Name) })
 	replacesDamaged := slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Origin == s.Origin })
 	return !hasParent || replacesDamaged
-}
-
-// keepAsBase makes the tasks of a fetched snapshot hold it as a parent, because their targets may have it
-// too. That also spares a repeated restore the transfer.
-func (svc *Service) keepAsBase(
-	ctx context.Context, pool *pools.Pool, f *finder, asked state.Task, s model.Snapshot, got receive.Received,
-) error {
-	var names []string
-	for _, t := range f.tasksOf(s) {
-		isFirst := len(names) == 0 && (t.Phase != task.Archived || t.Name == asked.Name)
-		if isFirst || t.Enabled || t.Base == s.Origin {
-			names = append(names, t.Name)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return svc.holdBase(ctx, pool, s, got, names...)
-}
-
-// holdBase makes tasks hold a fetched snapshot.
-func (svc *Service) holdBase(ctx context.Context, pool *pools.Pool, s model.Snapshot, got receive.Received, tasks ...string) error {
-	snap, err := svc.Catalog.In(pool).HoldCopy(ctx, catalog.Entry{Snapshot: s, Received: got}, tasks[0])
-	if err != nil {
-		return fmt.Errorf("keep snapshot %s: %w", s.Name, err)
-	}
-	return holdFor(ctx, pool, snap, tasks[1:])
 }

@@ -23,12 +23,12 @@ type tips struct {
 	commits model.Commits
 }
 
-// otherTips names the snapshots that may have work which a restore of s lacks. part is as in Notice.
-func (f *finder) otherTips(s model.Snapshot, part string) []Notice {
+// otherTips names the snapshots that may have work which a restore of s lacks.
+func (f *finder) otherTips(s model.Snapshot) []Notice {
 	all := f.tipsOf(s)
 	var notices []Notice
 	for _, t := range all.list {
-		notice := Notice{Part: part, Snapshot: t.name, Appliance: t.place}
+		notice := Notice{Snapshot: t.name, Appliance: t.place}
 		switch order := all.commits.Compare(s.Position(), t.Position); {
 		case order == model.Older && t.intact:
 			notice.Kind = NewerElsewhere

@@ -33,6 +33,8 @@ type Holder interface {
 	Replicas(context.Context) model.Listing[Replica]
 	// Snapshots lists the snapshots of a replica in the order of their commits, oldest first.
 	Snapshots(context.Context, Replica) model.Listing[Snapshot]
+	// Size counts the bytes in the files of a snapshot. It fails if that takes more than a few seconds.
+	Size(ctx context.Context, r Replica, origin btrfs.UUID) (int64, error)
 	// Fetch receives a snapshot into a local pool, calls use with it, and deletes it again.
 	Fetch(ctx context.Context, order Order, use func(receive.Received) error) error
 }

@@ -196,7 +196,7 @@ func (svc *Service) Describe(r inventory.Replica) Replica {
 	newest := r.Newest()
 	described := Replica{
 		Copy: svc.Inventory.Describe(r, svc.Now()), Lineage: cmp.Or(newest.Lineage, newest.ShareUUID), Set: newest.Set,
-		Bytes: cmp.Or(newest.SizeBytes, r.Usage()), Guessed: true, Sender: senderOf(r), Origin: svc.OriginOf(r), Owner: svc.ownerOf(r),
+		Bytes: estimateSize(r), Guessed: true, Sender: senderOf(r), Origin: svc.OriginOf(r), Owner: svc.ownerOf(r),
 		Task: inventory.Task{
 			Name: newest.Task, Kind: lifecycle.Replicate, Phase: task.Active, Settings: r.Settings(),
 			ShareName: cmp.Or(r.Record.Called, newest.SetPath, r.Share),

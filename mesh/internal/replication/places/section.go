@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
@@ -32,6 +33,7 @@ const (
 	Snapshots Section = "snapshots" // control.Snapshot, of one of the caller's replicas
 	Holdings  Section = "holdings"  // Replica, those that the caller may read
 	Records   Section = "records"   // Record, of one of those
+	Size      Section = "size"      // int64, the bytes in one snapshot of those
 	Space     Section = "space"     // space.Pool, one for each of the caller's replicas
 )
 
@@ -45,12 +47,14 @@ type Request struct {
 	Brief bool `json:"brief,omitempty"`
 }
 
-// Selector selects the replica for the sections Snapshots and Records.
+// Selector selects the replica for the sections Snapshots, Records and Size.
 type Selector struct {
 	Pool   string   `json:"pool"`
 	Key    string   `json:"key"`
 	Keep   string   `json:"keep,omitempty"`  // the policy to evaluate instead of the current one
-	Source certs.ID `json:"source,omitzero"` // only for Records
+	Source certs.ID `json:"source,omitzero"` // only for Records and Size
+
+	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // its origin; only for Size
 }
 
 // Page is the JSON body of the answer.

@@ -1,0 +1,108 @@
+package recovery
+
+import (
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/state/task"
+)
+
+// findings returns what speaks against restoring one subvolume of a choice from a copy.
+func (o *order) findings(c choice, part nesting.Part, from storedCopy) []Notice {
+	var notices []Notice
+	if !c.named {
+		notices = o.finder.otherTips(part.Snapshot)
+	}
+	// The parts of a handover end with their own last snapshots.
+	isHandedOver := from.shelf != nil && from.shelf.Task.Phase == task.HandedOver
+	if !part.Exact && !isHandedOver {
+		notices = append(notices, Notice{Kind: PartOfOtherTime, Snapshot: part.Snapshot.Name})
+	}
+	if part.Passed != "" {
+		notices = append(notices, Notice{Kind: PassedOver, Snapshot: part.Passed})
+	}
+	if before := o.finder.massChangeBefore(part.Snapshot); before != "" {
+		notices = append(notices, Notice{Kind: AfterMassChange, Snapshot: before})
+	}
+	if part.Path == "." && o.replica != nil {
+		notices = append(notices, modifications(c, *o.replica)...)
+	}
+	notices = append(notices, o.reportedDefects(part.Snapshot, from)...)
+	for _, gap := range o.gapsHidingNewer(c, from) {
+		notices = append(notices, Notice{Kind: NewerMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Problem: gap.Reason})
+	}
+	for i := range notices {
+		notices[i].Part = partName(part.Path)
+	}
+	return notices
+}
+
+// modifications reports that the chosen snapshot of a replica, or a newer one, has changed since it was received.
+func modifications(c choice, r inventory.Replica) []Notice {
+	if c.modified != nil {
+		return []Notice{{Kind: Modified, Problem: c.modified.Problem}}
+	}
+	if newest := r.Newest(); !c.named && newest.Problem != "" && newest.Dir != c.root.Name {
+		return []Notice{{Kind: PassedModified, Snapshot: newest.Dir}}
+	}
+	return nil
+}
+
+// reportedDefects lists what the reports of the mesh say against a subvolume that is made from a replica.
+func (o *order) reportedDefects(s model.Snapshot, from storedCopy) []Notice {
+	if from.shelf == nil {
+		return nil
+	}
+	var notices []Notice
+	writer := from.shelf.Task
+	flags := writer.InodeFlags
+	for _, t := range o.finder.tasksOf(s) {
+		flags |= btrfs.InodeFlags(t.InodeFlags)
+	}
+	if flags.Warning() != "" {
+		notices = append(notices, Notice{Kind: FlagsLost, Flags: flags})
+	}
+	if len(writer.Omits) > 0 && !s.Provenance.ListsParts {
+		notices = append(notices, Notice{Kind: Omitted, Names: writer.Omits})
+	}
+	for _, c := range o.finder.reported().CopiesOf(s.Share) {
+		isOwnPromotion := c.ID.Holder == o.Me && c.ID.Pool == o.pool.UUID
+		if c.State == inventory.Promoted && !isOwnPromotion {
+			notices = append(notices, Notice{Kind: PromotedElsewhere, Appliance: o.Peers.NameOf(c.ID.Holder)})
+		}
+	}
+	return notices
+}
+
+// unsearched returns the places that have copies of the share of s, and whose present snapshots are unknown.
+func (o *order) unsearched(s model.Snapshot) []model.Gap {
+	f := o.finder
+	gaps := o.gapsOfShare(f, f.tasksOf(s), func(btrfs.UUID) bool { return false })
+	for _, c := range f.reported().CopiesOf(s.Share) {
+		holder, _ := f.reported().Member(c.ID.Holder)
+		if _, wasAsked := f.gaps[holder.ID]; wasAsked {
+			gaps = append(gaps, f.gapsAt(holder.ID, c.PoolName)...)
+		} else if c.Offline || !holder.Online {
+			gaps = append(gaps, model.Gap{Appliance: o.Peers.NameOf(holder.ID), Pool: c.PoolName, Reason: "it is offline"})
+		}
+	}
+	return gaps
+}
+
+// gapsHidingNewer returns the places that were not searched, and to which a local task may have sent something
+// newer than the copy that a restore of the newest state uses.
+func (o *order) gapsHidingNewer(c choice, from storedCopy) []model.Gap {
+	// The pool that takes the snapshots always keeps the newest, so nothing elsewhere is newer.
+	isNewestTaken := from.shelf == nil && from.Origin == from.Local && c.passed == ""
+	tasks := o.finder.tasksOf(from.Snapshot)
+	if c.named || isNewestTaken || len(tasks) == 0 {
+		return nil
+	}
+	history := o.finder.history(from.Share, tasks)
+	return o.gapsOfShare(o.finder, tasks, func(origin btrfs.UUID) bool {
+		return slices.ContainsFunc(history, func(s model.Snapshot) bool { return s.Origin == origin })
+	})
+}

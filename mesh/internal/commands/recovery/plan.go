@@ -1,0 +1,182 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/places"
+)
+
+// Plan describes a restore of any kind, before or after it runs.
+type Plan struct {
+	Parts []PlannedPart // each share before its parts
+	Space []Space
+	Gaps  []model.Gap // places that have copies of these shares and were not searched
+}
+
+// PartAction says what a restore does with a subvolume.
+type PartAction string
+
+// The actions, as the API names them.
+const (
+	Create  PartAction = "create"
+	Revert  PartAction = "in_place"
+	Keep    PartAction = "keep"    // the live subvolume stays as it is
+	Empty   PartAction = "empty"   // it was excluded
+	Missing PartAction = "missing" // no copy was found
+)
+
+// PlannedPart is a share or a subvolume inside it.
+type PlannedPart struct {
+	Name, Pool string
+	Action     PartAction
+	Snapshot   string
+	Taken      time.Time
+	From       string // APPLIANCE:POOL
+	Bytes      int64  // zero if unknown
+
+	Alarm     bool // the snapshot follows a mass change
+	Damage    bool // it or a newer one is damaged
+	NewerWork bool // another snapshot has, or may have, work that it lacks
+}
+
+// Space compares the data that a restore brings into a pool with its free space, in bytes.
+type Space struct {
+	Pool       string
+	Need, Free int64
+}
+
+// Fits reports whether the pool has room. If not, it may still take the data by compressing it.
+func (s Space) Fits() bool { return s.Need <= s.Free }
+
+// add includes the plan of another share.
+func (p *Plan) add(other Plan) {
+	p.Parts = append(p.Parts, other.Parts...)
+	p.Gaps = sortGaps(slices.Concat(p.Gaps, other.Gaps))
+	for _, space := range other.Space {
+		if i := slices.IndexFunc(p.Space, func(s Space) bool { return s.Pool == space.Pool }); i >= 0 {
+			p.Space[i].Need += space.Need
+		} else {
+			p.Space = append(p.Space, space)
+		}
+	}
+}
+
+// fits reports whether every pool has room.
+func (p Plan) fits() bool {
+	return !slices.ContainsFunc(p.Space, func(s Space) bool { return !s.Fits() })
+}
+
+// planned is a choice with all that the owner should know about it.
+type planned struct {
+	choice
+	plan    Plan
+	notices []Notice
+}
+
+// plan chooses and describes the snapshots of o. If they fall short in a way that the owner has not accepted, the
+// description accompanies the error.
+func (o *order) plan(ctx context.Context) (planned, error) {
+	c, err := o.choose(ctx)
+	if err != nil {
+		return planned{}, err
+	}
+	p, err := o.describe(ctx, c, nil)
+	if err != nil {
+		return planned{}, err
+	}
+	return p, o.finder.check(c, o.subject, o.Accept)
+}
+
+// describe returns the plan of a choice. used has the copies that a finished restore has read, by path.
+func (o *order) describe(ctx context.Context, c choice, used map[string]storedCopy) (planned, error) {
+	room, err := o.pool.Space()
+	if err != nil {
+		return planned{}, fmt.Errorf("read the free space of pool %s: %w", o.pool.Name, err)
+	}
+	space := Space{Pool: o.pool.Name, Free: int64(room.Free)}
+	p := planned{choice: c}
+	for _, part := range c.subvolumes() {
+		row := PlannedPart{Name: path.Join(o.As, part.Path), Pool: o.pool.Name, Action: Empty}
+		switch {
+		case part.State == nesting.Found:
+			from, isUsed := used[part.Path]
+			if !isUsed {
+				from = o.finder.bestCopyOf(part.Snapshot)
+			}
+			notices := o.findings(c, part, from)
+			row = o.describeFound(ctx, row, part, from, notices)
+			p.notices = append(p.notices, notices...)
+			p.plan.Gaps = append(p.plan.Gaps, o.unsearched(part.Snapshot)...)
+			if !from.isAtHand() {
+				space.Need += row.Bytes
+			}
+		case part.Tentative:
+			continue
+		case part.State == nesting.Missing:
+			row.Action = Missing
+			p.notices = append(p.notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
+		case part.Elsewhere:
+			p.notices = append(p.notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
+		}
+		p.plan.Parts = append(p.plan.Parts, row)
+	}
+	p.plan.Space = []Space{space}
+	p.plan.Gaps = sortGaps(p.plan.Gaps)
+	return p, nil
+}
+
+func (o *order) describeFound(ctx context.Context, row PlannedPart, part nesting.Part, from storedCopy, notices []Notice) PlannedPart {
+	has := func(kinds ...NoticeKind) bool {
+		return slices.ContainsFunc(notices, func(n Notice) bool { return slices.Contains(kinds, n.Kind) })
+	}
+	row.Action = Create
+	row.Snapshot = part.Snapshot.Name
+	row.Taken = part.Snapshot.Taken
+	row.From = o.Name() + ":" + o.pool.Name
+	if from.shelf != nil {
+		row.From = o.placeOf(from.shelf.Copy)
+	}
+	row.Bytes = o.sizeOf(ctx, from)
+	row.Alarm = has(AfterMassChange)
+	row.Damage = has(PassedOver, PassedModified) || !from.isIntact()
+	row.NewerWork = has(NewerElsewhere, DivergedElsewhere, UnorderedElsewhere)
+	return row
+}
+
+func (svc *Service) placeOf(c inventory.Copy) string {
+	return svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
+}
+
+// maxLocalMeasuring limits the time that one command spends on the sizes of snapshots that need no space.
+const maxLocalMeasuring = time.Second
+
+// sizeOf returns the bytes in the files of a snapshot. If they cannot be counted quickly, it returns the estimate that
+// the replica has recorded, or zero.
+func (x fetcher) sizeOf(ctx context.Context, c storedCopy) int64 {
+	f := x.finder
+	if size, isKnown := f.sizes[c.Origin]; isKnown {
+		return size
+	}
+	var size int64
+	var err error
+	if c.isAtHand() {
+		started := time.Now()
+		size, err = places.Measure(ctx, x.pool, c.Local, maxLocalMeasuring-f.measuring)
+		f.measuring += time.Since(started)
+	} else {
+		size, err = c.shelf.holder.Size(ctx, c.shelf.Replica, c.Origin)
+	}
+	if err != nil && c.shelf != nil {
+		x.Log.Debug("snapshot not measured", "snapshot", c.Name, "err", err)
+		size = c.shelf.Bytes
+	}
+	f.sizes[c.Origin] = size
+	return size
+}
