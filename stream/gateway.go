@@ -23,13 +23,13 @@ func (c *tcpConn) toGateway() gateway.Conn {
 }
 
 // gatewayClient returns a client that shows gateways the given identity.
-func (e *Endpoint) gatewayClient(as *certs.Identity) gateway.Client {
+func (dial tcpDialer) gatewayClient(as *certs.Identity) gateway.Client {
 	connect := func(ctx context.Context, addresses []string, config *tls.Config) (gateway.Conn, error) {
-		if e.c.TCP == nil {
+		if dial == nil {
 			return gateway.Conn{}, errNoTCP
 		}
 		c, err := race(ctx, certs.ID{}, addresses, func(ctx context.Context, addr netip.AddrPort) (*tcpConn, error) {
-			raw, err := e.dialTCP(ctx, addr.String())
+			raw, err := dial(ctx, addr.String())
 			if err != nil {
 				return nil, err
 			}
@@ -47,7 +47,7 @@ func (e *Endpoint) gatewayClient(as *certs.Identity) gateway.Client {
 // Enroll asks the gateway at address to admit this appliance, and returns the gateway's ID. The error wraps
 // *UnreachableError, *certs.MismatchError or a refusal of package gateway.
 func (e *Endpoint) Enroll(ctx context.Context, address string, invite certs.Invite) (certs.ID, error) {
-	return e.gatewayClient(e.c.Identity).Enroll(ctx, address, invite)
+	return e.dialer().gatewayClient(e.c.Identity).Enroll(ctx, address, invite)
 }
 
 // Register serves the calls that arrive at a gateway, until the registration fails or ctx is done. It ignores
@@ -60,7 +60,7 @@ func (e *Endpoint) Register(ctx context.Context, at gateway.Route, callee gatewa
 			abandon(p.Conn)
 		}
 	}
-	return e.gatewayClient(e.c.Identity).Register(ctx, at, callee)
+	return e.dialer().gatewayClient(e.c.Identity).Register(ctx, at, callee)
 }
 
 // LeaveGateway closes the connections to members that pass through a gateway.
@@ -141,7 +141,7 @@ func (e *Endpoint) routesTo(peer, preferred certs.ID) []gateway.Route {
 func (e *Endpoint) callMemberAt(ctx context.Context, route gateway.Route, peer certs.ID, header []byte) (*tcpConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	p, err := e.gatewayClient(e.c.Identity).Call(ctx, route, peer.Prefix())
+	p, err := e.dialer().gatewayClient(e.c.Identity).Call(ctx, route, peer.Prefix())
 	if err != nil {
 		return nil, err
 	}

@@ -22,15 +22,29 @@ type outsider struct {
 	caller  *certs.Identity // the key that the outsider has listed at its gateways
 }
 
+// tcpDialer opens a TCP connection to host:port. It is nil if TCP is switched off.
+type tcpDialer func(ctx context.Context, addr string) (net.Conn, error)
+
+func (e *Endpoint) dialer() tcpDialer {
+	if e.c.TCP == nil {
+		return nil
+	}
+	return e.dialTCP
+}
+
+func dialSystem(ctx context.Context, addr string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
 // dialOutsider completes a TLS handshake with o over TCP. The error is *UnreachableError, *certs.MismatchError,
 // *GatewayError or the cause of ctx.
-func (e *Endpoint) dialOutsider(ctx context.Context, o outsider) (*tcpConn, error) {
-	if e.c.TCP == nil {
+func (dial tcpDialer) dialOutsider(ctx context.Context, o outsider) (*tcpConn, error) {
+	if dial == nil {
 		return nil, &UnreachableError{Tried: []Attempt{{Addr: o.address, Why: errNoTCP.Error()}}}
 	}
 	listening := make(chan netip.AddrPort, 1)
 	c, err := race(ctx, certs.ID{}, []string{o.address}, func(ctx context.Context, addr netip.AddrPort) (*tcpConn, error) {
-		raw, err := e.dialTCP(ctx, addr.String())
+		raw, err := dial(ctx, addr.String())
 		if err != nil {
 			return nil, err
 		}
@@ -44,7 +58,7 @@ func (e *Endpoint) dialOutsider(ctx context.Context, o outsider) (*tcpConn, erro
 	if err == nil || len(listening) == 0 {
 		return c, err
 	}
-	c, callErr := e.callOutsider(ctx, <-listening, o)
+	c, callErr := dial.callOutsider(ctx, <-listening, o)
 	silent, isSilent := errors.AsType[*UnreachableError](callErr)
 	switch {
 	case callErr == nil:
@@ -60,10 +74,10 @@ func (e *Endpoint) dialOutsider(ctx context.Context, o outsider) (*tcpConn, erro
 	}
 }
 
-func (e *Endpoint) callOutsider(ctx context.Context, at netip.AddrPort, o outsider) (*tcpConn, error) {
+func (dial tcpDialer) callOutsider(ctx context.Context, at netip.AddrPort, o outsider) (*tcpConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	p, err := e.gatewayClient(o.caller).Call(ctx, gateway.Route{Addresses: []string{at.String()}}, o.id)
+	p, err := dial.gatewayClient(o.caller).Call(ctx, gateway.Route{Addresses: []string{at.String()}}, o.id)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +88,16 @@ func (e *Endpoint) callOutsider(ctx context.Context, at netip.AddrPort, o outsid
 // DialHost connects to the appliance that hosts a vault, as guest. address is that of the host or of its gateway,
 // which sees the key of caller. The errors are *UnreachableError, *certs.MismatchError, *GatewayError or the cause of ctx.
 func (e *Endpoint) DialHost(ctx context.Context, address string, host [16]byte, guest, caller *certs.Identity) (net.Conn, error) {
-	c, err := e.dialOutsider(ctx, outsider{address: address, id: host, config: guest.VaultClient(host), caller: caller})
+	return e.dialer().dialHost(ctx, address, host, guest, caller)
+}
+
+// DialHost is [Endpoint.DialHost] for a program that has no Endpoint.
+func DialHost(ctx context.Context, address string, host [16]byte, guest, caller *certs.Identity) (net.Conn, error) {
+	return tcpDialer(dialSystem).dialHost(ctx, address, host, guest, caller)
+}
+
+func (dial tcpDialer) dialHost(ctx context.Context, address string, host [16]byte, guest, caller *certs.Identity) (net.Conn, error) {
+	c, err := dial.dialOutsider(ctx, outsider{address: address, id: host, config: guest.VaultClient(host), caller: caller})
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +118,7 @@ func (e *Endpoint) dialInviter(ctx context.Context, address string, inv certs.In
 	if err != nil {
 		return nil, certs.ID{}, err
 	}
-	c, err := e.dialOutsider(ctx, outsider{address: address, id: inv.Inviter, config: config, caller: caller})
+	c, err := e.dialer().dialOutsider(ctx, outsider{address: address, id: inv.Inviter, config: config, caller: caller})
 	if silent, ok := errors.AsType[*UnreachableError](err); ok && !silent.IsClosed() {
 		return nil, certs.ID{}, udpErr
 	}

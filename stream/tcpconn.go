@@ -162,7 +162,7 @@ func (e *Endpoint) dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	if e.c.DialTCP != nil {
 		return e.c.DialTCP(ctx, addr)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	return dialSystem(ctx, addr)
 }
 
 // newTCPConn wraps a socket on which TLS has not started. via is the gateway that carries it, if any.

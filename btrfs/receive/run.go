@@ -232,6 +232,9 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 		Base: r.base, From: r.spec.From, Checkpoint: r.checkpoint, pace: r.target.pace,
 		ReadClones: r.spec.Delta,
 	}
+	if r.spec.NoCheckpoints {
+		options.Checkpoint = nil
+	}
 	if origin := r.spec.CloneSource; !origin.IsZero() {
 		source, _, err := r.target.openBase(replica, r.spec, origin)
 		if err != nil {

@@ -87,6 +87,9 @@ type Spec struct {
 	// staged data is removed.
 	From sendstream.Position
 
+	// NoCheckpoints makes an interrupted receive keep nothing.
+	NoCheckpoints bool
+
 	// MaxSpace limits the disk space that the stream may use after From, counted in bytes of
 	// commands that create entries or write content. Removals and renames do not count. Exceeding
 	// it yields [sendstream.ErrTooMuch]. Zero means no limit.

@@ -120,7 +120,7 @@ func (d *Destination) FileSystem() (FileSystem, error) {
 	system := FileSystem{
 		ReadOnly: st.Flags&unix.ST_RDONLY != 0, InMemory: st.Type == unix.TMPFS_MAGIC || st.Type == unix.RAMFS_MAGIC, fidelity: partial,
 	}
-	if st.Type == unix.BTRFS_SUPER_MAGIC {
+	if st.Type == unix.BTRFS_SUPER_MAGIC && os.Geteuid() == 0 { // another user cannot set owners
 		system.fidelity = exact
 	}
 	return system, nil

@@ -44,7 +44,7 @@ func (c *Checkpoints) Checkpoints(_ context.Context, source, share string) (all 
 
 // Receive applies a stream. When resuming, it prepends the prefix saved at the checkpoint.
 func (c *Checkpoints) Receive(ctx context.Context, s receive.Spec, r io.Reader) (receive.Received, error) {
-	if c.Most.Load() == 0 {
+	if c.Most.Load() == 0 || s.NoCheckpoints {
 		return c.Fake.Receive(ctx, s, r)
 	}
 	var came bytes.Buffer

@@ -1,6 +1,8 @@
 package meshtest
 
 import (
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -70,4 +72,22 @@ func (m *Member) Vault(name string) control.Vault {
 		m.T.Fatalf("%s has no vault %s, only %+v", m.Name, name, all)
 	}
 	return all[i]
+}
+
+// FilesIn returns the contents of the files below a directory, by path.
+func FilesIn(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		files[path] = string(content)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
 }

@@ -62,6 +62,9 @@ func newLocker(store backend.Backend, local cache, key *format.Key, options Opti
 
 // acquire returns a lease for a session that has passed the gate.
 func (l *locker) acquire(ctx context.Context, purpose access) (*lease, error) {
+	if l.options.Visitor && purpose == reading {
+		return &lease{sessions: 1}, nil
+	}
 	if err := l.turn.take(ctx); err != nil {
 		return nil, err
 	}

@@ -92,7 +92,11 @@ func (s *Reader) Load(ctx context.Context, blob format.Blob) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.loadAny(ctx, blob, copies)
+	plaintext, err := s.loadAny(ctx, blob, copies)
+	if s.repo.isVisitor && isDamage(err) {
+		return s.loadMoved(ctx, blob, copies)
+	}
+	return plaintext, err
 }
 
 func (s *Reader) loadAny(ctx context.Context, blob format.Blob, copies []location) ([]byte, error) {

@@ -23,6 +23,8 @@ type Options struct {
 	Host string
 	// Now returns the time. The default is time.Now.
 	Now func() time.Time
+	// Visitor makes the Repository change nothing in the storage. It neither takes nor honours locks, and only Read works.
+	Visitor bool
 }
 
 func (o Options) now() time.Time {
@@ -44,12 +46,16 @@ type Repository struct {
 	health    *health
 	index     *index
 	snapshots snapshotMemo
+	isVisitor bool
 }
 
 func newRepository(store backend.Backend, id identity, key *format.Key, config format.Config, options Options) *Repository {
 	var local cache
 	if options.CacheDir != "" {
 		local.dir = filepath.Join(options.CacheDir, config.ID.String())
+	}
+	if options.Visitor {
+		store = readOnly{store}
 	}
 	id.save(local)
 	health := loadHealth(local, key)
@@ -62,6 +68,8 @@ func newRepository(store backend.Backend, id identity, key *format.Key, config f
 		locker:   newLocker(store, local, key, options),
 		health:   health,
 		index:    loadIndex(store, local, health),
+
+		isVisitor: options.Visitor,
 	}
 }
 

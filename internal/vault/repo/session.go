@@ -55,7 +55,7 @@ func (r *Repository) session(ctx context.Context, purpose access, work func(cont
 			s.fail(err)
 		}
 	})
-	if err := r.index.refresh(ctx, s.codec); err != nil {
+	if err := s.catchUp(ctx); err != nil {
 		return err
 	}
 	err = work(ctx, s)

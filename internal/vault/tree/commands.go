@@ -29,8 +29,9 @@ var createCommands = map[uint32]sendstream.Type{
 
 // commandWriter turns nodes into the commands of a send stream.
 type commandWriter struct {
-	out     io.Writer
-	encoder *sendstream.Encoder
+	out      io.Writer
+	encoder  *sendstream.Encoder
+	metadata uint64 // commands so far, as sendstream.Position counts them
 }
 
 // emit writes commands that all act on one path.
@@ -41,6 +42,9 @@ func (w *commandWriter) emit(path string, commands ...sendstream.Command) error 
 	}
 	for i := range commands {
 		commands[i].Path = name
+		if _, _, isData := commands[i].DataRange(); !isData {
+			w.metadata++
+		}
 		if err := w.encoder.Append(&commands[i]); err != nil {
 			return fmt.Errorf("restore %q: %w", path, err)
 		}

@@ -27,16 +27,29 @@ type StreamHead struct {
 	Base         *Tree
 	BaseSnapshot btrfs.UUID
 	BaseCTransID uint64
+
+	// From is the receiver's checkpoint of an earlier attempt, or zero. No file data before it is loaded. If it belongs to
+	// another stream, the error is [sendstream.ErrDiverged] and nothing is written.
+	From sendstream.Position
 }
 
 // WriteStream writes a btrfs send stream that reproduces the tree. If the data of a file is damaged, the error
 // names it and wraps [filetree.ErrUnreadable].
 func (t *Tree) WriteStream(ctx context.Context, w io.Writer, head StreamHead) error {
+	if head.From.IsZero() {
+		return t.generateStream(ctx, w, head)
+	}
+	return t.continueStream(ctx, w, head)
+}
+
+// generateStream writes all metadata, and the file data from about head.From on.
+func (t *Tree) generateStream(ctx context.Context, w io.Writer, head StreamHead) error {
 	s := streamer{
 		comparison: comparison{before: head.Base, after: t},
 		out:        commandWriter{out: w, encoder: sendstream.NewEncoder(streamVersion)},
 		queue:      queue{blobs: t.blobs},
 		names:      firstNames{},
+		from:       head.From,
 	}
 	if err := s.queue.finish(ctx, s.root(ctx, head)); err != nil {
 		return err
@@ -60,6 +73,7 @@ type streamer struct {
 	queue queue
 	names firstNames
 	stubs []string
+	from  sendstream.Position
 
 	oldLinks, newLinks linkSums // only for an incremental stream
 }
@@ -157,7 +171,11 @@ func (s *streamer) fill(ctx context.Context, at place, n *Node) error {
 	if n.IsDir() {
 		return s.children(ctx, at, nil, n)
 	}
-	return s.queue.read(ctx, at, n, 0, func(offset int64, data []byte) error { return s.out.write(at.path, offset, data) })
+	from, err := s.applied(ctx, n)
+	if err != nil {
+		return err
+	}
+	return s.queue.read(ctx, at, n, from, func(offset int64, data []byte) error { return s.out.write(at.path, offset, data) })
 }
 
 func (s *streamer) findLinks(ctx context.Context) error {

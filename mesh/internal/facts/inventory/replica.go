@@ -72,7 +72,10 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 		describe, pinsErr := svc.Catalog.In(p).Describer()
 		found, unreadable := p.Replicas.Replicas(ctx) // the others are still listed
 		for _, onDisk := range found {
-			r := svc.replicaOf(p, view, onDisk, describe, func(id ReplicaID) state.Replica { return records[id] })
+			if IsFromVisit(onDisk) {
+				continue
+			}
+			r := svc.replicaOf(svc.Catalog.In(p), p, view, onDisk, describe, func(id ReplicaID) state.Replica { return records[id] })
 			list = append(list, r)
 		}
 		return errors.Join(unreadable, pinsErr)
@@ -85,7 +88,7 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 }
 
 func (svc *Service) replicaOf(
-	p *pools.Pool, view pools.View, onDisk receive.Replica,
+	records *catalog.Pool, p *pools.Pool, view pools.View, onDisk receive.Replica,
 	describe func(receive.Replica, state.Replica) []catalog.Entry, recordOf func(ReplicaID) state.Replica,
 ) Replica {
 	r := Replica{Replica: onDisk, From: onDisk.Source, Pool: view}
@@ -98,7 +101,7 @@ func (svc *Service) replicaOf(
 	r.Record = recordOf(r.ID)
 	r.Entries = describe(onDisk, r.Record)
 	r.MassChange = firstMassChange(model.Alarms(r.History()))
-	r.Guard, r.Acknowledged, _ = svc.Catalog.In(p).GuardSetting(onDisk) // Describer reports the error
+	r.Guard, r.Acknowledged, _ = records.GuardSetting(onDisk) // Describer reports the error
 	return r
 }
 
@@ -128,7 +131,7 @@ func (svc *Service) Find(ctx context.Context, route Route) (model.Listing[Replic
 		describe, pinsErr := svc.Catalog.In(p).Describer()
 		onDisk, found, err := p.Replicas.Find(ctx, route.Source.String(), string(route.Key))
 		if found {
-			list = append(list, svc.replicaOf(p, svc.Pools.Of(p.UUID, p.Name), onDisk, describe, recordOf))
+			list = append(list, svc.replicaOf(svc.Catalog.In(p), p, svc.Pools.Of(p.UUID, p.Name), onDisk, describe, recordOf))
 		}
 		return errors.Join(err, pinsErr)
 	})

@@ -193,6 +193,11 @@ func namesOf(r inventory.Replica) []SnapshotName {
 
 // Describe returns what this appliance knows about one of its replicas.
 func (svc *Service) Describe(r inventory.Replica) Replica {
+	return svc.describe(r, svc.reportFor(r, senderOf(r)))
+}
+
+// describe takes the tasks and policies from the report of the appliance that sent r.
+func (svc *Service) describe(r inventory.Replica, report inventory.Report) Replica {
 	newest := r.Newest()
 	described := Replica{
 		Copy: svc.Inventory.Describe(r, svc.Now()), Lineage: cmp.Or(newest.Lineage, newest.ShareUUID), Set: newest.Set,
@@ -202,7 +207,7 @@ func (svc *Service) Describe(r inventory.Replica) Replica {
 			ShareName: cmp.Or(r.Record.Called, newest.SetPath, r.Share),
 		},
 	}
-	described.complete(svc.reportFor(r, described.Sender))
+	described.complete(report)
 	sendsShare := !described.Guessed && !described.IsRelayed()
 	if !described.Owner.IsZero() {
 		described.Task.Kind = lifecycle.Relay

@@ -12,12 +12,14 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
@@ -34,23 +36,37 @@ func (h vault) Fetch(ctx context.Context, order Order, use func(receive.Received
 	if err != nil {
 		return h.Contact.Explainer(h.Me, state.Task{TargetPool: from.PoolName}).Explain(err)
 	}
+	return h.download(ctx, v, stored, order, use)
+}
+
+// download is Fetch for a replica in a vault. It continues at the checkpoint of an interrupted call.
+func (svc *Service) download(
+	ctx context.Context, v *vaultpool.Vault, stored inventory.Replica, order Order, use func(receive.Received) error,
+) error {
 	i := slices.IndexFunc(stored.Entries, func(e catalog.Entry) bool { return e.Origin == order.Origin })
 	if i < 0 {
 		return errors.Join(fail.SnapshotNotFound(order.Replica.Task.Name, order.Name, nil), ErrNoSnapshot)
 	}
 	wanted := stored.Entries[i]
-	defer h.Catalog.InUse.Acquire(wanted.Local)()
+	defer svc.Catalog.InUse.Acquire(wanted.Local)()
 	download := vaultpool.Download{Snapshot: wanted.Local}
 	if !operation.IsUnlimited(ctx) {
-		download.Pace = vaultjobs.Pace(h.Limits.Task(order.Replica.Task.Name))
+		download.Pace = vaultjobs.Pace(svc.Limits.Task(order.Replica.Task.Name))
 	}
 	spec := specFor(v, wanted.Received, order)
-	if base, own, found := h.baseFor(ctx, stored, order); found {
-		defer h.Catalog.InUse.Acquire(base.Local)()
-		defer h.Catalog.InUse.Acquire(own.UUID)()
+	begun, err := checkpointOf(ctx, order.Into, spec)
+	if err != nil {
+		return err
+	}
+	if base, own, found := svc.baseFor(ctx, stored, order, begun.Parent); found {
+		defer svc.Catalog.InUse.Acquire(base.Local)()
+		defer svc.Catalog.InUse.Acquire(own.UUID)()
 		download.Base = base.Local
 		spec.Parent = base.Origin
 		spec.Own = []btrfs.Snapshot{own}
+	}
+	if begun.Parent == spec.Parent {
+		spec.From = begun.At
 	}
 	got, err := v.Receive(ctx, download, order.Into, spec)
 	if err != nil {
@@ -67,6 +83,10 @@ func (h vault) Fetch(ctx context.Context, order Order, use func(receive.Received
 func specFor(v *vaultpool.Vault, wanted receive.Received, order Order) receive.Spec {
 	spec := receive.Spec{Subject: wanted.Subject}
 	spec.Source = "vault-" + v.View().UUID.String()
+	if v.IsVisited() {
+		spec.Source = inventory.VisitSource + v.View().UUID.String()
+		spec.NoCheckpoints = true
+	}
 	spec.SourceName = "vault"
 	spec.Parent = btrfs.UUID{}
 	spec.Guarded = false
@@ -78,16 +98,34 @@ func specFor(v *vaultpool.Vault, wanted receive.Received, order Order) receive.S
 	return spec
 }
 
-// baseFor returns the newest intact snapshot of a replica of which the destination pool has an unmodified original.
-func (h vault) baseFor(ctx context.Context, r inventory.Replica, order Order) (base catalog.Entry, own btrfs.Snapshot, found bool) {
+// checkpointOf returns the checkpoint that an interrupted download of a snapshot has left, or zero.
+func checkpointOf(ctx context.Context, pool *pools.Pool, spec receive.Spec) (receive.Checkpoint, error) {
+	all, err := pool.Checkpoints.Checkpoints(ctx, spec.Source, spec.Share)
+	if err != nil {
+		return receive.Checkpoint{}, err
+	}
+	for _, c := range all {
+		if c.Snapshot == spec.Snapshot && c.CTransID == spec.CTransID {
+			return c, nil
+		}
+	}
+	return receive.Checkpoint{}, nil
+}
+
+// baseFor returns an intact snapshot of a replica of which the destination pool has an unmodified original: the preferred
+// one, or else the newest.
+func (svc *Service) baseFor(
+	ctx context.Context, r inventory.Replica, order Order, preferred btrfs.UUID,
+) (base catalog.Entry, own btrfs.Snapshot, found bool) {
 	if !order.Increment {
 		return base, own, false
 	}
 	local, err := order.Into.Snapshots.Snapshots(ctx)
 	if err != nil {
-		h.Log.Warn("local snapshots not listed; downloading the whole snapshot", "pool", order.Into.Name, "err", err)
+		svc.Log.Warn("local snapshots not listed; downloading the whole snapshot", "pool", order.Into.Name, "err", err)
 	}
-	for _, e := range slices.Backward(r.Entries) {
+	isPreferred := func(e catalog.Entry) bool { return e.Origin == preferred }
+	for _, e := range slices.Backward(slices.Concat(r.Entries, seq.Filter(r.Entries, isPreferred))) {
 		i := slices.IndexFunc(local, func(snap btrfs.Snapshot) bool { return snap.Origin == e.Origin })
 		if i < 0 || !e.IsIntact() || e.Origin == order.Origin {
 			continue

@@ -13,7 +13,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -119,10 +118,7 @@ func (svc *Service) InheritedPolicies() []state.Policy {
 func (svc *Service) InheritedGaps() []model.Gap {
 	var gaps []model.Gap
 	for _, v := range svc.Vaults.All() {
-		if count := v.State().Inherited.Unreadable; count > 0 {
-			reason := control.Count(int64(count), "snapshot") + " in it cannot be read, perhaps because a later release wrote them"
-			gaps = append(gaps, model.Gap{Appliance: svc.Name(), Pool: v.PoolName(), Reason: reason})
-		}
+		gaps = append(gaps, v.InheritedGaps()...)
 	}
 	return gaps
 }

@@ -27,6 +27,7 @@ type contents struct {
 	manifest    manifest           // the newest; zero if there is none
 	files       map[format.ID]bool // of its snapshots
 	unreadable  int                // snapshot files, including those of a later release
+	snapshots   []snapshot
 	shares      []string
 	lastWritten time.Time
 }
@@ -168,6 +169,7 @@ func (c *contents) add(stored repo.Stored) {
 	case err != nil:
 		c.unreadable++
 	case r.Manifest == nil:
+		c.snapshots = append(c.snapshots, snapshot{Facts: *r.Snapshot, File: stored.ID, Tree: stored.Tree})
 		c.shares = append(c.shares, r.Snapshot.Share)
 		if r.Snapshot.Taken.After(c.lastWritten) {
 			c.lastWritten = r.Snapshot.Taken

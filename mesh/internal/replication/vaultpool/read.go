@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/sendstream"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/filetree"
 	"btrmesh/internal/model"
@@ -46,19 +47,23 @@ type Download struct {
 
 // WriteStream writes a snapshot as a send stream.
 func (v *Vault) WriteStream(ctx context.Context, w io.Writer, d Download) error {
-	return v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+	return v.writeStream(ctx, w, d, sendstream.Position{})
+}
+
+func (v *Vault) writeStream(ctx context.Context, w io.Writer, d Download, from sendstream.Position) error {
+	s, err := v.presentSnapshot(d.Snapshot)
+	if err != nil {
+		return err
+	}
+	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
 		if d.Pace != nil {
 			r.LimitReads(d.Pace)
-		}
-		s, err := v.presentSnapshot(d.Snapshot)
-		if err != nil {
-			return err
 		}
 		t, err := tree.Open(ctx, r, s.Tree, s.Facts.Path)
 		if err != nil {
 			return err
 		}
-		head := tree.StreamHead{Snapshot: s.Facts.Snapshot, CTransID: s.Facts.CTransID}
+		head := tree.StreamHead{Snapshot: s.Facts.Snapshot, CTransID: s.Facts.CTransID, From: from}
 		if base, hasBase := v.snapshot(d.Base); hasBase {
 			head.BaseSnapshot = base.Facts.Snapshot
 			head.BaseCTransID = base.Facts.CTransID
@@ -68,17 +73,29 @@ func (v *Vault) WriteStream(ctx context.Context, w io.Writer, d Download) error 
 		}
 		return t.WriteStream(ctx, w, head)
 	})
+	return v.unlessDeleted(ctx, s, err)
 }
 
 // errReceiverDone stops a stream that its receiver no longer reads.
 var errReceiverDone = errors.New("the receiver has ended")
 
 // Receive restores a snapshot into a pool, through the receiver that validates the streams of other appliances.
+// It starts again if the checkpoint at spec.From does not fit.
 func (v *Vault) Receive(ctx context.Context, d Download, into *pools.Pool, spec receive.Spec) (receive.Received, error) {
+	got, err := v.receiveOnce(ctx, d, into, spec)
+	if !errors.Is(err, sendstream.ErrDiverged) && !errors.Is(err, receive.ErrNoCheckpoint) {
+		return got, err
+	}
+	v.set.Log.Warn("checkpoint not usable; downloading the whole snapshot", "vault", v.name, "share", spec.Share, "err", err)
+	spec.From = sendstream.Position{}
+	return v.receiveOnce(ctx, d, into, spec)
+}
+
+func (v *Vault) receiveOnce(ctx context.Context, d Download, into *pools.Pool, spec receive.Spec) (receive.Received, error) {
 	reader, writer := io.Pipe()
 	var sending errgroup.Group
 	sending.Go(func() error {
-		err := v.WriteStream(ctx, writer, d)
+		err := v.writeStream(ctx, writer, d, spec.From)
 		writer.CloseWithError(err)
 		return err
 	})
@@ -96,12 +113,25 @@ func (v *Vault) Receive(ctx context.Context, d Download, into *pools.Pool, spec 
 // Files returns a store for browsing the snapshots of a replica, which are ordered oldest first.
 func (v *Vault) Files(history []model.Snapshot) browse.Store {
 	var snapshots []browse.VaultSnapshot
+	byOrigin := map[btrfs.UUID]snapshot{}
 	for _, entry := range history {
 		if s, found := v.snapshot(entry.Local); found {
+			byOrigin[entry.Origin] = s
 			snapshots = append(snapshots, browse.VaultSnapshot{Snapshot: browse.SnapshotOf(entry), Root: s.Tree, Path: s.Facts.Path})
 		}
 	}
-	return browse.NewVault(slices.Clip(snapshots), v.read)
+	return fileStore{browse.NewVault(slices.Clip(snapshots), v.read), v, byOrigin}
+}
+
+// fileStore tells a deleted snapshot from a damaged one.
+type fileStore struct {
+	browse.Store
+	vault    *Vault
+	byOrigin map[btrfs.UUID]snapshot
+}
+
+func (f fileStore) Read(ctx context.Context, q browse.ReadQuery, sink filetree.Sink) error {
+	return f.vault.unlessDeleted(ctx, f.byOrigin[q.Snapshot], f.Store.Read(ctx, q, sink))
 }
 
 // Compare hashes a snapshot in a pool against the trees of its copy in the vault. It downloads no file data.

@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"
 )
@@ -83,4 +84,14 @@ func (s *Set) InheritedTasks(pool string) []inventory.Task {
 		return v.State().Inherited.Tasks
 	}
 	return nil
+}
+
+// InheritedGaps reports the snapshots of the former writer that could not be read.
+func (v *Vault) InheritedGaps() []model.Gap {
+	count := v.State().Inherited.Unreadable
+	if count == 0 {
+		return nil
+	}
+	reason := control.Count(int64(count), "snapshot") + " in it cannot be read, perhaps because a later release wrote them"
+	return []model.Gap{{Appliance: v.set.Name(), Pool: v.PoolName(), Reason: reason}}
 }

@@ -27,7 +27,8 @@ type Vault struct {
 	key     recoverykey.Key
 	storage backend.Backend
 
-	instance uint64 // differs each time that a vault is loaded
+	instance  uint64 // differs each time that a vault is loaded
+	isVisited bool   // it belongs to a Visit, and has no local files
 
 	// Turns, which are held across I/O. One that is listed earlier is taken first, and after any session has begun.
 	probing  chan struct{}
@@ -173,6 +174,9 @@ func (v *Vault) opened() *repo.Repository {
 // whileOpen calls write unless the vault has been closed, because its files may then belong to its successor. The caller
 // has the turn.
 func (v *Vault) whileOpen(write func() error) error {
+	if v.isVisited {
+		return backend.ErrReadOnly
+	}
 	if v.isClosed {
 		return errors.New("the vault has just been changed or removed")
 	}
@@ -212,6 +216,9 @@ func (v *Vault) use(ctx context.Context, do func(*repo.Repository) error) error 
 
 // read runs a session that only reads.
 func (v *Vault) read(ctx context.Context, do func(context.Context, *repo.Reader) error) error {
+	if v.isVisited {
+		return v.readAsVisitor(ctx, do)
+	}
 	return v.use(ctx, func(r *repo.Repository) error {
 		return r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
 			err := do(ctx, reader)

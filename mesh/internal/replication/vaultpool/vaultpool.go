@@ -84,6 +84,11 @@ func (s *Set) Load() error {
 		return fmt.Errorf("list vaults: %w", err)
 	}
 	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), visitPrefix) {
+			if err := os.RemoveAll(s.dirOf(entry.Name())); err != nil {
+				s.Log.Warn("cache of a visit not removed", "err", err)
+			}
+		}
 		if strings.HasPrefix(entry.Name(), ".") { // an addition or removal was interrupted
 			continue
 		}

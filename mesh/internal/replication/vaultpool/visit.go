@@ -1,0 +1,139 @@
+package vaultpool
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/mesh/control"
+)
+
+// visitPrefix starts the name of the directory that holds the cache of a visit. It has no secrets.
+const visitPrefix = tempPrefix + "btrmesh-visit-"
+
+// Visit is a vault that is open only for reading, with the snapshots, tasks and pins that it had at the start. It is
+// in no Set and takes no lock, so the vault's writer does not notice it.
+type Visit struct {
+	*Vault
+
+	Owner string // the name of the appliance that writes it; empty if it has no manifest
+}
+
+// Visit opens the vault of a request, of which it uses the name, the location, the secrets and AsOf. The error is one
+// for users. The caller must call Close.
+func (s *Set) Visit(ctx context.Context, req Request) (*Visit, error) {
+	req, err := s.complete(req)
+	if err != nil {
+		return nil, err
+	}
+	if req.Key.IsZero() {
+		return nil, control.Errorf(control.CodeKeyNeeded, "the recovery key of the vault at %s is needed.", req.Location)
+	}
+	req.MustExist = true
+	storage, err := s.open(access{location: req.Location, credentials: req.Credentials, key: req.Key, invite: req.Invite})
+	if err != nil {
+		return nil, err
+	}
+	visit := &Visit{Vault: s.newVault(req.Name, s.dirOf(visitPrefix+rand.Text()), s.newState(req), req.Key, storage)}
+	visit.isVisited = true
+	if err := visit.begin(ctx, req); err != nil {
+		return nil, errors.Join(explainVisit(req, err), visit.Close())
+	}
+	return visit, nil
+}
+
+func (v *Visit) begin(ctx context.Context, req Request) error {
+	files := v.storage
+	if !req.AsOf.IsZero() {
+		then, err := stateAsOf(ctx, req, v.storage)
+		if err != nil {
+			return err
+		}
+		files = then.files
+	}
+	exists, err := hasRepository(ctx, req.Location, impatient(files))
+	if err != nil {
+		return err
+	}
+	if !exists {
+		return v.set.errNoRepository(req)
+	}
+	options := repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Now: v.set.Now, Visitor: true}
+	if v.repository, err = repo.Open(ctx, files, req.Key.Text(), options); err != nil {
+		return err
+	}
+	found, err := readContents(ctx, v.repository)
+	if err == nil && found.manifest.Owner.IsZero() { // the writer may have replaced it between the listing and the read
+		found, err = readContents(ctx, v.repository)
+	}
+	if err != nil {
+		return err
+	}
+	v.learn(found)
+	return nil
+}
+
+// learn keeps in memory what a takeover would store.
+func (v *Visit) learn(found contents) {
+	if known := v.set.withID(found.id); known != nil {
+		v.name = known.name
+	}
+	v.name = cmp.Or(v.name, found.manifest.Vault, defaultName)
+	v.Owner = found.manifest.OwnerName
+	v.state.ID = found.id
+	v.state.CheckedAt = v.state.CreatedAt
+	v.state.Inherited = found.inheritance(v.set.placeOf(v.name))
+	v.state.Inherited.IsUnread = false
+	for name, content := range found.manifest.Records {
+		v.records[name] = content
+	}
+	for _, s := range found.snapshots {
+		s.Notes, s.Differs = found.manifest.Differing[s.Facts.Local]
+		v.snapshots[s.Facts.Local] = s
+	}
+}
+
+// IsVisited reports whether v belongs to a Visit.
+func (v *Vault) IsVisited() bool { return v.isVisited }
+
+// Close ends the visit and deletes its cache.
+func (v *Visit) Close() error { return errors.Join(v.close(), os.RemoveAll(v.dir)) }
+
+func explainVisit(req Request, err error) error {
+	if !errors.Is(err, backend.ErrDenied) || req.Location.Kind() == AtFriend {
+		return explainAdd(req, err)
+	}
+	denied := control.Errorf(control.CodePoolAbsent, "%s cannot be read: %.300s.", req.Location, err)
+	if req.Location.IsDirectory() {
+		return denied.Fact("the files of a vault belong to root; use sudo, or a copy that you may read")
+	}
+	return denied.Fact("check the login in --credentials; it needs the rights to list and to read")
+}
+
+// readAsVisitor runs a session that records no finding.
+func (v *Vault) readAsVisitor(ctx context.Context, do func(context.Context, *repo.Reader) error) error {
+	err := v.opened().Read(ctx, do)
+	if isOutage(err) {
+		return &Error{control.AsError(explainVisit(Request{Location: v.State().Location}, err)), err}
+	}
+	return err
+}
+
+// unlessDeleted returns the error of reading a snapshot. Data that the writer has pruned during a visit is no damage.
+func (v *Vault) unlessDeleted(ctx context.Context, s snapshot, readErr error) error {
+	if !v.isVisited || !IsDamage(readErr) {
+		return readErr
+	}
+	return v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+		if exists, err := r.HasSnapshot(ctx, s.File); err != nil || exists {
+			return cmp.Or(err, readErr)
+		}
+		return fmt.Errorf("%w: it was deleted while it was read", ErrNoSnapshot)
+	})
+}
