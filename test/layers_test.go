@@ -28,6 +28,7 @@ var layers = map[string][]string{
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control",
 		"mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools",
 		"mesh/runs", "mesh/web", "internal/platform", "state", "state/task", "stream", "stream/transfer", "stream/wire",
+		"internal/browse", "internal/vault/recoverykey",
 	},
 	"mesh/alert": {"mesh/control", "mesh/plan", "state"},
 	"mesh/api": {

@@ -118,6 +118,7 @@ type leaf struct {
 	slow  bool                     // the daemon asks other appliances before it answers
 	long  bool                     // its duration depends on the amount of data, so it has no default timeout
 	local bool                     // it works without a running daemon
+	from  bool                     // it has fromFlags, with which it reads a vault or a disk itself
 	check func(*cli.Context) error // validates combinations of flags; may be nil
 	run   func(*session) error
 
@@ -127,6 +128,9 @@ type leaf struct {
 // command converts l to a cli.Command and adds the global flags.
 func (l leaf) command() *cli.Command {
 	flags := l.flags
+	if l.from {
+		flags = append(flags, fromFlags()...)
+	}
 	if l.dry {
 		flags = append(flags, flagDryRun.define("show what would be done without changing anything", "n"))
 	}
@@ -169,6 +173,9 @@ func (l leaf) action(c *cli.Context) error {
 		return err
 	}
 	defer stop()
+	if l.from {
+		return s.runWithFrom(l.run)
+	}
 	return l.run(s)
 }
 

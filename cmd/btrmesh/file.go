@@ -21,12 +21,12 @@ func fileTimeFlag() cli.Flag {
 
 func fileCommand() *cli.Command {
 	return group("file",
-		leaf{name: "versions", args: []string{"PATH"}, long: true, run: runFileVersions, flags: []cli.Flag{fromDiskFlag()}},
-		leaf{name: "ls", args: []string{"DIR"}, long: true, run: runFileList, flags: []cli.Flag{
-			fileTimeFlag(), flagDeleted.define("list the entries that no longer exist"), fromDiskFlag(),
+		leaf{name: "versions", args: []string{"PATH"}, long: true, run: runFileVersions, from: true},
+		leaf{name: "ls", args: []string{"DIR"}, long: true, from: true, run: runFileList, flags: []cli.Flag{
+			fileTimeFlag(), flagDeleted.define("list the entries that no longer exist"),
 		}},
-		leaf{name: "find", args: []string{"SHARE", "PATTERN"}, long: true, run: runFileFind, flags: []cli.Flag{fromDiskFlag()}},
-		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, run: runFileRestore, flags: fileRestoreFlags()},
+		leaf{name: "find", args: []string{"SHARE", "PATTERN"}, long: true, run: runFileFind, from: true},
+		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true, run: runFileRestore, flags: fileRestoreFlags()},
 		fileTestLeaf())
 }
 

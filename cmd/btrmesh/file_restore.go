@@ -19,7 +19,7 @@ import (
 // restoreCommand is file restore with safer defaults.
 func restoreCommand() *cli.Command {
 	return leaf{
-		name: "restore", args: []string{"PATH"}, long: true, dry: true, flags: fileRestoreFlags(),
+		name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true, flags: fileRestoreFlags(),
 		run: func(s *session) error { return s.restorePath(control.RestoreFile{Missing: true, Undoable: true}) },
 	}.command()
 }
@@ -29,7 +29,7 @@ func fileRestoreFlags() []cli.Flag {
 		fileTimeFlag(),
 		flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
 		flagOverwrite.define("replace existing files"),
-		allowMissingFlag(), skipDamagedFlag(), noLimitFlag(), fromDiskFlag(),
+		allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 	}
 }
 
@@ -69,7 +69,7 @@ func (s *session) restoreFile(req control.RestoreFile, fromDisk diskHandler[cont
 	}
 }
 
-func restoreFromDisk(ctx context.Context, disk *browse.Disk, req control.RestoreFile, send func(control.FileRestore) error) error {
+func restoreFromDisk(ctx context.Context, disk *browse.Backup, req control.RestoreFile, send func(control.FileRestore) error) error {
 	return disk.Browser(time.Now()).Restore(ctx, req, send)
 }
 

@@ -30,6 +30,7 @@ var everydayDocs = map[string]commandDoc{
 		examples: []string{
 			"sudo btrmesh restore /tank/photos/2026",
 			"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
+			"sudo btrmesh restore photos --from /mnt/usb/vault --to /root/rescued",
 		},
 	},
 }

@@ -87,9 +87,12 @@ var restoreDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh file versions /tank/photos/beach.jpg"},
 	},
 	"file ls": {
-		summary:  "List a directory as it was, or its deleted entries",
-		details:  pathSyntax + " " + timeSyntax,
-		examples: []string{"sudo btrmesh file ls photos/2026 --at yesterday", "sudo btrmesh file ls photos --deleted"},
+		summary: "List a directory as it was, or its deleted entries",
+		details: pathSyntax + " " + timeSyntax,
+		examples: []string{
+			"sudo btrmesh file ls photos/2026 --at yesterday", "sudo btrmesh file ls photos --deleted",
+			"sudo btrmesh file ls photos --from /mnt/usb/vault",
+		},
 	},
 	"file find": {
 		summary: "Search all snapshots for a name",

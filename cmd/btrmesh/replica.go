@@ -20,15 +20,15 @@ func replicaCommand() *cli.Command {
 	as := flagAs.define("`NAME` of the new share (required without --test)")
 	return group("replica",
 		leaf{
-			name: "list", run: runReplicaList, slow: true,
-			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance"), fromDiskFlag()},
+			name: "list", from: true, run: runReplicaList, slow: true,
+			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance")},
 		},
-		leaf{name: "snapshots", args: replica, flags: []cli.Flag{fromDiskFlag()}, run: runReplicaSnapshots},
+		leaf{name: "snapshots", args: replica, from: true, run: runReplicaSnapshots},
 		leaf{name: "path", args: replica, run: runReplicaPath, flags: []cli.Flag{
 			which, withDefault("24h", flagFor.define("keep retention from deleting the snapshot for `DURATION`, or off")),
 		}},
-		leaf{name: "restore", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
-			as, which, fromDiskFlag(), allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
+		leaf{name: "restore", args: replica, dry: true, from: true, run: runReplicaRestore, flags: []cli.Flag{
+			as, which, allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 			flagPool.define("`POOL` for the new share, if the replica is in a vault"),
 			flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
 		}},
@@ -149,7 +149,7 @@ func (s *session) protectPath(snapshot string) error {
 }
 
 func runReplicaRestore(s *session) error {
-	if s.given(flagFromDisk) {
+	if s.readsBackup() {
 		return s.restoreReplicaFromDisk()
 	}
 	if s.has(flagTest) {

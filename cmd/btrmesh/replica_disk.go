@@ -11,16 +11,16 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// listOrRead is like list, but with --from-disk it gets the items from read.
+// listOrRead is like list, but with --from it gets the items from read.
 func listOrRead[Req, Item any](
-	s *session, r control.Route[Req, []Item], read func(*browse.Disk, Req) ([]Item, error), req Req,
+	s *session, r control.Route[Req, []Item], read func(*browse.Backup, Req) ([]Item, error), req Req,
 	none string, titles []string, row func(Item) row,
 ) error {
-	if !s.given(flagFromDisk) {
+	if !s.readsBackup() {
 		return list(s, r, req, none, titles, row)
 	}
-	handler := func(_ context.Context, disk *browse.Disk, req Req, send func([]Item) error) error {
-		items, err := read(disk, req)
+	handler := func(_ context.Context, backup *browse.Backup, req Req, send func([]Item) error) error {
+		items, err := read(backup, req)
 		if err != nil {
 			return err
 		}
@@ -28,13 +28,16 @@ func listOrRead[Req, Item any](
 	}
 	return followOrRead(s, r, handler, req, func(a control.Answer[[]Item]) error {
 		s.now = a.Time
+		if len(s.backup.Replicas) == 0 {
+			none = "The vault has no snapshots."
+		}
 		return s.list(a.Head, a.Raw, newTable(titles, a.Value, row), none)
 	})
 }
 
 // diskAddress returns the name that selects a replica on a disk.
-func diskAddress(disk *browse.Disk, r receive.Replica) string {
-	hasNamesake := slices.ContainsFunc(disk.Replicas, func(other receive.Replica) bool {
+func diskAddress(backup *browse.Backup, r receive.Replica) string {
+	hasNamesake := slices.ContainsFunc(backup.Replicas, func(other receive.Replica) bool {
 		return other.Share == r.Share && other.SourceName == r.SourceName && other.Source != r.Source
 	})
 	if hasNamesake {
@@ -43,12 +46,12 @@ func diskAddress(disk *browse.Disk, r receive.Replica) string {
 	return r.Share + "@" + r.SourceName
 }
 
-func replicasOnDisk(disk *browse.Disk, _ control.Where) (list []control.Replica, _ error) {
-	for _, r := range disk.Replicas {
+func replicasOnDisk(backup *browse.Backup, _ control.Where) (list []control.Replica, _ error) {
+	for _, r := range backup.Replicas {
 		newest := r.Snapshots[len(r.Snapshots)-1]
 		shown := control.Replica{
-			Name: r.Share + "@" + r.SourceName, Address: diskAddress(disk, r), Task: newest.Task, Source: r.SourceName, Share: r.Share,
-			Pool: disk.Pool.Path(), Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), LastReceivedAt: newest.Received,
+			Name: r.Share + "@" + r.SourceName, Address: diskAddress(backup, r), Task: newest.Task, Source: r.SourceName, Share: r.Share,
+			Pool: backup.Location, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), LastReceivedAt: newest.Received,
 			ShareUUID: newest.ShareUUID, EstimatedBytes: r.Usage(), State: control.StateOK, Reason: newest.Problem,
 		}
 		if newest.Problem != "" {
@@ -59,12 +62,15 @@ func replicasOnDisk(disk *browse.Disk, _ control.Where) (list []control.Replica,
 	return list, nil
 }
 
-func snapshotsOnDisk(disk *browse.Disk, req control.SnapshotsRequest) (list []control.ReplicaSnapshot, _ error) {
-	r, err := control.Find("replica", req.Replica, disk.Replicas, func(r receive.Replica) string { return diskAddress(disk, r) })
+func snapshotsOnDisk(backup *browse.Backup, req control.SnapshotsRequest) (list []control.ReplicaSnapshot, _ error) {
+	r, err := control.Find("replica", req.Replica, backup.Replicas, func(r receive.Replica) string { return diskAddress(backup, r) })
 	for _, s := range slices.Backward(r.Snapshots) {
 		list = append(list, control.ReplicaSnapshot{
-			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, Problem: s.Problem, Path: path.Join(r.Path, s.Dir, "data"),
+			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, Problem: s.Problem,
 		})
+		if backup.Kind == browse.OnDisk {
+			list[len(list)-1].Path = path.Join(r.Path, s.Dir, "data")
+		}
 	}
 	return list, err
 }
@@ -72,15 +78,15 @@ func snapshotsOnDisk(disk *browse.Disk, req control.SnapshotsRequest) (list []co
 // restoreReplicaFromDisk copies a replica to the path in --as.
 func (s *session) restoreReplicaFromDisk() error {
 	if !path.IsAbs(s.text(flagAs)) || s.has(flagTest) {
-		return control.Usage("with --from-disk, give the absolute path of the new share with --as, and omit --test.")
+		return control.Usage("with --from or --from-disk, give the absolute path of the new share with --as, and omit --test.")
 	}
 	req := control.RestoreFile{
 		Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(), Dry: s.dry,
 	}
 	return s.restoreFile(req, func(
-		ctx context.Context, disk *browse.Disk, req control.RestoreFile, send func(control.FileRestore) error,
+		ctx context.Context, backup *browse.Backup, req control.RestoreFile, send func(control.FileRestore) error,
 	) error {
-		browser := disk.Browser(time.Now())
+		browser := backup.Browser(time.Now())
 		browser.Subvolumes = true
 		return browser.Restore(ctx, req, send)
 	})

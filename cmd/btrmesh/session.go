@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -36,7 +37,8 @@ type session struct {
 	dry       control.Dry
 	say.Style
 
-	now time.Time // time of the last response; ages are relative to it
+	now    time.Time      // time of the last response; ages are relative to it
+	backup *browse.Backup // the place of --from, once it is open
 }
 
 // newSession reads the global flags. The caller must call stop to release the signal handler.

@@ -3,15 +3,13 @@ package main
 import (
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
 )
 
 func snapshotDiffLeaf() leaf {
 	return leaf{
-		name: "diff", args: []string{"SHARE", "A", "[B]"}, long: true, run: runSnapshotDiff, flags: []cli.Flag{fromDiskFlag()},
+		name: "diff", args: []string{"SHARE", "A", "[B]"}, long: true, run: runSnapshotDiff, from: true,
 	}
 }
 

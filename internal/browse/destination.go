@@ -60,9 +60,6 @@ func missingCommand(h *history, dest destination, req control.RestoreFile) strin
 	if req.To != "" {
 		command += shell.Command(" --to %s", dest.name)
 	}
-	if h.browser.Disk != "" {
-		command += shell.Command(" --from-disk %s", h.browser.Disk)
-	}
 	return command
 }
 

@@ -8,21 +8,15 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"path"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
-
-// diskAppliance takes the place of the appliance's name in the locations of a Disk.
-const diskAppliance = "disk"
 
 // Disk is a pool that is read without a daemon or state. Nothing is written to it, so it may be
 // mounted read-only.
@@ -51,7 +45,7 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	}
 	if err != nil {
 		reason := fmt.Sprintf("some replicas were not searched: %v", err)
-		control.NoteSilence(ctx, control.Silence{Appliance: diskAppliance, Pool: dir, Reason: reason})
+		control.NoteSilence(ctx, control.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
 	}
 	return &Disk{Pool: pool, Replicas: replicas, target: target}, nil
 }
@@ -93,28 +87,22 @@ func explainDisk(dir string, err error) error {
 // Close releases the disk.
 func (d *Disk) Close() error { return d.Pool.Close() }
 
-// Browser returns a browser for the replicas on d.
-func (d *Disk) Browser(now time.Time) *Browser {
-	b := &Browser{Pools: []string{d.Pool.Path()}, Root: true, Now: now, Disk: d.Pool.Path()}
+// Backup returns d as a Backup, whose Close closes d.
+func (d *Disk) Backup() *Backup {
 	alarms, alarmsErr := readAlarms(d.Pool)
-	for _, r := range d.Replicas {
-		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r), Subvolumes: SubvolumesOf(r)}
-		if id, err := certs.ParseID(r.Source); err == nil {
-			share.Addresses = []string{r.Share + "@" + id.Short()}
+	b := &Backup{Kind: OnDisk, Location: d.Pool.Path(), Replicas: d.Replicas, Close: d.Close}
+	b.Store = func(r receive.Replica) Store {
+		store := &Local{Open: d.Pool.OpenUUID}
+		for i, record := range d.Records(r) {
+			store.AddReceived(r.Snapshots[i], record)
 		}
-		share.Addresses = append(share.Addresses, share.Name, path.Join(r.Path, "latest"))
-		share.alarmsErr = alarmsErr
+		return store
+	}
+	b.BeforeMassChange = func(r receive.Replica) (string, error) {
 		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return alarms[s.UUID] }); i >= 0 {
-			share.BeforeMassChange = r.Snapshots[i].Dir
+			return r.Snapshots[i].Dir, nil
 		}
-		share.Locations = func(context.Context) []Location {
-			store := &Local{Open: d.Pool.OpenUUID}
-			for i, record := range d.Records(r) {
-				store.AddReceived(r.Snapshots[i], record)
-			}
-			return []Location{{Appliance: diskAppliance, Pool: d.Pool.Path(), Store: store}}
-		}
-		b.Shares = append(b.Shares, share)
+		return "", alarmsErr
 	}
 	return b
 }

@@ -35,8 +35,6 @@ type Browser struct {
 
 	Sandbox Sandbox
 
-	// Disk is the pool's path if the browser works without a daemon. Hints repeat it.
-	Disk string
 	// Save keeps the present state of an absolute path in a snapshot, and returns its name. It may be nil.
 	Save func(ctx context.Context, path string) (string, error)
 	// SaveUnsent is like Save, but starts no run, after which a target would prune snapshots that are yet to be read.

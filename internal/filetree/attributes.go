@@ -3,6 +3,7 @@ package filetree
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -35,6 +36,9 @@ func (n node) apply(e Entry, f fidelity) (Losses, error) {
 	}
 	if !mayHavePrivileges {
 		mode &^= unix.S_ISUID | unix.S_ISGID
+	}
+	if e.IsDir() && os.Geteuid() != 0 { // only root can move, fill or remove a read-only directory
+		mode |= unix.S_IRWXU
 	}
 	if !e.IsSymlink() {
 		if err := n.setMode(mode, f); err != nil && !f.tolerates(err) {

@@ -14,9 +14,9 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 	if key == "" {
 		key = "(in " + keyFile + ")"
 	}
-	recoverCommand := shell.Command("sudo btrmesh recover --from %s", sheet.Location)
+	from := shell.Command("--from %s", sheet.Location)
 	if sheet.IsBucket {
-		recoverCommand += " --credentials FILE"
+		from += " --credentials FILE"
 	}
 	lines := []string{
 		fmt.Sprintf("RECOVERY SHEET for vault %s of %s", sheet.Vault, sheet.Appliance),
@@ -25,8 +25,11 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 		"  Location      " + sheet.Location,
 		"  Recovery key  " + key,
 		"",
+		"To list the shares and get files back on any Linux machine, without changing the vault:",
+		"  sudo btrmesh replica list " + from,
+		"  sudo btrmesh restore SHARE/PATH --to DIR/ " + from,
 		"To restore all shares on a new appliance:",
-		"  " + recoverCommand,
+		"  sudo btrmesh recover " + from,
 	}
 	repository := sheet.Location
 	if sheet.Kind == control.VaultAtFriend {

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/browse"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh"
+	"btrmesh/mesh/control"
+)
+
+func fromFlags() []cli.Flag {
+	return []cli.Flag{
+		flagFrom.define("read the vault or backup disk at `LOCATION`, without a daemon"),
+		flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
+		credentialsFlag(),
+		flagFromDisk.define("read the replicas in the pool mounted at `PATH`, without a daemon"),
+	}
+}
+
+// readsBackup reports whether a command with fromFlags works without the daemon.
+func (s *session) readsBackup() bool { return s.given(flagFrom) || s.given(flagFromDisk) }
+
+// runWithFrom runs a command that has fromFlags.
+func (s *session) runWithFrom(run func(*session) error) error {
+	if err := s.rejectEmpty(flagFrom, flagFromDisk); err != nil {
+		return err
+	}
+	switch {
+	case s.given(flagFrom) && s.given(flagFromDisk):
+		return control.Usage("give either --from or --from-disk.")
+	case s.given(flagFrom) && s.given(flagOn):
+		return control.Usage("give either --from or --on.")
+	case !s.readsBackup() && s.hasVaultSecrets():
+		return control.Usage("--key-file and --credentials need --from.")
+	}
+	err := run(s)
+	if err != nil && s.readsBackup() && s.ctx.Err() != nil {
+		err = control.Errorf(control.CodeInterrupted, "interrupted.")
+	}
+	if s.backup == nil {
+		return err
+	}
+	defer s.backup.Close() //nolint:errcheck // opened for reading
+	if e, isExplained := errors.AsType[*control.Error](err); isExplained {
+		e.Hints = each(e.Hints, s.hintForBackup)
+	}
+	if err == nil && slices.ContainsFunc(s.backup.Gaps, func(gap control.Silence) bool { return gap.Incomplete }) {
+		return control.Errorf(control.CodeRestoreIncomplete, "some snapshots in %s cannot be read, so a newer version may exist.", s.backup.Location)
+	}
+	return err
+}
+
+func (s *session) hasVaultSecrets() bool { return s.given(flagKeyFile) || s.given(flagCredentials) }
+
+var readsFiles = regexp.MustCompile(`^sudo btrmesh (restore|file) `)
+
+// hintForBackup makes a hint read the same place as this command.
+func (s *session) hintForBackup(hint string) string {
+	if !readsFiles.MatchString(hint) {
+		return hint
+	}
+	for _, flag := range []textFlag{flagFrom, flagFromDisk, flagKeyFile, flagCredentials} {
+		if s.given(flag) {
+			hint += " --" + flag.name() + shell.Command(" %s", s.text(flag))
+		}
+	}
+	if os.Geteuid() != 0 {
+		return strings.TrimPrefix(hint, "sudo ")
+	}
+	return hint
+}
+
+var remoteLocation = regexp.MustCompile(`^[a-z0-9]+:`)
+
+// openBackup opens the place that --from or --from-disk names.
+func (s *session) openBackup() (*browse.Backup, error) {
+	if s.given(flagFromDisk) {
+		return s.openDisk(s.text(flagFromDisk))
+	}
+	if remoteLocation.MatchString(s.text(flagFrom)) {
+		return s.openVaultBackup(s.text(flagFrom))
+	}
+	dir, err := filepath.Abs(s.text(flagFrom))
+	if err != nil {
+		return nil, err
+	}
+	if isVault(dir) {
+		return s.openVaultBackup(dir)
+	}
+	switch _, err := os.Stat(filepath.Join(dir, btrfs.DirName)); {
+	case err == nil:
+		return s.openDisk(dir)
+	case errors.Is(err, fs.ErrPermission):
+		return nil, control.Errorf(control.CodeNeedsRoot, "you may not read %s.", dir).Hint(s.lineFrom(dir))
+	}
+	return nil, s.withVaultsIn(dir, control.Errorf(control.CodeVaultNotFound, "there is no vault or backup disk at %s.", dir).
+		Fact("give the location on the recovery sheet, or the mount point of a btrfs disk; mount the disk first"))
+}
+
+func (s *session) openVaultBackup(location string) (*browse.Backup, error) {
+	credentials, err := s.credentials()
+	if err != nil {
+		return nil, err
+	}
+	return mesh.ReadVault(s.ctx, location, credentials, s.recoveryKey)
+}
+
+func (s *session) openDisk(dir string) (*browse.Backup, error) {
+	if s.hasVaultSecrets() {
+		return nil, s.withVaultsIn(dir, control.Usage("a backup disk takes neither --key-file nor --credentials."))
+	}
+	ctx, gaps := control.WithSilences(s.ctx)
+	disk, err := browse.OpenDisk(ctx, dir)
+	if err != nil {
+		return nil, s.withVaultsIn(dir, control.AsError(err))
+	}
+	backup := disk.Backup()
+	backup.Gaps = gaps()
+	return backup, nil
+}
+
+func isVault(dir string) bool {
+	config, err := os.Stat(filepath.Join(dir, "config"))
+	if err != nil || !config.Mode().IsRegular() {
+		return false
+	}
+	_, err = os.Stat(filepath.Join(dir, "keys"))
+	return err == nil
+}
+
+// withVaultsIn makes an error lead to the vaults that are at dir or directly below it, if there are any.
+func (s *session) withVaultsIn(dir string, e *control.Error) *control.Error {
+	candidates := []string{dir}
+	entries, _ := os.ReadDir(dir) // e says why dir cannot be used
+	for _, entry := range entries {
+		candidates = append(candidates, filepath.Join(dir, entry.Name()))
+	}
+	if vaults := seq.Filter(candidates, isVault); len(vaults) > 0 {
+		e.Facts = each(vaults, func(vault string) string { return vault + " holds a vault, which --from reads with its recovery key" })
+		e.Hints = each(vaults, s.lineFrom)
+	}
+	return e
+}
+
+// lineFrom returns the typed command for root, with --from location in place of its --from or --from-disk.
+func (s *session) lineFrom(location string) string {
+	line := slices.Clone(lineOf(s.line))
+	i := slices.IndexFunc(line, fromWord.MatchString)
+	end := min(i+2, len(line))
+	if strings.Contains(line[i], "=") {
+		end = i + 1
+	}
+	return withSudo(slices.Replace(line, i, end, "--from", location))
+}
+
+var fromWord = regexp.MustCompile(`^--?from(-disk)?(=|$)`)

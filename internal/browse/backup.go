@@ -1,0 +1,57 @@
+package browse
+
+import (
+	"context"
+	"path"
+	"time"
+
+	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/mesh/control"
+)
+
+// BackupKind takes the place of the appliance's name in the locations of a Backup.
+type BackupKind string
+
+// The kinds of Backup.
+const (
+	OnDisk  BackupKind = "disk"
+	InVault BackupKind = "vault"
+)
+
+// Backup is a disk or a vault that is read without a daemon. Nothing is written to it.
+type Backup struct {
+	Kind     BackupKind
+	Location string
+	Replicas []receive.Replica // those in a vault have no Path
+	Gaps     []control.Silence // the parts that could not be listed
+
+	Store func(receive.Replica) Store
+	// BeforeMassChange returns the value for the field of Share.
+	BeforeMassChange func(receive.Replica) (string, error)
+	Close            func() error
+}
+
+// Browser returns a browser for the replicas.
+func (b *Backup) Browser(now time.Time) *Browser {
+	browser := &Browser{Root: true, Now: now}
+	if b.Kind == OnDisk {
+		browser.Pools = []string{b.Location}
+	}
+	for _, r := range b.Replicas {
+		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r), Subvolumes: SubvolumesOf(r)}
+		if id, err := certs.ParseID(r.Source); err == nil && b.Kind == OnDisk {
+			share.Addresses = []string{r.Share + "@" + id.Short()}
+		}
+		share.Addresses = append(share.Addresses, share.Name)
+		if b.Kind == OnDisk {
+			share.Addresses = append(share.Addresses, path.Join(r.Path, "latest"))
+		}
+		share.BeforeMassChange, share.alarmsErr = b.BeforeMassChange(r)
+		share.Locations = func(context.Context) []Location {
+			return []Location{{Appliance: string(b.Kind), Pool: b.Location, Store: b.Store(r)}}
+		}
+		browser.Shares = append(browser.Shares, share)
+	}
+	return browser
+}

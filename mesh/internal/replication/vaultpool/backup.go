@@ -1,0 +1,38 @@
+package vaultpool
+
+import (
+	"errors"
+
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/browse"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/state"
+)
+
+// Backup presents the visit to a program that has no database. Closing the result ends the visit.
+func (v *Visit) Backup() *browse.Backup {
+	clock := model.Clock{Now: v.set.Now()}
+	records := catalog.New(catalog.Deps{Log: v.set.Log, Clock: func() model.Clock { return clock }})
+	describe, pinsErr := records.In(v.Pool()).Describer()
+	history := func(r receive.Replica) []model.Snapshot { return catalog.Snapshots(describe(r, state.Replica{})) }
+
+	b := &browse.Backup{Kind: browse.InVault, Location: string(v.State().Location), Replicas: v.Replicas(), Close: v.Close}
+	b.Store = func(r receive.Replica) browse.Store { return v.Files(history(r)) }
+	b.BeforeMassChange = func(r receive.Replica) (string, error) {
+		if v.Owner == "" {
+			return "", errors.New("the vault's list of pins is missing")
+		}
+		for _, alarm := range model.Alarms(history(r)) {
+			if alarm.Kind == model.MassChange {
+				return alarm.Snapshot, nil
+			}
+		}
+		return "", pinsErr
+	}
+	for _, gap := range v.InheritedGaps() {
+		b.Gaps = append(b.Gaps, control.Silence{Appliance: string(b.Kind), Pool: b.Location, Reason: gap.Reason, Incomplete: true})
+	}
+	return b
+}

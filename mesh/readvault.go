@@ -1,0 +1,39 @@
+package mesh
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"time"
+
+	"btrmesh/internal/browse"
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/stream"
+)
+
+// ReadVault opens a vault for reading, without a node. It exists for this module's command line. It calls askKey once the
+// location has been validated. Until the result is closed, it keeps a cache without plaintext in [os.TempDir].
+func ReadVault(ctx context.Context, location, credentials string, askKey func() (string, error)) (*browse.Backup, error) {
+	at, err := vaultpool.ParseLocation(location)
+	if err != nil {
+		return nil, err
+	}
+	typed, err := askKey()
+	if err != nil {
+		return nil, err
+	}
+	key, err := recoverykey.Parse(typed)
+	if err != nil {
+		return nil, control.Errorf(control.CodeWrongKey, "%v.", err)
+	}
+	vaults := vaultpool.New(vaultpool.Deps{
+		Name: func() string { return "" }, Dir: os.TempDir(), Log: slog.New(slog.DiscardHandler), Now: time.Now, DialHost: stream.DialHost,
+	})
+	visit, err := vaults.Visit(ctx, vaultpool.Request{Location: at, Credentials: []byte(credentials), Key: key})
+	if err != nil {
+		return nil, err
+	}
+	return visit.Backup(), nil
+}

@@ -1,0 +1,112 @@
+//go:build root
+
+package restore
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+// countingWriter adds the size of a response to a total.
+type countingWriter struct {
+	http.ResponseWriter
+	total *atomic.Int64
+}
+
+func (w countingWriter) Write(data []byte) (int, error) {
+	w.total.Add(int64(len(data)))
+	return w.ResponseWriter.Write(data)
+}
+
+const fetchedBytes = 96 << 20 // the first checkpoint comes after two thirds
+
+// restoreWithAKill restores a snapshot that only the target of a task has. It kills the daemon at the first checkpoint, and
+// calls restarted before it repeats the command.
+func restoreWithAKill(t *testing.T, a *lab.Appliance, task string, files int, restarted func()) {
+	t.Helper()
+	share := a.Pool.Path() + "/photos"
+	for i := range files {
+		lab.WriteRandom(t, fmt.Sprint(share, "/file-", i), fetchedBytes/files)
+	}
+	a.Must("sync")
+	want := lab.DigestOf(t, share)
+	name := lab.Items[control.Task](a, "task", "list")[0].Base
+	a.Must("task", "edit", task, "--bwlimit", "12M")
+	for range 3 {
+		a.InPool("echo more >>photos/note")
+		a.Must("sync")
+	}
+	restore := []string{"task", "restore", task, "--snapshot", name, "--as", "restored"}
+	var first sync.WaitGroup
+	first.Go(func() { t.Log(a.Run(restore...)) })
+	a.WaitForCheckpoint()
+	a.Kill(syscall.SIGKILL)
+	first.Wait()
+	a.Start()
+	restarted()
+	a.Must(append(restore, "--no-bwlimit")...)
+	lab.WantDigest(t, "the restore", a.Pool.Path()+"/restored", want)
+	if left := a.Staged(); len(left) > 0 {
+		t.Errorf("%s is left", left)
+	}
+}
+
+//test:full
+func TestFetch_ResumesFromAVaultAfterAKill(t *testing.T) {
+	t.Parallel()
+	for _, files := range []int{1, 384} {
+		t.Run(fmt.Sprint(files, " files"), func(t *testing.T) {
+			t.Parallel()
+			a := lab.New(t, "nas-a").Nodes[0]
+			server := s3test.Start(t, s3test.Options{})
+			if err := os.WriteFile(a.Dir+"/login", []byte(server.Credentials), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var downloaded atomic.Int64
+			server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				next.ServeHTTP(countingWriter{w, &downloaded}, r)
+			})
+			a.Forward(server.Location.Host)
+			a.Share("photos")
+			a.Start()
+			a.Must("vault", "add", "cloud", server.Location.String(), "--credentials", a.Dir+"/login", "--key-file", a.Dir+"/key")
+			a.Must("protect", "--to", "cloud", "--keep-source", "1", "--keep-target", "last=9", "--yes")
+			restoreWithAKill(t, a, "photos-cloud", files, func() { t.Logf("%d MiB before the kill", downloaded.Swap(0)>>20) })
+			t.Logf("%d MiB after it", downloaded.Load()>>20)
+			if downloaded.Load() > fetchedBytes/2 {
+				t.Errorf("the second attempt downloaded %d of %d bytes", downloaded.Load(), fetchedBytes)
+			}
+		})
+	}
+}
+
+//test:full
+func TestFetch_ResumesFromAMemberThatHasGivenUp(t *testing.T) {
+	t.Parallel()
+	a, b, _ := lab.TwoPaired(t)
+	a.Must("protect", "--to", b.Name, "--keep-source", "1", "--keep-target", "last=9", "--yes")
+	restoreWithAKill(t, a, "photos-nas-b", 1, func() {
+		b.Eventually(2*lab.Patience, "the holder has ended its task", func() bool { return len(lab.Items[control.Task](b, "task", "list")) == 0 })
+	})
+	var sent int64
+	b.Eventually(lab.Patience, "the holder has recorded the run", func() bool {
+		for _, run := range lab.Items[control.Run](b, "history") {
+			if run.Side == control.SendSide && run.Result == control.ResultOK {
+				sent = run.DataBytes
+			}
+		}
+		return sent > 0
+	})
+	if sent > fetchedBytes/2 {
+		t.Errorf("the second attempt sent %d of %d bytes", sent, fetchedBytes)
+	}
+}
