@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/model"
@@ -74,6 +75,12 @@ func (v *Visit) Snapshots(_ context.Context, r Replica) model.Listing[Snapshot] 
 		return model.Listing[Snapshot]{Gaps: []model.Gap{gap}}
 	}
 	return model.Listing[Snapshot]{Items: SnapshotsOf(stored)}
+}
+
+// Size implements Holder.
+func (v *Visit) Size(ctx context.Context, r Replica, origin btrfs.UUID) (int64, error) {
+	stored, _ := v.Stored(r.Copy) // an unknown replica lacks the snapshot
+	return sizeIn(ctx, v.vault.Pool(), stored, origin)
 }
 
 // Fetch implements Holder.
