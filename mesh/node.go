@@ -286,6 +286,8 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(policy.Interval, "relays", n.services.Tasks.FollowParts),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),
+		n.periodic(time.Minute, "successors", n.services.Recovery.AdmitSuccessors),
+		n.periodic(time.Minute, "setups", n.services.Recovery.SaveSetups),
 		n.periodic(hosting.ExpireInterval, "guests", n.services.Hosting.Expire),
 		n.periodic(time.Minute, "state", n.store.Compact),
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),

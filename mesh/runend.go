@@ -3,8 +3,10 @@ package mesh
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -20,6 +22,11 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 	}
 	if rec.Side == state.Receive && rec.Kind == state.Full && rec.State == state.Done {
 		defer n.services.Inventory.LearnTask(ctx, rec.Peer, rec.Task)
+	}
+	if rec.Side == state.Receive && rec.Peer == n.services.Recovery.Me && !strings.HasPrefix(rec.Task, contact.RestoreTaskPrefix) {
+		if err := n.services.Recovery.SaveSetup(ctx, rec.Pool); err != nil { // the disk may be unplugged soon
+			n.log.Warn("setup not saved", "pool", rec.Pool, "err", err)
+		}
 	}
 	if err := n.services.Verify.MarkUnreadable(ctx, rec); err != nil {
 		n.log.Warn("damage not marked", "task", rec.Task, "err", err)

@@ -31,6 +31,25 @@ type Appliance struct {
 	FailedRestoreTest RestoreTest `cbor:"34,keyasint,omitzero"` // zero once a later test has settled it
 
 	Accepted []AcceptedAlarm `cbor:"40,keyasint,omitzero"` // may include ended ones
+
+	FormerPlaces  []FormerPlace  `cbor:"41,keyasint,omitzero"` // may include those that are back
+	RecoveryTests []RecoveryTest `cbor:"42,keyasint,omitzero"` // one for each place
+}
+
+// FormerPlace is a place to which a lost appliance sent the shares that this one has recovered.
+type FormerPlace struct {
+	Holder certs.ID `cbor:"1,keyasint,omitzero"` // this appliance, for a vault or a disk of the lost one
+	Pool   string   `cbor:"2,keyasint,omitzero"`
+	Lost   certs.ID `cbor:"3,keyasint,omitzero"`
+	Task   string   `cbor:"4,keyasint,omitzero"` // one that sent there; it hints at a holder whose name is unknown
+}
+
+// RecoveryTest records the rehearsals of a recovery from one place.
+type RecoveryTest struct {
+	Holder   certs.ID  `cbor:"1,keyasint,omitzero"`
+	Pool     string    `cbor:"2,keyasint,omitzero"`
+	PassedAt time.Time `cbor:"3,keyasint,omitzero"` // zero: never
+	FailedAt time.Time `cbor:"4,keyasint,omitzero"` // zero unless the last one failed
 }
 
 // AcceptedAlarm is another appliance's mass-change alarm that the owner has acknowledged on the source.

@@ -20,6 +20,7 @@ type Invite struct {
 	UsedAt    time.Time      `cbor:"9,keyasint,omitzero"`
 	UsedFrom  string         `cbor:"10,keyasint,omitzero"` // address
 	Admission []byte         `cbor:"11,keyasint,omitzero"` // signed for UsedBy; lacks the joiner's signature
+	Replaces  certs.ID       `cbor:"12,keyasint,omitzero"` // the lost appliance whose replicas UsedBy has yet to get
 }
 
 // Expired reports whether the invite has expired. If the clock was set back to before Created, the

@@ -54,6 +54,7 @@ var layers = map[string][]string{
 	},
 	"mesh/say": {"mesh/control"},
 	"mesh/web": {
+		"internal/browse",
 		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
 		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
 	},
@@ -143,8 +144,8 @@ var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
 	inFolder("facts", "lifecycle", "shares", "catalog", "inventory", "health", "placement", "traffic"),
 	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
-	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "verify", "tasks", "policy", "pooladmin", "manifest"),
-	inFolder("commands", "recovery", "files", "space"),
+	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
+	inFolder("commands", "recovery", "verify", "files", "space"),
 	inFolder("text", "view", "monitor", "doctor", "samba"),
 	[]string{"services"},
 )

@@ -10,15 +10,20 @@ import (
 	"btrmesh/mesh/control"
 )
 
+const flagNewerWork boolFlag = "newer-work"
+
 func acknowledgeCommand() *cli.Command {
 	return leaf{
 		name: "acknowledge", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runAcknowledge,
-		flags: []cli.Flag{flagFrom.define("only the shares of the appliance `NAME`")},
+		flags: []cli.Flag{
+			flagFrom.define("only the shares of the appliance `NAME`"),
+			flagNewerWork.define("end the alarms about work that a restore left out instead; retention may then delete it"),
+		},
 	}.command()
 }
 
 func runAcknowledge(s *session) error {
-	req := control.Acknowledge{Shares: s.args(), From: s.text(flagFrom), Dry: s.dry}
+	req := control.Acknowledge{Shares: s.args(), From: s.text(flagFrom), NewerWork: s.has(flagNewerWork), Dry: s.dry}
 	return ask(s, control.RouteAcknowledge, req, func(done control.Acknowledged) []string {
 		var lines []string
 		for _, change := range done.Changes {
@@ -26,6 +31,9 @@ func runAcknowledge(s *session) error {
 		}
 		if len(done.Accepted) > 0 || len(done.Changes) > len(done.Shares) {
 			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Shares, ", ")+".")
+		}
+		if len(lines) == 0 && req.NewerWork {
+			return []string{"This appliance has no such alarm about newer work; nothing changed."}
 		}
 		if len(lines) == 0 {
 			lines = []string{"This appliance has no such mass-change alarm; nothing changed."}

@@ -34,10 +34,13 @@ var restoreDocs = map[string]commandDoc{
 	},
 	"recover": {
 		group:   groupGetBack,
-		summary: "Restore all shares and tasks of a lost appliance on its successor",
-		details: "It overwrites nothing. Repeat it to continue after an interruption.\n\n" +
-			"With --from, it first takes over a vault, and asks for its recovery key. The appliance that wrote the vault then stops doing so.",
-		examples: []string{"sudo btrmesh recover --dry-run", "sudo btrmesh recover --from /mnt/usb/vault"},
+		summary: "Restore the shares of a dead disk or a lost appliance",
+		details: "It shows its plan and overwrites no file. With names, it restores only those shares, in that order. " +
+			"Repeat it to continue after an interruption.\n\n" +
+			"With --from, it first takes over a vault or backup disk, or pairs with the appliance that has the copies. " +
+			"A vault needs its recovery key, and the appliance that wrote it then stops doing so.\n\n" +
+			"--test takes nothing over, and needs free space for the largest share. With it, --from may also name one place of this appliance.",
+		examples: []string{"sudo btrmesh recover --dry-run", "sudo btrmesh recover --from /mnt/usb/vault", "sudo btrmesh recover --test"},
 	},
 
 	"snapshot": {group: groupEveryDay, summary: "List, create, pin, compare and delete snapshots"},

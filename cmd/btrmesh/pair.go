@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -87,11 +88,17 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 		if i.Address == "" {
 			where, at = i.Appliance+" has no network address yet. Replace HOST with its address and run on the other appliance:", "HOST"
 		}
-		return append([]string{
+		commands := []string{shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), ""}
+		if req.Replaces != "" {
+			grants = "The joining appliance gets the replicas and grants of the lost one."
+			recovers := shell.Command("    sudo btrmesh recover --from %s --at %s", i.Code, at)
+			commands = append([]string{recovers, "", "To pair it now and recover later:", ""}, commands...)
+		}
+		return slices.Concat([]string{
 			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text,
 				control.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
-			grants, where, "", shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), "",
-		}, otherNetworkLines(i.Gateway)...)
+			grants, where, "",
+		}, commands, otherNetworkLines(i.Gateway))
 	})
 	if err != nil || s.has(flagNoWait) {
 		return err

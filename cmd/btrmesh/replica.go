@@ -195,7 +195,7 @@ func runReplicaPromote(s *session) error {
 		}
 	}
 	err := askConfirmed(s, control.RouteReplicaPromote, req, func(r control.RestoredShare) error {
-		return s.confirm("share", r.Share, s.Promotion(r, s.now)...)
+		return s.confirm("share", r.Share, append(s.Promotion(r, s.now), s.RestorePlanWithGaps(r.Restore)...)...)
 	}, func(r control.RestoredShare) []string {
 		live := "✓ " + say.Promoted(r)
 		reverse := shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, input.SecondsText(r.EverySeconds))

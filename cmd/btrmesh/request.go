@@ -24,9 +24,9 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 		return err
 	}
 	var text []string
-	p := planOf(a)
+	p, restore := planOf(a)
 	if p != nil {
-		text = s.planLines(*p)
+		text = append(s.planLines(*p), s.RestorePlanWithGaps(restore)...)
 	} else {
 		text = lines(a.Value)
 	}
@@ -59,17 +59,18 @@ func askConfirmed[Req, Resp any](
 }
 
 // planOf extracts the plan from the response to any dry run. It returns nil if the request was not a dry run
-// or would change nothing.
-func planOf[T any](a control.Answer[T]) *control.Plan {
+// or would change nothing. Only a restore of shares has the second result.
+func planOf[T any](a control.Answer[T]) (*control.Plan, *control.RestorePlan) {
 	var answer struct {
 		Item struct {
-			Plan *control.Plan `json:"plan"`
+			Plan    *control.Plan        `json:"plan"`
+			Restore *control.RestorePlan `json:"restore_plan"`
 		} `json:"item"`
 	}
 	if !a.DryRun || json.Unmarshal(a.Raw, &answer) != nil {
-		return nil
+		return nil, nil
 	}
-	return answer.Item.Plan
+	return answer.Item.Plan, answer.Item.Restore
 }
 
 // marks are the prefixes of planned actions.

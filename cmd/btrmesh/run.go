@@ -172,18 +172,21 @@ func follow[Req, Item any](
 	return last, err
 }
 
+// asRun describes an operation for the progress bar.
+func asRun(o control.Operation) control.Run {
+	record := control.Record{Task: cmp.Or(o.Step, o.Subject), AppliedBytes: o.DoneBytes}
+	r := control.Run{Record: record, BytesPerSecond: o.BytesPerSecond}
+	if !o.EndedAt.IsZero() {
+		r.Result = control.ResultOK
+	}
+	return r
+}
+
 // await follows an operation to its end.
 func await[Req any](
 	s *session, route control.Route[Req, control.Operation], req Req, left func(subject string) string,
 ) (control.Operation, error) {
-	last, err := follow(s, route, req, func(o control.Operation) control.Run {
-		record := control.Record{Task: cmp.Or(o.Step, o.Subject), AppliedBytes: o.DoneBytes}
-		r := control.Run{Record: record, BytesPerSecond: o.BytesPerSecond}
-		if !o.EndedAt.IsZero() {
-			r.Result = control.ResultOK
-		}
-		return r
-	}, func(o control.Operation) string { return left(o.Subject) })
+	last, err := follow(s, route, req, asRun, func(o control.Operation) string { return left(o.Subject) })
 	if err == nil && last.Error != nil {
 		err = last.Error
 	}
@@ -196,12 +199,21 @@ func await[Req any](
 func runTaskRestore(s *session) error {
 	req := control.RestoreTask{
 		Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
+		Dry: s.dry,
 	}
 	done, err := await(s, control.RouteTaskRestore, req, func(string) string {
 		return "the restore continues in the background. Repeat the command to follow it."
 	})
 	if err != nil || s.json {
 		return err
+	}
+	if s.dry.DryRun {
+		lines := append([]string{"Would restore " + req.As + " from snapshot " + done.Snapshot + " (nothing changed):"},
+			s.RestorePlanWithGaps(done.Restore)...)
+		if done.Warning != "" {
+			lines = append(lines, "  warning: "+done.Warning)
+		}
+		return s.block(lines...)
 	}
 	return s.say("✓ restored %s as a writable share from %s of %s. Replication is not affected.%s",
 		req.As, cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot"), done.Subject,

@@ -24,7 +24,7 @@ var levelStates = map[string]control.State{"": control.StateOK, control.Degraded
 func (s *session) summary(st control.Status) string {
 	head := s.verdictLines(st)
 	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
-	tail := slices.Concat(s.diskLines(st), causeLines(st), []string{"", footer})
+	tail := slices.Concat(s.diskLines(st), s.lastTestLines(st), causeLines(st), []string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
 		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
@@ -51,6 +51,16 @@ func (s *session) diskLines(st control.Status) []string {
 		return nil
 	}
 	return append([]string{""}, say.Disks(st.Disks, s.now)...)
+}
+
+// lastTestLines says when each place last passed a recovery test, after an empty line.
+func (s *session) lastTestLines(st control.Status) []string {
+	if len(st.RecoveryTests) == 0 {
+		return nil
+	}
+	return append([]string{""}, each(st.RecoveryTests, func(t control.LastRecoveryTest) string {
+		return "Recovery test of " + t.Appliance + ":" + t.Pool + ": " + say.LastRecoveryTest(t, s.now) + "."
+	})...)
 }
 
 // verdictLines returns at least one line.

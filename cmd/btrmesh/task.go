@@ -61,7 +61,7 @@ func taskCommand() *cli.Command {
 		leaf{name: "handover", args: task, dry: true, run: runTaskHandOver},
 		leaf{name: "takeback", args: task, dry: true, run: runTaskTakeBack},
 		leaf{
-			name: "restore", args: task,
+			name: "restore", args: task, dry: true,
 			run: runTaskRestore, needs: []namedFlag{flagAs},
 			flags: []cli.Flag{
 				flagAs.define("`NAME` of the new share"),

@@ -135,6 +135,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteApplianceReplace, a.ReplaceAppliance)
 	control.Handle(s, control.RouteRecoveryPlan, a.RecoveryPlan)
 	control.HandleStream(s, control.RouteRecover, a.Recover)
+	control.Handle(s, control.RouteRecoveryPreview, a.RecoveryPlan)
+	control.HandleStream(s, control.RouteRecoveryTest, a.TestRecovery)
 
 	control.HandleStream(s, control.RouteRollback, a.Rollback)
 	control.HandleStream(s, control.RouteHandOverShares, a.HandOverShares)

@@ -55,7 +55,7 @@ func parseGuard(text string) (model.GuardSetting, error) {
 	return model.GuardSetting{Threshold: model.Threshold(percent), Off: percent == 0}, nil
 }
 
-// Acknowledge ends the local mass-change alarms of several shares.
+// Acknowledge ends the local alarms of several shares: those about mass changes, or those about newer work.
 func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control.Acknowledged, error) {
 	isWanted, err := a.alarmFilter(req)
 	if err != nil {
@@ -67,14 +67,18 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	if err != nil {
 		return control.Acknowledged{}, err
 	}
-	subjects, err := a.alarmedSubjects(ctx, isWanted)
+	kind, what := model.MassChange, "mass changes"
+	if req.NewerWork {
+		kind, what = model.AbandonedBranch, "newer work"
+	}
+	subjects, err := a.alarmedSubjects(ctx, kind, isWanted)
 	if err != nil {
 		return control.Acknowledged{}, err
 	}
 	done := control.Acknowledged{Changes: []control.SnapshotChange{}}
 	var names []string
 	for _, subject := range subjects {
-		change, err := a.svc.Snapshots.AcknowledgeMassChanges(ctx, subject, req.DryRun)
+		change, err := a.svc.Snapshots.AcknowledgeAll(ctx, subject, kind, req.DryRun)
 		if err != nil {
 			return control.Acknowledged{}, fmt.Errorf("acknowledge %s: %w", subject.Name, err)
 		}
@@ -84,16 +88,18 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 			done.Shares = append(done.Shares, a.shareOfSubject(subject))
 		}
 	}
-	done.Accepted, done.Elsewhere, err = a.acceptAlarms(inv, isWanted, req.Dry)
-	if err != nil {
-		return control.Acknowledged{}, err
+	if kind == model.MassChange {
+		done.Accepted, done.Elsewhere, err = a.acceptAlarms(inv, isWanted, req.Dry)
+		if err != nil {
+			return control.Acknowledged{}, err
+		}
 	}
 	if _, err := a.svc.Inventory.Ask(ctx, a.Me); err != nil { // a disk that returns must not raise the same alarms
 		return control.Acknowledged{}, err
 	}
 	done.Shares = slices.Compact(slices.Sorted(slices.Values(slices.Concat(done.Shares, done.Accepted))))
 	if len(done.Shares) > 0 {
-		done.Plan = req.Would("acknowledge the mass changes of %s", strings.Join(done.Shares, ", "))
+		done.Plan = req.Would("acknowledge the %s of %s", what, strings.Join(done.Shares, ", "))
 	}
 	return done, nil
 }
@@ -119,7 +125,7 @@ func (a *API) acceptAlarms(
 	for _, c := range inv.Copies() {
 		writer, _ := inv.Writer(c.Route())
 		isOwnShare := c.ID.Source == a.Me && c.ID.Holder != a.Me && isWanted(a.Me, writer.ShareName)
-		if isOwnShare && (hasMassChange(c.Alarms) || len(c.Accepted) > 0) {
+		if isOwnShare && (hasAlarm(c.Alarms, model.MassChange) || len(c.Accepted) > 0) {
 			holders = append(holders, a.Peers.NameOf(c.ID.Holder))
 		}
 		if isOwnShare && c.CanAccept(a.Me) {
@@ -137,8 +143,8 @@ func (a *API) acceptAlarms(
 	return slices.Compact(shares), slices.Compact(holders), nil
 }
 
-func hasMassChange(alarms []model.Alarm) bool {
-	return slices.ContainsFunc(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange })
+func hasAlarm(alarms []model.Alarm, kind model.AlarmKind) bool {
+	return slices.ContainsFunc(alarms, func(a model.Alarm) bool { return a.Kind == kind })
 }
 
 // alarmFilter returns a function that reports whether a request includes a share of a source.
@@ -162,20 +168,22 @@ func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share 
 	}, nil
 }
 
-// alarmedSubjects returns the local replicas and shares whose snapshots have a mass-change alarm.
-func (a *API) alarmedSubjects(ctx context.Context, isWanted func(source certs.ID, share string) bool) ([]snapshots.Subject, error) {
+// alarmedSubjects returns the local replicas and shares whose snapshots have an alarm of a kind.
+func (a *API) alarmedSubjects(
+	ctx context.Context, kind model.AlarmKind, isWanted func(source certs.ID, share string) bool,
+) ([]snapshots.Subject, error) {
 	replicas, err := a.listReplicas(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var subjects []snapshots.Subject
 	for _, r := range replicas {
-		if r.MassChange != (inventory.MassChange{}) && isWanted(r.ID.Source, a.svc.Holders.Describe(r).ShareName()) {
+		if hasAlarm(model.Alarms(r.History()), kind) && isWanted(r.ID.Source, a.svc.Holders.Describe(r).ShareName()) {
 			subjects = append(subjects, snapshots.OfReplica(r))
 		}
 	}
 	for _, reported := range a.svc.Inventory.ReportOf(a.Me).Tasks {
-		if !hasMassChange(reported.Alarms) || !isWanted(a.Me, reported.ShareName) {
+		if !hasAlarm(reported.Alarms, kind) || !isWanted(a.Me, reported.ShareName) {
 			continue
 		}
 		t, err := a.resolveTask(reported.Name)

@@ -306,6 +306,7 @@ func (a *API) doShareWork(
 
 func describeShareOperation(status operation.Status, result recovery.Changes) control.ShareOperation {
 	shown := control.ShareOperation{Operation: describeOperation(status), Warnings: describeNotices(result.Notices)}
+	shown.Restore = describePlan(result.Plan())
 	if !status.EndedAt.IsZero() {
 		shown.Step = ""
 	}

@@ -41,20 +41,21 @@ func follow[R any](
 
 func describeVerification(status operation.Status, result *verify.Result) control.Operation {
 	shown := describeOperation(status)
-	if result != nil {
-		shown.Verified = view.Verification(*result)
-		var notices []recovery.Notice
-		for _, part := range result.LeftEmpty {
-			notices = append(notices, recovery.Notice{Kind: recovery.PartLeftEmpty, Part: part})
-		}
-		shown.Warning = joinNotices(notices)
+	if result == nil {
+		return shown
 	}
+	if status.Err == nil || result.Unmodified > 0 {
+		shown.Verified = view.Verification(*result)
+	}
+	shown.Warning = joinNotices(result.Restore.Notices)
+	shown.Restore = describePlan(result.Restore.Plan)
 	return shown
 }
 
 func describeOutcome(status operation.Status, result recovery.Outcome) control.Operation {
 	shown := describeOperation(status)
 	shown.Snapshot = result.Snapshot
+	shown.Restore = describePlan(result.Plan)
 	shown.Warning = joinNotices(result.Notices)
 	if shown.Error != nil && shown.Warning != "" { // clients show only the error
 		shown.Error = shown.Error.Fact("warning: %s", shown.Warning)

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
 	"btrmesh/mesh/internal/commands/roster"
@@ -35,7 +36,17 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 	if err != nil {
 		return control.Invite{}, err
 	}
-	invite, code, err := a.svc.Roster.Invite(life, grant)
+	var lost state.Peer
+	if req.Replaces != "" {
+		if lost, err = a.findLost(ctx, req.Replaces, certs.ID{}); err != nil {
+			return control.Invite{}, err
+		}
+		if a.Members.Has(lost.ID) {
+			return control.Invite{}, control.Usage("%s is still a member.", lost.Name).
+				Hint(shell.Command("sudo btrmesh appliance replace %s", lost.Name))
+		}
+	}
+	invite, code, err := a.svc.Roster.Invite(life, grant, lost.ID)
 	if err != nil {
 		return control.Invite{}, err
 	}

@@ -193,6 +193,9 @@ func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []cont
 		}
 		facts = append(facts, control.Fact{Name: "task", Text: text})
 	}
+	if len(adoption.Tasks) > 0 {
+		facts = append(facts, control.Fact{Name: "next", Text: "to restore all shares: sudo btrmesh recover"})
+	}
 	for _, t := range adoption.Inbound {
 		facts = append(facts, control.Fact{Name: "task", Text: t.Name + " would send all data to it again"})
 	}

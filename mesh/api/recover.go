@@ -100,18 +100,49 @@ func (a *API) findOrigin(replicas []inventory.Replica, given string, successor c
 	return lost, ids
 }
 
-func optionsOf(req control.Recover) recovery.Options {
-	return recovery.Options{Pool: req.Pool, Accept: recovery.Tolerance{Missing: req.AllowMissing, Damage: req.SkipDamaged}}
+func (a *API) recoveryOptions(req control.Recover) (recovery.Options, error) {
+	scope := cmp.Or(req.Scope, &control.RecoveryScope{})
+	options := recovery.Options{
+		Pool: req.Pool, Accept: recovery.Tolerance{Missing: req.AllowMissing, Damage: req.SkipDamaged},
+		Adopt: scope.Adopt, Disk: scope.Disk, Place: scope.Place,
+	}
+	sources := slices.DeleteFunc([]bool{scope.Disk != "", scope.Vault != nil, scope.Place != ""}, func(set bool) bool { return !set })
+	switch {
+	case len(sources) > 1:
+		return recovery.Options{}, control.Usage("give at most one of a disk, a vault and a place.")
+	case len(scope.Shares) > maxNamedShares:
+		return recovery.Options{}, control.Usage("at most %d shares can be named.", maxNamedShares)
+	}
+	for _, name := range scope.Shares {
+		options.Shares = append(options.Shares, strings.TrimSuffix(name, "/"))
+	}
+	if scope.Vault != nil {
+		access := *scope.Vault
+		access.MustExist = true
+		vault, err := a.vaultRequest(access)
+		if err != nil {
+			return recovery.Options{}, err
+		}
+		options.Vault = &vault
+	}
+	return options, nil
 }
 
 // RecoveryPlan returns the work that Recover would do.
 func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
-	plan, err := a.svc.Recovery.Plan(ctx, optionsOf(req))
+	options, err := a.recoveryOptions(req)
 	if err != nil {
 		return control.RecoveryPlan{}, err
 	}
-	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}}
-	for _, gap := range plan.Gaps {
+	plan, err := a.svc.Recovery.Plan(ctx, options)
+	if err != nil {
+		return control.RecoveryPlan{}, err
+	}
+	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}, Restore: describePlan(plan.Plan)}
+	for _, disk := range plan.Adopts {
+		shown.Adopts = append(shown.Adopts, control.AdoptedDisk{Pool: disk.Name, Path: disk.Path})
+	}
+	for _, gap := range plan.Plan.Gaps {
 		silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason}
 		control.NoteSilence(ctx, silence)
 		shown.Gaps = append(shown.Gaps, silence)
@@ -121,10 +152,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 	shown.Warnings = append(shown.Warnings, describeNotices(plan.Notices)...)
 	for _, s := range plan.Shares {
 		share := control.RecoveredShare{
-			Share: s.Name, Pool: s.Pool, TakenAt: s.Taken, EstimateBytes: s.Bytes, Tasks: append([]string{}, s.Tasks...),
-		}
-		if s.From != nil {
-			share.From = a.svc.View.Place(*s.From)
+			Share: s.Name, Pool: s.Pool, From: s.From, TakenAt: s.Taken, EstimateBytes: s.Bytes, Tasks: append([]string{}, s.Tasks...),
 		}
 		if s.Problem != nil {
 			share.Problem = describeProblem(s.Problem)
@@ -166,9 +194,39 @@ func (a *API) describeRecoveredPolicy(p state.Policy) control.Policy {
 // if the client disconnects.
 func (a *API) Recover(ctx context.Context, req control.Recover, send func(control.Operation) error) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
-	o, err := a.svc.Recovery.Recover(ctx, optionsOf(req))
+	options, err := a.recoveryOptions(req)
+	if err != nil {
+		return err
+	}
+	if options.Vault != nil || options.Place != "" {
+		return control.Usage("a recovery uses all places of this appliance. To recover from a vault, take it over first.")
+	}
+	o, err := a.svc.Recovery.Recover(ctx, options)
 	if err != nil {
 		return err
 	}
 	return follow(ctx, o, describeOutcome, send)
+}
+
+// TestRecovery rehearses a recovery from each place, and keeps nothing. It continues if the client disconnects.
+func (a *API) TestRecovery(ctx context.Context, req control.Recover, send func(control.RecoveryTest) error) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
+	options, err := a.recoveryOptions(req)
+	if err != nil {
+		return err
+	}
+	o, err := a.svc.Recovery.TestRecovery(ctx, options)
+	if err != nil {
+		return err
+	}
+	return o.Follow(ctx, func(status operation.Status, result recovery.Rehearsal) error {
+		shown := control.RecoveryTest{Operation: describeOperation(status)}
+		shown.Warning = joinNotices(result.Notices)
+		for _, p := range result.Places {
+			shown.Places = append(shown.Places, control.TestedPlace{
+				Place: p.Place, Restore: describePlan(p.Plan), Warnings: describeNotices(p.Notices), Failures: p.Failures,
+			})
+		}
+		return send(shown)
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/verify"
@@ -171,7 +172,7 @@ func (a *API) AcknowledgeReplica(ctx context.Context, req control.AcknowledgeRep
 	if req.Snapshot != "" {
 		return a.acknowledge(ctx, subject, req.Snapshot, req.Dry)
 	}
-	change, err := a.svc.Snapshots.AcknowledgeMassChanges(ctx, subject, req.DryRun)
+	change, err := a.svc.Snapshots.AcknowledgeAll(ctx, subject, model.MassChange, req.DryRun)
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}

@@ -22,6 +22,27 @@ func toleranceOf(t control.Tolerance) recovery.Tolerance {
 	return recovery.Tolerance{Missing: t.AllowMissing, Damage: t.SkipDamaged}
 }
 
+// describePlan returns nil if nothing is restored.
+func describePlan(plan recovery.Plan) *control.RestorePlan {
+	if len(plan.Parts) == 0 {
+		return nil
+	}
+	var shown control.RestorePlan
+	for _, p := range plan.Parts {
+		shown.Parts = append(shown.Parts, control.RestorePart{
+			Share: p.Name, Pool: p.Pool, Action: control.PartAction(p.Action), Snapshot: p.Snapshot, TakenAt: p.Taken, From: p.From,
+			SizeBytes: p.Bytes, Alarm: p.Alarm, Damage: p.Damage, NewerWork: p.NewerWork,
+		})
+	}
+	for _, s := range plan.Space {
+		shown.Space = append(shown.Space, control.RestoreSpace{Pool: s.Pool, NeedBytes: s.Need, FreeBytes: s.Free})
+	}
+	for _, gap := range plan.Gaps {
+		shown.Gaps = append(shown.Gaps, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+	}
+	return &shown
+}
+
 // suggestTolerance adds the command that accepts the shortfall for which a restore has failed. command is
 // the failed one without the options of given.
 func suggestTolerance(e *control.Error, command string, given control.Tolerance) *control.Error {
@@ -61,12 +82,9 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 	if err != nil {
 		return err
 	}
-	o, err := a.svc.Recovery.RestoreTask(ctx, t, recovery.Request{Snapshot: which, As: req.As, Accept: toleranceOf(req.Tolerance)})
-	if err != nil {
-		return err
-	}
+	request := recovery.Request{Snapshot: which, As: req.As, Accept: toleranceOf(req.Tolerance)}
 	command := shell.Command("sudo btrmesh task restore %s", t.Name) + option("--snapshot", req.Snapshot) + option("--as", req.As)
-	return follow(ctx, o, describeOutcome, func(progress control.Operation) error {
+	sendWithHints := func(progress control.Operation) error {
 		if which.Before.IsZero() {
 			progress.Snapshot = cmp.Or(progress.Snapshot, which.Text)
 		}
@@ -74,7 +92,22 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 			progress.Error = suggestTolerance(progress.Error, command, req.Tolerance)
 		}
 		return send(progress)
-	})
+	}
+	if req.DryRun {
+		status := operation.Status{Kind: "restore", Subject: "task " + t.Name, StartedAt: a.Now()}
+		if err := send(describeOperation(status)); err != nil { // the client waits only briefly for a first answer
+			return err
+		}
+		outcome, err := a.svc.Recovery.PreviewTaskRestore(ctx, t, request)
+		status.EndedAt = a.Now()
+		status.Err = err
+		return sendWithHints(describeOutcome(status, outcome))
+	}
+	o, err := a.svc.Recovery.RestoreTask(ctx, t, request)
+	if err != nil {
+		return err
+	}
+	return follow(ctx, o, describeOutcome, sendWithHints)
 }
 
 // selectorOf reads the name or time of a snapshot.
@@ -167,6 +200,7 @@ func (a *API) describeRestored(r inventory.Replica, as string, restored recovery
 		Share: as, Pool: restored.Pool.Name, Path: restored.Pool.Path + "/" + as,
 		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, recovery.DefaultEverySeconds)),
 		SourceOnline: source.IsAlive(), SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
+		Restore:       describePlan(restored.Plan),
 		SourceRemoved: !a.Members.Has(r.ID.Source), HandedOver: writer.Phase == task.HandedOver,
 	}
 }

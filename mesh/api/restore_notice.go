@@ -89,6 +89,22 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.LeftOutArchived:
 		return subject + " is left out: it was excluded or deleted on purpose, or its tasks were archived. To restore its last copy, " +
 			shell.Command("on %s: sudo btrmesh replica restore %s --as %s", n.Appliance, n.Names[0], strings.ReplaceAll(n.Share, "/", "-")+"-last")
+	case recovery.LeftOutDeleted:
+		return subject + " is left out, because it was deleted. To get it back: " + shell.Command("sudo btrmesh recover %s", n.Share)
+	case recovery.LeftOutStopped:
+		return subject + " is left out, because it is no longer copied. To restore its last copy: " +
+			shell.Command("sudo btrmesh task restore %s --as %s", n.Task, strings.ReplaceAll(n.Share, "/", "-")+"-last")
+	case recovery.LeftOutUncopied:
+		return subject + " is lost: it had no copy on another disk. To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
+	case recovery.Postponed:
+		return "this leaves " + btrfs.Some(n.Names) + " for later. To recover the rest: sudo btrmesh recover"
+	case recovery.NoRoom:
+		return "the pool has no room for " + btrfs.Some(n.Names) + ", which will come last and probably fail; name the shares to recover, or add space"
+	case recovery.DiskOnlyRead:
+		return "the disk at " + n.Names[0] + " is only read, because it is read-only or not one of this appliance's pools. " +
+			"To continue its copies, make it the writable pool " + n.Pool + ", and repeat the command"
+	case recovery.NotAssembled:
+		return "the subvolumes were tested one by one, but not put together: " + n.Problem
 	case recovery.OtherVault:
 		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: sudo btrmesh recover --from LOCATION"
 	case recovery.NewerWorkFound:

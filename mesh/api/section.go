@@ -42,6 +42,9 @@ func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (a
 		list, err := a.svc.Snapshots.PagedFor(ctx, peer, req.Replica, req.From == 0)
 		return a.svc.View.Snapshots(list), err
 	case places.Holdings:
+		if err := a.svc.Recovery.AdmitSuccessors(ctx); err != nil { // the peer may just have joined
+			a.Log.Warn("successor not admitted", "err", err)
+		}
 		listing, err := a.svc.Holders.Holdings(ctx, peer, req.Brief)
 		return noteGaps(ctx, listing), err
 	case places.Records:

@@ -97,6 +97,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	st.Node, st.Appliances, st.Send, st.Receive = node, checked.Appliances, checked.Tasks, replicas
 	st.Pools = slices.Concat(here, there)
+	st.RecoveryTests = checked.RecoveryTests
 	st.Progress = a.progress(st)
 	st.Held, st.Duplicates = a.HeldRemovals(), a.svc.View.Duplicates()
 	for _, p := range checked.Shares {

@@ -28,6 +28,8 @@ type GuardChange struct {
 type Acknowledge struct {
 	Shares []string `json:"shares,omitempty"` // with their nested subvolumes; none means all
 	From   string   `json:"from,omitempty"`   // only the shares of this appliance
+	// NewerWork ends the alarms about work that a restore left out instead. Retention may then delete it.
+	NewerWork bool `json:"newer_work,omitempty"`
 	Dry
 }
 

@@ -40,6 +40,7 @@ type CreateInvite struct {
 	ReceiveInto string `json:"receive_into,omitempty"`
 	QuotaBytes  int64  `json:"quota_bytes,omitempty"`
 	TTLSeconds  int64  `json:"ttl_seconds,omitempty"`
+	Replaces    string `json:"replaces,omitempty"` // a removed appliance, whose replicas and grants the joiner gets
 }
 
 // InviteRequest names one invite.

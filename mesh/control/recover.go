@@ -29,6 +29,45 @@ type Recover struct {
 	SkipDamaged  bool `json:"-" query:"skip_damaged"`
 
 	NoLimit bool `json:"-" query:"no_bwlimit"` // see Bandwidth
+
+	Scope *RecoveryScope `json:"scope,omitempty"` // RouteRecoveryPlan cannot carry it; use RouteRecoveryPreview
+}
+
+// RecoveryScope selects the shares and the source of a recovery. At most one of Disk, Vault and Place is set.
+type RecoveryScope struct {
+	Shares []string  `json:"shares,omitempty"` // in this order; none means all
+	Adopt  bool      `json:"adopt,omitempty"`  // consents to RecoveryPlan.Adopts
+	Disk   string    `json:"disk,omitempty"`   // where a lost appliance's btrfs backup disk is mounted; a recovery takes it over
+	Vault  *AddVault `json:"vault,omitempty"`  // only for a preview or a test, which read it without a takeover
+	Place  string    `json:"place,omitempty"`  // only for a test: an appliance, a pool, a vault or APPLIANCE:POOL
+}
+
+// RecoveryTest is the progress of a rehearsed recovery. The last item of its stream has the results.
+type RecoveryTest struct {
+	Operation
+	Places []TestedPlace `json:"places,omitempty"`
+}
+
+// TestedPlace is the result of recovering from one place alone.
+type TestedPlace struct {
+	Place    string       `json:"place"` // APPLIANCE:POOL
+	Restore  *RestorePlan `json:"restore_plan,omitempty"`
+	Warnings []string     `json:"warnings,omitempty"`
+	Failures []string     `json:"failures,omitempty"` // none if it has passed
+}
+
+// LastRecoveryTest says when a place last passed a rehearsed recovery of all its shares.
+type LastRecoveryTest struct {
+	Appliance string    `json:"appliance"`
+	Pool      string    `json:"pool"`
+	PassedAt  time.Time `json:"passed_at,omitzero"`
+	FailedAt  time.Time `json:"failed_at,omitzero"` // only if it has not passed since
+}
+
+// AdoptedDisk is a disk that a recovery starts to use as a pool.
+type AdoptedDisk struct {
+	Pool string `json:"pool"`
+	Path string `json:"path"`
 }
 
 // RecoveryPlan lists the work that remains to rebuild this appliance.
@@ -39,6 +78,9 @@ type RecoveryPlan struct {
 
 	PolicyRules []Policy  `json:"policy_rules,omitempty"` // the Policies, as they will be stored
 	Gaps        []Silence `json:"gaps,omitempty"`         // places that were not searched; the recovery then ends with an error
+
+	Restore *RestorePlan  `json:"restore_plan,omitempty"`
+	Adopts  []AdoptedDisk `json:"adopts,omitempty"`
 }
 
 // NewerSnapshot is a snapshot with work that an already recovered share lacks.

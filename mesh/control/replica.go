@@ -152,6 +152,8 @@ type RestoredShare struct {
 
 	SourceRemoved bool `json:"source_removed,omitempty"` // the source is no longer a member
 	HandedOver    bool `json:"handed_over,omitempty"`    // the source has stopped writes and sent its last changes
+
+	Restore *RestorePlan `json:"restore_plan,omitempty"`
 }
 
 // Conflicts lists the files of a share that changed since the newest common snapshot. Files may be truncated;
@@ -189,6 +191,8 @@ type Operation struct {
 	Checked        *VaultCheck   `json:"checked,omitempty"`
 	Pruned         *VaultPrune   `json:"pruned,omitempty"`
 	Error          *Error        `json:"error,omitempty"` // why it failed, or what it found wrong
+
+	Restore *RestorePlan `json:"restore_plan,omitempty"` // at the end of a restore of shares
 }
 
 // Verification is the result of a successful verification. Its counts include the nested replicas.

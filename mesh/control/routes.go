@@ -76,6 +76,8 @@ var (
 	RouteApplianceReplace = Route[ReplaceAppliance, Replacement]{"POST", "/v1/appliances/{appliance}/replace", Change, "appliance.replace"}
 	RouteRecoveryPlan     = Route[Recover, RecoveryPlan]{"GET", "/v1/recover", Read, "recover.plan"}
 	RouteRecover          = Route[Recover, Operation]{"POST", "/v1/recover", Change, "recover"}
+	RouteRecoveryPreview  = Route[Recover, RecoveryPlan]{"POST", "/v1/recover/preview", Change, "recover.plan"}
+	RouteRecoveryTest     = Route[Recover, RecoveryTest]{"POST", "/v1/recover/test", Change, "recover.test"}
 
 	RouteRollback       = Route[Rollback, ShareOperation]{"POST", "/v1/rollback", Change, "rollback"}
 	RouteHandOverShares = Route[HandOverShares, ShareOperation]{"POST", "/v1/handover", Change, "handover"}

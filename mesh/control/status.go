@@ -20,6 +20,8 @@ type Status struct {
 
 	Disks []Disk `json:"disks,omitempty"` // those that may be away
 
+	RecoveryTests []LastRecoveryTest `json:"recovery_tests,omitempty"` // of the places that this appliance has tested
+
 	Progress *Progress `json:"progress,omitempty"` // nil if no run is active
 	Vaults   []Vault   `json:"vaults,omitempty"`   // of this appliance
 

@@ -155,6 +155,7 @@ type RestoreTask struct {
 	Snapshot string `json:"snapshot,omitempty"`
 	Tolerance
 	Bandwidth
+	Dry
 }
 
 // CancelTask asks to cancel the running transfer of a task at a checkpoint.

@@ -233,7 +233,7 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 		return v.unmounted(m.Err)
 	case wrongDisk:
 		return v.Absent(fmt.Sprintf("another file system is at %s (expected %s, found %s)", v.Path, v.UUID, m.UUID),
-			shell.Command("sudo umount %s && ", path)+v.Mount, "to use the mounted disk instead: "+adoptCommand(v))
+			shell.Command("sudo umount %s && ", path)+v.Mount, "to use the mounted disk instead: "+adoptCommand(v), recoverHint)
 	case errors.Is(m.Err, fs.ErrPermission): // other users could read the replicas
 		private := v.Path + "/" + btrfs.DirName
 		return v.Failed(m.Err.Error(), shell.Command("sudo chown root %s && sudo chmod 700 %s", private, private))
@@ -251,6 +251,7 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 			shell.Command("if the disk that holds %s is not mounted: sudo mount -a && sudo systemctl restart btrmesh",
 				f.stateDir),
 			"if this is a new appliance, or the pool came from another one: "+adoptCommand(v),
+			shell.Command("if it is the backup disk of a lost appliance: sudo btrmesh recover --from %s", path),
 			"to only read it: "+v.ListFromDisk())
 	case m.ReadOnly:
 		v.State = control.PoolReadOnly
@@ -273,7 +274,7 @@ func (f Facts) missing(name string, id btrfs.UUID) View {
 	}
 	v.Mount = f.mountCommand(v)
 	return v.Absent("its file system, "+id.String()+", was not found", v.Mount, v.degraded(),
-		"to use a replacement disk, mount it with the label "+control.Quote(name)+", then: "+adoptCommand(v))
+		"to use a replacement disk, mount it with the label "+control.Quote(name)+", then: "+adoptCommand(v), recoverHint)
 }
 
 // unmounted returns v with a description of what occupies the pool's path instead.
@@ -332,6 +333,8 @@ func (v View) PartlyMounted() string {
 	return fmt.Sprintf("pool %s has no shares, because only one subvolume of its btrfs is mounted at %s; "+
 		"mount the whole file system and use that as the pool: %s", v.Name, v.Path, mountTop(v.UUID, "DIRECTORY"))
 }
+
+const recoverHint = "if the old disk had your shares, this also restores them: sudo btrmesh recover"
 
 func adoptCommand(v View) string { return shell.Command("sudo btrmesh pool adopt %s", v.Name) }
 

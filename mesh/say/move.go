@@ -17,6 +17,9 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 			lines = append(lines, "  warning: "+warning)
 		}
 	}
+	if dry {
+		lines = append(lines, s.RestorePlanWithGaps(o.Restore)...)
+	}
 	lines = append(lines, s.savedStates(o.Shares, dry)...)
 	for _, warning := range o.Warnings {
 		if !strings.Contains(warning, "sudo btrmesh ") { // a full stop would be pasted with the command

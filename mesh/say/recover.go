@@ -12,7 +12,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// Recovery describes the plan of a recovery.
+// Recovery describes the plan of a recovery, with a sentence for each share.
 func (s Style) Recovery(p control.RecoveryPlan) []string {
 	lines := []string{"Recovery plan:"}
 	switch {
@@ -23,10 +23,44 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 		lines = []string{"Nothing to recover."}
 	default:
 		lines = []string{"Nothing to recover. To take over from a lost appliance, first run on each holder of its replicas: " +
-			"sudo btrmesh appliance replace OLD NEW", "To recover from a vault: sudo btrmesh recover --from LOCATION"}
+			"sudo btrmesh appliance replace OLD NEW", "To recover from a vault or a backup disk: sudo btrmesh recover --from LOCATION"}
 	}
 	for _, share := range p.Shares {
 		lines = append(lines, "  "+share.Share+": "+cmp.Or(Prefixed("cannot be recovered: ", share.Problem), s.recoveredShare(share)))
+	}
+	return slices.Concat(lines, s.restoreSpace(p.Restore), s.recoveredSettings(p), recoveryWarnings(p))
+}
+
+// RecoveryTable is like Recovery, but has the restored shares in a table.
+func (s Style) RecoveryTable(p control.RecoveryPlan) []string {
+	if p.Restore == nil {
+		return s.Recovery(p)
+	}
+	return slices.Concat([]string{"Recovery plan:"}, s.RestorePlan(p.Restore), s.RecoverySteps(p), recoveryWarnings(p))
+}
+
+// RecoverySteps describes what a recovery does besides its RestorePlan, in indented lines.
+func (s Style) RecoverySteps(p control.RecoveryPlan) (lines []string) {
+	var tasks []string
+	for _, share := range p.Shares {
+		switch {
+		case share.Problem != "":
+			lines = append(lines, "  "+share.Share+": cannot be recovered: "+share.Problem)
+		case share.From == "":
+			lines = append(lines, "  "+share.Share+": "+s.recoveredShare(share))
+		default:
+			tasks = append(tasks, share.Tasks...)
+		}
+	}
+	if len(tasks) > 0 {
+		lines = append(lines, "  recreate "+control.Count(int64(len(tasks)), "task")+": "+strings.Join(tasks, ", "))
+	}
+	return append(lines, s.recoveredSettings(p)...)
+}
+
+func (s Style) recoveredSettings(p control.RecoveryPlan) (lines []string) {
+	for _, disk := range p.Adopts {
+		lines = append(lines, "  use the disk at "+disk.Path+" as pool "+disk.Pool+" from now on")
 	}
 	for _, name := range p.Policies {
 		line := "  recreate policy " + name
@@ -35,6 +69,10 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 		}
 		lines = append(lines, line)
 	}
+	return lines
+}
+
+func recoveryWarnings(p control.RecoveryPlan) (lines []string) {
 	for _, warning := range append(NewerSnapshots(p), p.Warnings...) {
 		lines = append(lines, "  warning: "+warning)
 	}
@@ -76,10 +114,19 @@ func NewerSnapshots(p control.RecoveryPlan) []string {
 	for _, share := range p.Shares {
 		as := strings.ReplaceAll(share.Share, "/", "-") + "-newer" // not inside an enclosing share
 		for _, newer := range share.Newer {
+			if slices.ContainsFunc(p.Shares, func(outer control.RecoveredShare) bool { return includesNewer(outer, share.Share, newer) }) {
+				continue
+			}
 			warnings = append(warnings, fmt.Sprintf("%s has work that %s lacks. After the recovery, restore it beside the share: %s",
 				newer.From, share.Share,
 				shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", newer.Task, newer.Snapshot, as)))
 		}
 	}
 	return warnings
+}
+
+// includesNewer reports whether the newer snapshot of a part is restored with that of the share outer.
+func includesNewer(outer control.RecoveredShare, part string, newer control.NewerSnapshot) bool {
+	isSame := func(other control.NewerSnapshot) bool { return other.Snapshot == newer.Snapshot }
+	return strings.HasPrefix(part, outer.Share+"/") && slices.ContainsFunc(outer.Newer, isSame)
 }

@@ -68,6 +68,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"restore-files":   (*Server).restoreFiles,
 
 	"acknowledge-snapshot": (*Server).acknowledgeSnapshot,
+	"acknowledge-newer":    (*Server).acknowledgeNewerWork,
 	"acknowledge-all":      (*Server).acknowledgeAll,
 	"guard":                (*Server).setGuard,
 
@@ -115,6 +116,9 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 
 	"replace":         (*Server).replaceAppliance,
 	"recover":         (*Server).recoverShares,
+	"recover-disk":    (*Server).recoverFromDisk,
+	"recover-join":    (*Server).joinAsSuccessor,
+	"test-recovery":   (*Server).testRecovery,
 	"rollback":        (*Server).rollBack,
 	"failover":        (*Server).failOver,
 	"undo-failover":   (*Server).undoFailover,

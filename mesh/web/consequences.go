@@ -12,6 +12,7 @@ type consequences struct {
 	Shares   []shareChoice
 	Cautions []string // hints about what may be lost, or should be done first
 
+	Plan          *restorePreview // nil if nothing is restored
 	Changes, Kept []string
 	Undo          string
 

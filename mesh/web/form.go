@@ -18,7 +18,8 @@ import (
 // A form lives for one HTTP request.
 type form struct {
 	Title  string
-	Intro  []string // paragraphs
+	Intro  []string        // paragraphs
+	Fixed  *restorePreview // a plan that does not depend on the fields, or nil
 	Fields []*field
 	Button string
 	Danger bool
@@ -28,6 +29,8 @@ type form struct {
 
 	// preview, if not nil, describes the effects without causing them.
 	preview func(context.Context) ([]control.Fact, error)
+	// restore, if not nil, takes the place of preview in a form that restores whole shares. Its result may accompany an error.
+	restore func(context.Context) (*restorePreview, error)
 	// warn, if not nil, returns effects that the user must confirm before submit runs.
 	warn func(context.Context) ([]string, error)
 	// explain, if not nil, takes the place of preview and warn in a form that changes live data.
@@ -75,6 +78,7 @@ type formState struct {
 	Error    *control.Error // belongs to no field
 	Warnings []string       // await confirmation
 	Preview  []control.Fact
+	Restore  *restorePreview
 	Refusal  *control.Error // why there is no preview, or why the action would fail
 
 	Consequences *consequences
@@ -102,6 +106,9 @@ func (f *formState) parse(values url.Values, posted bool) (first error) {
 func (f *formState) loadPreview(ctx context.Context, err error) {
 	if f.preview != nil && err == nil {
 		f.Preview, err = f.preview(ctx)
+	}
+	if f.restore != nil && err == nil {
+		f.Restore, err = f.restore(ctx)
 	}
 	if f.explain != nil && err == nil && f.Consequences == nil {
 		f.Consequences, err = f.explain(ctx)
@@ -189,6 +196,9 @@ func (f *formState) Token() string {
 
 // HasPreview reports whether the form has a dry run.
 func (f *formState) HasPreview() bool { return f.preview != nil }
+
+// Restores reports whether the form shows the plan of a restore.
+func (f *formState) Restores() bool { return f.restore != nil }
 
 // Explains reports whether the form shows consequences.
 func (f *formState) Explains() bool { return f.explain != nil }

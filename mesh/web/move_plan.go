@@ -50,6 +50,9 @@ func (p movePlan) consequences(selection shareSelection) *consequences {
 	}
 	slices.Sort(result.identity)
 	result.Shares = selection.choices(planned)
+	if p.Restore != nil {
+		result.Plan = p.previewOf(p.Restore)
+	}
 	if len(p.changed()) > 0 {
 		result.Changes = p.changes()
 		result.Kept = p.kept()

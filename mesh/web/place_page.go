@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 	"btrmesh/mesh/web/internal/placemap"
 )
 
@@ -69,7 +70,7 @@ func (l locale) placesPageOf(st control.Status, vaults []control.Vault, measured
 			shown.Groups = append(shown.Groups, placeGroup{Site: site})
 		}
 		group := &shown.Groups[len(shown.Groups)-1]
-		group.Rows = append(group.Rows, placeRow{p, l.placeNotes(p, links), l.poolUses(p, split)})
+		group.Rows = append(group.Rows, placeRow{p, append(l.placeNotes(p, links), l.testNotes(p, st)...), l.poolUses(p, split)})
 	}
 	return shown
 }
@@ -212,6 +213,17 @@ func (l locale) diskNotes(p storagePlace) []string {
 		return append(notes, "Was due back on "+l.Date(d.DueAt))
 	case d.State == control.DiskAway:
 		return append(notes, "Due back by "+l.Date(d.DueAt))
+	}
+	return notes
+}
+
+// testNotes says when a place last passed a recovery test.
+func (l locale) testNotes(p storagePlace, st control.Status) (notes []string) {
+	for _, t := range st.RecoveryTests {
+		hasPool := t.Pool == p.pool || slices.ContainsFunc(p.Pools, func(pool control.Pool) bool { return pool.Name == t.Pool })
+		if t.Appliance == p.Host.Name && hasPool {
+			notes = append(notes, "Recovery test of "+poolPhrase(t.Pool)+" "+say.LastRecoveryTest(t, l.Now))
+		}
 	}
 	return notes
 }

@@ -3,11 +3,14 @@ package web
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
+	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
@@ -21,7 +24,7 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 			Help: "Appliances that have copies here.", codes: []string{control.CodeReplicaNotFound},
 		}, {
 			Name: "successor", Label: "Successor", Kind: selectField, Options: successors, read: into(&req.Successor, verbatim),
-			Help: "To reuse the old name, first replace without a successor. Then pair it and return here.",
+			Help: "If it is not paired yet, you get an invitation for it. It may have the old name.",
 		}},
 		warn: func(ctx context.Context) ([]string, error) {
 			check := req
@@ -34,12 +37,40 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.ReplaceAppliance(ctx, req)
-			if made.Successor == "" {
-				return done("Removed %s. Pair its successor, then choose Replace again.", made.Appliance), err
+			if err == nil && made.Successor == "" {
+				return s.inviteSuccessor(ctx, made)
 			}
 			return done("Replaced %s. Next, choose Recover on the Places page of %s.", made.Appliance, made.Successor), err
 		},
 	}, err
+}
+
+func (s *Server) inviteSuccessor(ctx context.Context, removed control.Replacement) (outcome, error) {
+	made, err := s.API.Invite(ctx, control.CreateInvite{Replaces: removed.ApplianceID})
+	if err != nil {
+		return outcome{}, err
+	}
+	return invitation("Removed "+removed.Appliance, made.Code, made.Address,
+		"On its successor, choose “Recover from another appliance”, and paste this invitation within 15 minutes."), nil
+}
+
+// joinAsSuccessor pairs with the appliance that has the copies, and leads to the plan.
+func (s *Server) joinAsSuccessor(r *http.Request) (*form, error) {
+	f, err := s.join(r)
+	if err != nil {
+		return nil, err
+	}
+	f.Title = "Recover from another appliance"
+	f.Button = "Pair and show the plan"
+	f.Intro = []string{"On the appliance that has the copies, open Places and choose “It is lost”. That gives you the invitation."}
+	f.Fields = slices.DeleteFunc(f.Fields, func(one *field) bool { return one.Name == "receive_into" })
+	join := f.submit
+	f.submit = func(ctx context.Context) (outcome, error) {
+		result, err := join(ctx)
+		result.next = link("/", "do", "recover")
+		return result, err
+	}
+	return f, nil
 }
 
 // replacementOptions lists the sources of local replicas and the possible successors. The values are
@@ -60,44 +91,115 @@ func (s *Server) replacementOptions(ctx context.Context) (sources, successors []
 	return sources, successors, errors.Join(err, othersErr)
 }
 
+// adoptionsOf identifies the disks that the user agrees to adopt by submitting a plan.
+func adoptionsOf(p control.RecoveryPlan) string { return fmt.Sprint(p.Adopts) }
+
 func (s *Server) recoverShares(r *http.Request) (*form, error) {
-	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
-	var req control.Recover
-	plan := func(ctx context.Context) ([]control.Fact, error) {
-		p, err := s.API.RecoveryPlan(ctx, req)
-		switch {
-		case err != nil || len(p.Shares) > 0:
-		case len(p.Gaps) > 0:
-			err = control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
-		default:
-			err = control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the copies, " +
-				"or choose Recover from a vault.")
-		}
-		return s.describeRecovery(p), err
+	req := control.Recover{Scope: &control.RecoveryScope{Disk: param(r, "disk")}}
+	fields, err := s.recoveryFields(r.Context(), &req)
+	f := &form{
+		Title: "Recover onto " + s.API.Name(), Button: "Recover", Fields: fields,
+		Intro: []string{"This restores the shares of a dead disk or a lost appliance, with their tasks and policies. It overwrites no file."},
 	}
-	work := func(ctx context.Context, j *job) (outcome, error) {
-		return done("Recovered the shares. Replication resumes now."), s.API.Recover(ctx, req, j.follow)
+	f.restore = func(ctx context.Context) (*restorePreview, error) {
+		p, err := s.recoveryPlan(ctx, req)
+		f.Previewed = adoptionsOf(p)
+		preview := s.locale().previewOf(p.Restore, append(say.NewerSnapshots(p), p.Warnings...)...)
+		for _, step := range s.style().RecoverySteps(p) {
+			preview.Steps = append(preview.Steps, strings.TrimSpace(step))
+		}
+		return preview, err
+	}
+	f.submit = func(ctx context.Context) (outcome, error) {
+		p, err := s.recoveryPlan(ctx, req)
+		if err != nil {
+			return outcome{}, err
+		}
+		req.Scope.Adopt = r.PostFormValue(previewedParam) == adoptionsOf(p)
+		return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, func(ctx context.Context, j *job) (outcome, error) {
+			return done("Recovered the shares. Replication resumes now."), s.API.Recover(ctx, req, j.follow)
+		})
+	}
+	return f, err
+}
+
+func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*field, error) {
+	pools, err := withoutVaults(s.API.LocalPools(ctx))
+	return withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, &field{
+		Name: "pool", Label: "Pool", Kind: selectField, Options: s.poolOptions("Automatic", pools),
+		Help: "Used if no pool here has the name of a share's old pool.", read: into(&req.Pool, verbatim),
+	}, &field{
+		Name: sharesParam, Label: "Only these shares", Kind: linesField, Advanced: true, read: into(&req.Scope.Shares, lines),
+		Help: "One on each line, the most urgent first.", codes: []string{control.CodeShareNotFound},
+	}), err
+}
+
+// recoveryPlan fails if there is nothing to recover.
+func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
+	p, err := s.API.RecoveryPlan(ctx, req)
+	switch {
+	case err != nil || len(p.Shares) > 0 || req.Scope.Disk != "":
+		return p, err
+	case len(p.Gaps) > 0:
+		return p, control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
+	}
+	return p, control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the copies, " +
+		"or choose Recover from a vault.")
+}
+
+// recoverFromDisk asks for a btrfs backup disk, and leads to the plan.
+func (s *Server) recoverFromDisk(*http.Request) (*form, error) {
+	var dir string
+	return &form{
+		Title: "Recover from a backup disk", Button: "Show the plan",
+		Intro: []string{"Mount the btrfs disk to which the lost appliance sent its copies. The recovery takes the disk over."},
+		Fields: []*field{{
+			Name: "location", Label: "Mount point", Help: "For example /mnt/usb.", read: into(&dir, required),
+		}},
+		submit: func(context.Context) (outcome, error) {
+			return outcome{next: link("/", "do", "recover", "disk", dir)}, nil
+		},
+	}, nil
+}
+
+func (s *Server) testRecovery(r *http.Request) (*form, error) {
+	req := control.Recover{Scope: &control.RecoveryScope{Place: param(r, "place")}}
+	fields, err := s.recoveryFields(r.Context(), &req)
+	a := &vaultAccess{}
+	location := a.locationField()
+	location.read = into(&a.Location, trimmed)
+	location.Help = "Only to test the vault or backup disk of another appliance. It is not taken over."
+	foreign := append([]*field{location, keyField("", into(&a.Key, trimmed))}, a.credentialFields()...)
+	for _, one := range foreign {
+		one.Advanced = true
 	}
 	return &form{
-		Title: "Recover onto " + s.API.Name(), Button: "Recover",
-		Intro: []string{"This restores the shares, tasks and policies of the appliance that this one replaces."},
-		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, &field{
-			Name: "pool", Label: "Pool", Kind: selectField, Options: s.poolOptions("Automatic", pools),
-			Help: "Used if no pool here has the name of a share's old pool.", read: into(&req.Pool, verbatim),
-		}),
-		preview: plan,
+		Title: "Test a recovery" + say.Prefixed(" from ", req.Scope.Place), Button: "Start the test", Fields: append(fields, foreign...),
+		Intro: []string{
+			"This restores every share from each place, one at a time, and discards it. Nothing else changes.",
+			"It transfers all data, and needs free space for the largest share.",
+		},
 		submit: func(ctx context.Context) (outcome, error) {
-			if _, err := plan(ctx); err != nil {
-				return outcome{}, err
+			if browse.IsBackupDisk(a.Location) {
+				req.Scope.Disk = a.Location
+			} else if a.Location != "" {
+				req.Scope.Vault = new(a.request())
 			}
-			return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, work)
+			return s.jobs.runAs(ctx, &job{Title: "Testing a recovery"}, func(ctx context.Context, j *job) (outcome, error) {
+				return s.runRecoveryTest(ctx, j, req)
+			})
 		},
 	}, err
 }
 
-func (s *Server) describeRecovery(p control.RecoveryPlan) (facts []control.Fact) {
-	for _, line := range s.style().Recovery(p)[1:] { // the first line is a heading
-		facts = append(facts, control.Fact{Text: strings.TrimSpace(line)})
-	}
-	return facts
+func (s *Server) runRecoveryTest(ctx context.Context, j *job, req control.Recover) (outcome, error) {
+	result := done("The recovery test has passed.")
+	err := s.API.TestRecovery(ctx, req, func(test control.RecoveryTest) error {
+		for _, place := range test.Places {
+			result.Details = slices.Concat(result.Details, []string{s.style().TestedPlace(place)}, place.Failures)
+			result.Hints = append(result.Hints, place.Warnings...)
+		}
+		return j.follow(test.Operation)
+	})
+	return result, err
 }

@@ -46,3 +46,17 @@ func plannedEffect(plan *control.Plan) []string {
 	}
 	return []string{"This will " + plan.Would + "."}
 }
+
+func (s *Server) acknowledgeNewerWork(r *http.Request) (*form, error) {
+	req := control.Acknowledge{From: param(r, "from"), NewerWork: true}
+	trial := req
+	trial.Dry = dryRun
+	would, err := s.API.Acknowledge(r.Context(), trial)
+	if err != nil {
+		return nil, err
+	}
+	f := button("Give up the newer work", s.API.Acknowledge, req)
+	f.Danger = true
+	f.Intro = append(plannedEffect(would.Plan), "Restore it first if you need it, because retention may then delete it.")
+	return f, nil
+}

@@ -65,6 +65,12 @@ func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 		Intro: []string{"This creates a writable copy in pool " + replica.Pool + ". It uses no extra space until you change it."},
 		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit,
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)),
+		restore: func(ctx context.Context) (*restorePreview, error) {
+			trial := req
+			trial.Dry = dryRun
+			would, err := s.API.RestoreReplica(ctx, trial)
+			return s.locale().previewOf(would.Restore, would.Warning), err
+		},
 		submit: func(ctx context.Context) (outcome, error) { return restore(ctx, nil) },
 	}
 	if model.IsVault(replica.Pool) {
@@ -98,6 +104,7 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 	switch {
 	case err == nil:
 		f.Intro = s.style().Promotion(would, s.API.Now())
+		f.Fixed = s.locale().previewOf(would.Restore)
 	case control.AsError(err).Code == control.CodeShareExists:
 		f.Intro = []string{"Later changes on " + replica.Source + " will not be in it, and its runs will be refused."}
 		name.Help = "The original name is taken. Choose another, or rename the existing share first."

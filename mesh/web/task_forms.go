@@ -134,6 +134,13 @@ func (s *Server) restoreTask(ctx context.Context, t control.Task) (*form, error)
 		Intro: []string{"This creates a new share in pool " + t.Pool + ". The live share is not changed."},
 		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit,
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(t.Share), &req.As)),
+		restore: func(ctx context.Context) (*restorePreview, error) {
+			trial := req
+			trial.Dry = dryRun
+			var would job
+			err := s.API.RestoreTask(ctx, trial, would.follow)
+			return s.locale().previewOf(would.Operation().Restore, would.Operation().Warning), err
+		},
 		submit: func(ctx context.Context) (outcome, error) {
 			return s.jobs.run(ctx, "Restoring "+t.Share+" as "+req.As, restore)
 		},

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/browse"
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 )
@@ -224,7 +225,10 @@ func (s *Server) removeVault(r *http.Request) (*form, error) {
 }
 
 // recoverFromVault takes over a vault, and leads to the form that recovers its shares.
-func (s *Server) recoverFromVault(*http.Request) (*form, error) {
+func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
+	if browse.IsBackupDisk(param(r, "location")) { // hints have one command for both
+		return s.recoverFromDisk(r)
+	}
 	a := &vaultAccess{AddVault: control.AddVault{MustExist: true, TakeOver: true}}
 	asOf := &field{
 		Name: "as-of", Label: "As of", Advanced: true, read: into(&a.AsOf, s.moment),

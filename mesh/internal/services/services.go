@@ -205,11 +205,6 @@ func New(a Appliance) *Set {
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
 		Gateways: a.Gateways, RequestRun: s.Source.RequestRun,
 	})
-	s.Verify = verify.New(verify.Deps{
-		Limits: a.Limits,
-		Me:     a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
-		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate, Vaults: s.Vaults,
-	})
 	s.Files = files.New(files.Deps{
 		Limits: a.Limits,
 		Me:     a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
@@ -224,6 +219,11 @@ func New(a Appliance) *Set {
 		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
 		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
 		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
+	})
+	s.Verify = verify.New(verify.Deps{
+		Limits: a.Limits, Recovery: s.Recovery,
+		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
+		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate, Vaults: s.Vaults,
 	})
 	s.Doctor = doctor.New(doctor.Deps{
 		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View, VaultJobs: s.VaultJobs,

@@ -29,6 +29,13 @@ const (
 	LeftOutPromoted
 	LeftOutArchived // its copy is the replica Names[0] on Appliance
 	LeftOutNameTaken
+	LeftOutDeleted
+	LeftOutStopped         // Task has its last copy
+	LeftOutUncopied        // Task has never sent it
+	Postponed              // the shares Names
+	NoRoom                 // for the shares Names
+	DiskOnlyRead           // the disk at Names[0] cannot become the pool Pool
+	NotAssembled           // by a test, because of Problem
 	PlannedAfterMassChange // Snapshot
 	StaysDisabled          // Task
 	SettingsGuessed

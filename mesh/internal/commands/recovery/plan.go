@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/nesting"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/pools"
 )
 
 // Plan describes a restore of any kind, before or after it runs.
@@ -68,11 +69,6 @@ func (p *Plan) add(other Plan) {
 	}
 }
 
-// fits reports whether every pool has room.
-func (p Plan) fits() bool {
-	return !slices.ContainsFunc(p.Space, func(s Space) bool { return !s.Fits() })
-}
-
 // planned is a choice with all that the owner should know about it.
 type planned struct {
 	choice
@@ -100,7 +96,7 @@ func (o *order) describe(ctx context.Context, c choice, used map[string]storedCo
 	if err != nil {
 		return planned{}, fmt.Errorf("read the free space of pool %s: %w", o.pool.Name, err)
 	}
-	space := Space{Pool: o.pool.Name, Free: int64(room.Free)}
+	space := Space{Pool: o.pool.Name, Free: int64(room.Free - min(pools.Reserve(room), room.Free))}
 	p := planned{choice: c}
 	for _, part := range c.subvolumes() {
 		row := PlannedPart{Name: path.Join(o.As, part.Path), Pool: o.pool.Name, Action: Empty}

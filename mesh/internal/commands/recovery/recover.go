@@ -12,8 +12,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
@@ -22,22 +22,55 @@ import (
 	"btrmesh/state"
 )
 
-// Recover starts to restore the shares, tasks and policies that the holders of this appliance's replicas
+// Recover starts to restore the shares that this appliance has lost, and the tasks and policies that their places
 // know of. A share that fails does not stop the others.
 func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Handle[Outcome], error) {
-	job := operation.Job{Kind: "recover", Subject: "recovery", Description: "the recovery", Options: options}
+	job := operation.Job{Kind: "recover", Subject: "recovery", Description: "the recovery", Options: options.identity()}
 	if options.Pool != "" {
 		job.Description += " into pool " + options.Pool
 	}
 	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
-		p, err := svc.plan(ctx, options)
+		p, err := svc.prepare(ctx, options)
 		if err != nil {
 			return Outcome{}, err
 		}
+		defer p.close()
+		defer svc.Inventory.Expire()
 		r := &recovering{Service: svc, plan: p, operation: o}
 		err = r.run(ctx)
-		return Outcome{Notices: r.notices}, err
+		return Outcome{Plan: p.describe(), Notices: r.notices}, err
 	})
+}
+
+// prepare takes over the disks that a recovery needs, and returns its plan. A request that cannot be planned changes nothing.
+func (svc *Service) prepare(ctx context.Context, options Options) (*recoveryPlan, error) {
+	p, err := svc.plan(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	var adopted []pools.View
+	if options.Adopt {
+		adopted = svc.poolsToAdopt(p)
+	}
+	if len(adopted) == 0 && options.Disk == "" {
+		return p, nil
+	}
+	p.close()
+	if options.Disk != "" {
+		isPool, err := svc.takeOverDisk(ctx, options.Disk)
+		if err != nil {
+			return nil, err
+		}
+		if isPool {
+			options.Disk = ""
+		}
+	}
+	for _, v := range adopted {
+		if _, err := svc.Storage.Adopt(ctx, v, false); err != nil {
+			return nil, err
+		}
+	}
+	return svc.plan(ctx, options)
 }
 
 // recovering is a recovery in progress.
@@ -55,7 +88,7 @@ var errOuterFailed = errors.New("the share around it was not recovered")
 func (r *recovering) run(ctx context.Context) error {
 	var recovered, failed []*lostShare
 	for _, s := range r.plan.shares {
-		if slices.ContainsFunc(failed, func(outer *lostShare) bool { return strings.HasPrefix(s.name, outer.name+"/") }) {
+		if slices.ContainsFunc(failed, s.liesIn) {
 			s.problem = errOuterFailed
 		}
 		if s.problem == nil {
@@ -71,6 +104,9 @@ func (r *recovering) run(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if err := r.reserveNames(ctx, slices.Concat(failed, r.plan.postponed)); err != nil {
+		return err
+	}
 	// Tasks start last, so that their first snapshots have the nested subvolumes.
 	policies, err := r.policiesFor(r.plan, recovered)
 	if err != nil {
@@ -85,6 +121,24 @@ func (r *recovering) run(ctx context.Context) error {
 	r.WakeUp()
 	r.notices = append(r.notices, untrustedHolders(recovered)...)
 	return r.shortfall(failed)
+}
+
+// reserveNames stores the tasks of the remaining shares whose names are in use. Otherwise a policy would continue their
+// replicas with those other shares.
+func (r *recovering) reserveNames(ctx context.Context, remaining []*lostShare) error {
+	for _, s := range remaining {
+		if !s.pool.IsOpen() || (!s.vacant && !errors.Is(s.problem, errNameTaken)) {
+			continue
+		}
+		view, err := r.Pools.Claim(ctx, s.pool, false)
+		if err != nil {
+			return err
+		}
+		if err := r.storeTasks(s, view); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // shortfall returns the error for a recovery that has ended without everything, or nil.
@@ -116,10 +170,22 @@ func (r *recovering) flagsFor(failed []*lostShare) string {
 		return slices.ContainsFunc(failed, func(s *lostShare) bool { return control.AsError(s.problem).Code == code })
 	}
 	flags := ""
-	if r.plan.accept.Missing || failedWith(control.CodePartMissing) {
+	for _, name := range r.plan.options.Shares {
+		flags += " " + shell.Operand(name)
+	}
+	if disk := r.plan.options.Disk; disk != "" {
+		flags += shell.Command(" --from %s", disk)
+	}
+	if pool := r.plan.options.Pool; pool != "" {
+		flags += shell.Command(" --pool %s", pool)
+	}
+	if len(r.poolsToAdopt(r.plan)) > 0 {
+		flags += " --yes"
+	}
+	if r.plan.options.Accept.Missing || failedWith(control.CodePartMissing) {
 		flags += " --allow-missing"
 	}
-	if r.plan.accept.Damage || failedWith(control.CodeSnapshotDamaged) {
+	if r.plan.options.Accept.Damage || failedWith(control.CodeSnapshotDamaged) {
 		flags += " --skip-damaged"
 	}
 	return flags
@@ -143,6 +209,9 @@ func Reason(problem error) string {
 
 // recoverShare stores the tasks of s, disabled, restores the share, and gives each task a parent.
 func (r *recovering) recoverShare(ctx context.Context, s *lostShare) error {
+	if disk, isReplaced := r.replacementOf(s.pool); isReplaced {
+		return fmt.Errorf("the disk at %s becomes pool %s only with your consent", disk.Path, disk.Name)
+	}
 	view, err := r.Pools.Claim(ctx, s.pool, false)
 	if err != nil {
 		return err
@@ -178,55 +247,70 @@ func (r *recovering) recoverShare(ctx context.Context, s *lostShare) error {
 	return nil
 }
 
-// restore creates the first of members with its parts, which include the others.
+// restore brings back the first of members with its parts, which include the others.
 func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*lostShare) error {
 	s := members[0]
-	if err := makeParents(pool, s.name); err != nil {
-		return fmt.Errorf("create the directories above %s: %w", s.name, err)
-	}
-	if err := r.readOwn(ctx, r.plan.finder, pool); err != nil { // an interrupted recovery may have fetched parts
+	o, err := r.orderOf(ctx, r.plan, s, pool, progress{r.operation})
+	if err != nil {
 		return err
 	}
 	defer func() { r.plan.finder.own = nil }()
-	o := r.plan.orderOf(s, r.newFetcher(r.plan.finder, pool, progress{r.operation}))
 	o.keepers = map[btrfs.UUID]string{}
 	for _, member := range seq.Filter(members, func(m *lostShare) bool { return len(m.tasks) > 0 && m.tasks[0].Recovering }) {
 		for _, snap := range member.history {
 			o.keepers[snap.Origin] = member.tasks[0].Name
 		}
 	}
-	p, err := o.planNew(ctx)
+	result, err := r.carryOutOrder(ctx, o, members)
 	if err != nil {
-		return err
-	}
-	result, err := o.assemble(ctx, p, func(a *assembling) error {
-		if err := r.bind(members, a.placed); err != nil {
-			return err
-		}
-		return a.publish(ctx)
-	})
-	if err != nil {
-		return err
+		return withoutOtherName(err, "")
 	}
 	for _, one := range result.placed {
-		if member := memberWith(members, one.snapshot); member != nil {
+		if member := memberAt(members, one); member != nil {
 			member.present = one.uuid
 			member.salvaged = one.madeFrom.IsZero()
-
 		}
 	}
 	for _, notice := range result.notices {
 		notice.Share = s.name
 		r.notices = append(r.notices, notice)
 	}
+	s.planned = result.planned
 	r.skipped.Add(result.skipped.Below(s.name))
 	return nil
 }
 
-// memberWith returns the share whose history has a snapshot, or nil.
-func memberWith(members []*lostShare, snap model.Snapshot) *lostShare {
+func (r *recovering) carryOutOrder(ctx context.Context, o *order, members []*lostShare) (built, error) {
+	if members[0].vacant {
+		result, err := o.fill(ctx)
+		if err != nil {
+			return built{}, err
+		}
+		result.notices = append(result.notices, o.continueReplicas(ctx, result)...)
+		return result, r.bind(members, result.placed)
+	}
+	if err := makeParents(o.pool, o.As); err != nil {
+		return built{}, fmt.Errorf("create the directories above %s: %w", o.As, err)
+	}
+	p, err := o.planNew(ctx)
+	if err != nil {
+		return built{}, err
+	}
+	if o.task != nil {
+		return o.createForTask(ctx, p)
+	}
+	return o.assemble(ctx, p, func(a *assembling) error {
+		if err := r.bind(members, a.placed); err != nil {
+			return err
+		}
+		return a.publish(ctx)
+	})
+}
+
+// memberAt returns the share that a subvolume of the first of members is, or nil.
+func memberAt(members []*lostShare, one placed) *lostShare {
 	for _, s := range members {
-		if slices.ContainsFunc(s.history, func(other model.Snapshot) bool { return other.Origin == snap.Origin }) {
+		if s.name == path.Join(members[0].name, one.path) {
 			return s
 		}
 	}
@@ -237,7 +321,7 @@ func memberWith(members []*lostShare, snap model.Snapshot) *lostShare {
 func (r *recovering) bind(members []*lostShare, subvolumes []placed) error {
 	return r.Store.Update(func(tx *state.Tx) error {
 		for _, one := range subvolumes {
-			member := memberWith(members, one.snapshot)
+			member := memberAt(members, one)
 			if member == nil {
 				continue
 			}

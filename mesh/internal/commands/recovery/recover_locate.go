@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/seq"
@@ -21,7 +22,8 @@ import (
 var errNameTaken = errors.New("another share has its name")
 
 // locate chooses the pool of s and looks for the share in it. It returns the obstacle, if there is one.
-func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, fallback string) error {
+func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare) error {
+	fallback := p.options.Pool
 	if s.outer = p.restorerOf(s); s.outer != nil {
 		s.pool = s.outer.pool
 		return nil
@@ -36,7 +38,7 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, f
 		return !slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Pool == v.UUID })
 	})
 	names := []string{s.shelves[0].Task.PoolName, fallback}
-	if s.shelves[0].IsRelayed() { // its task names the pool of the relay
+	if s.shelves[0].IsRelayed() || len(p.options.Shares) > 0 { // the task of a relayed copy names the pool of the relay
 		slices.Reverse(names)
 	}
 	for _, t := range s.tasks { // a recovery that has begun stays in its pool
@@ -70,8 +72,8 @@ func (svc *Service) returnedCopy(s *lostShare) (inventory.Copy, bool) {
 // restorerOf returns the planned share that has s as a part, or nil.
 func (p *recoveryPlan) restorerOf(s *lostShare) *lostShare {
 	for _, outer := range p.shares {
-		for _, part := range outer.parts {
-			isOwn := slices.ContainsFunc(s.history, func(snap model.Snapshot) bool { return snap.Origin == part.Snapshot.Origin })
+		for _, part := range outer.planned.parts {
+			isOwn := s.task != nil || slices.ContainsFunc(s.history, func(snap model.Snapshot) bool { return snap.Origin == part.Snapshot.Origin })
 			if part.State == nesting.Found && isOwn && path.Join(outer.name, part.Path) == s.name {
 				return outer
 			}
@@ -81,7 +83,7 @@ func (p *recoveryPlan) restorerOf(s *lostShare) *lostShare {
 }
 
 func (svc *Service) findPresent(ctx context.Context, s *lostShare) error {
-	pool, leave, err := svc.Pools.Look(ctx, s.pool)
+	pool, leave, err := svc.lookAt(ctx, s.pool)
 	if err != nil {
 		return err
 	}
@@ -103,12 +105,56 @@ func (svc *Service) findPresent(ctx context.Context, s *lostShare) error {
 			s.present = named.UUID
 		}
 	}
+	if nameErr == nil && len(s.tasks) > 0 && (s.present.IsZero() || s.present == named.UUID) {
+		if s.vacant, err = svc.awaitsContent(ctx, pool, s, named); err != nil {
+			return err
+		}
+	}
 	switch {
+	case s.vacant:
+		s.present = btrfs.UUID{}
 	case !s.present.IsZero():
 	case !filepath.IsLocal(s.name) || errors.Is(nameErr, fs.ErrInvalid):
 		return control.Usage("its name is not valid")
 	case nameErr == nil:
-		return fmt.Errorf("%w; rename or delete %s", errNameTaken, named.Path)
+		return nameTaken(named)
 	}
 	return nil
+}
+
+func nameTaken(by btrfs.Share) error {
+	return fmt.Errorf("%w; rename or delete %s, or move its files away so that it is recovered in place", errNameTaken, by.Path)
+}
+
+// replacementOf returns the disk that a recovery offers to adopt for an unusable pool: an unused one in its place, or its
+// own if an earlier installation last used it.
+func (svc *Service) replacementOf(v pools.View) (pools.Place, bool) {
+	if v.Usable(false) {
+		return pools.Place{}, false
+	}
+	disk, found := svc.Pools.Instead(v)
+	isNew := disk.UUID != v.UUID && !disk.Used
+	hasSurvived := disk.UUID == v.UUID && disk.IsForeign(svc.Me.String())
+	isWritable := found && !disk.ReadOnly && disk.Err == nil
+	return pools.Place{Name: v.Name, Path: disk.Path}, isWritable && (isNew || hasSurvived)
+}
+
+// lookAt opens a pool for reading, or the disk that would replace it.
+func (svc *Service) lookAt(ctx context.Context, v pools.View) (pool *pools.Pool, leave func(), err error) {
+	disk, isReplaced := svc.replacementOf(v)
+	if !isReplaced {
+		return svc.Pools.Look(ctx, v)
+	}
+	if pool, err = svc.Pools.Open(disk); err != nil {
+		return nil, nil, fmt.Errorf("open %s: %w", disk.Path, err)
+	}
+	return pool, func() { _ = pool.Close() }, nil // it was only read
+}
+
+// poolsToAdopt returns the pools of the planned shares that need their replacementOf.
+func (svc *Service) poolsToAdopt(p *recoveryPlan) []pools.View {
+	return seq.Filter(svc.Pools.List(), func(v pools.View) bool {
+		_, isReplaced := svc.replacementOf(v)
+		return isReplaced && slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.pool.Name == v.Name })
+	})
 }

@@ -20,7 +20,7 @@ type NewerSnapshot struct {
 
 // findNewer looks for work that a share which is already here lacks, in the replicas that no task continues yet.
 func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare) error {
-	pool, leave, err := svc.Pools.Look(ctx, s.pool)
+	pool, leave, err := svc.lookAt(ctx, s.pool)
 	if err != nil {
 		return err
 	}
@@ -34,6 +34,13 @@ func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare
 		return fmt.Errorf("read the origin of %s: %w", s.name, err)
 	}
 	live := model.Position{Subvolume: s.present, Sequence: math.MaxUint64, Exact: true, Forks: restoration.Forks}
+	reversions, err := svc.Catalog.In(pool).Reversions()
+	if err != nil {
+		return err
+	}
+	if last, isReverted := reversions.Last(s.present); isReverted { // it may have been recovered in place
+		live.Forks = last.Forks
+	}
 	var commits model.Commits
 	for _, t := range s.tasks {
 		if t.shelf == nil {

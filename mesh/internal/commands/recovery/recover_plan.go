@@ -12,9 +12,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -23,6 +23,22 @@ import (
 type Options struct {
 	Pool   string // for the shares whose old pool has no namesake here
 	Accept Tolerance
+	Shares []string // only these, in this order; none means all
+	Adopt  bool     // the owner consents to Rebuild.Adopts
+
+	// At most one of these is set.
+	Disk  string             // the mount point of a lost appliance's backup disk
+	Vault *vaultpool.Request // is only read, so it serves only a plan or a test
+	Place string             // limits a test
+}
+
+// identity tells a repeated command from another one.
+func (o Options) identity() string {
+	var vault vaultpool.Location
+	if o.Vault != nil {
+		vault = o.Vault.Location
+	}
+	return fmt.Sprintf("%q %v %q %q %q %q", o.Pool, o.Accept, o.Shares, o.Disk, vault, o.Place)
 }
 
 // Rebuild is the work that remains to rebuild this appliance. It is derived from the holders, the pools and
@@ -30,14 +46,15 @@ type Options struct {
 type Rebuild struct {
 	Shares   []PlannedShare // outer before nested
 	Policies []state.Policy // as they will be stored
+	Adopts   []pools.Place  // the disks that become pools first
+	Plan     Plan
 	Notices  []Notice
-	Gaps     []model.Gap
 }
 
 // PlannedShare is a share of a Rebuild.
 type PlannedShare struct {
 	Name, Pool string
-	From       *inventory.Copy // nil if the share is here already
+	From       string // APPLIANCE:POOL; empty if the share is here already
 	Taken      time.Time
 	Bytes      int64
 	Tasks      []string
@@ -47,26 +64,32 @@ type PlannedShare struct {
 
 // recoveryPlan is a Rebuild with the means to execute it.
 type recoveryPlan struct {
-	finder   *finder
-	accept   Tolerance
-	shares   []*lostShare // outer before nested
-	notices  []Notice
-	gaps     []model.Gap
-	policies []state.Policy // the stored ones
+	options   Options
+	finder    *finder
+	ofTasks   map[btrfs.UUID]*finder // by pool, for the shares whose tasks have survived
+	endVisit  func()                 // nil unless a vault or disk is only read
+	shares    []*lostShare           // outer before nested
+	postponed []*lostShare           // that the owner has not named
+	notices   []Notice
+	gaps      []model.Gap
+	policies  []state.Policy // the stored ones
 	// inherited are the policies from vaults that this appliance lacks. Only the owner's key can have written them.
 	inherited []state.Policy
 }
 
-// lostShare is a share with at least one replica that no task continues.
+// lostShare is a share with at least one replica that no task continues, or one whose tasks have outlived it.
 type lostShare struct {
+	task    *state.Task      // in the second case, instead of shelves and tasks
 	shelves []*shelf         // best first
 	history []model.Snapshot // oldest first
 	name    string
 	pool    pools.View
 	present btrfs.UUID // the subvolume, if it is already here
+	vacant  bool       // an empty share has its name, and receives it in place
 	chosen  model.Snapshot
-	parts   []nesting.Part // of chosen, unless the share is here or has an outer
-	outer   *lostShare     // restores this one as a part, or nil
+	planned planned // unless the share is here or has an outer
+	notices []Notice
+	outer   *lostShare // restores this one as a part, or nil
 	tasks   []recoveredTask
 	newer   []NewerSnapshot
 	problem error
@@ -80,45 +103,109 @@ func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) 
 	if err != nil {
 		return Rebuild{}, err
 	}
+	defer p.close()
 	policies, err := svc.policiesFor(p, p.shares)
 	if err != nil {
 		return Rebuild{}, err
 	}
-	shown := Rebuild{Policies: policies, Notices: append(p.notices, untrustedHolders(p.shares)...), Gaps: p.gaps}
+	shown := Rebuild{Policies: policies, Plan: p.describe(), Notices: append(p.notices, untrustedHolders(p.shares)...)}
+	for _, v := range svc.poolsToAdopt(p) {
+		disk, _ := svc.replacementOf(v)
+		shown.Adopts = append(shown.Adopts, disk)
+	}
 	for _, s := range p.shares {
-		best := s.shelves[0]
-		one := PlannedShare{Name: s.name, Pool: s.pool.Name, Taken: s.chosen.Taken, Problem: s.problem, Newer: s.newer}
-		if s.present.IsZero() {
-			one.From = &best.Copy
-			one.Bytes = best.Bytes
-		}
-		for _, t := range s.tasks {
-			if t.Recovering {
-				one.Tasks = append(one.Tasks, t.Name)
-			}
-		}
-		shown.Shares = append(shown.Shares, one)
+		shown.Shares = append(shown.Shares, svc.describeShare(s))
 	}
 	return shown, nil
 }
 
-func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, error) {
+func (svc *Service) describeShare(s *lostShare) PlannedShare {
+	one := PlannedShare{Name: s.name, Pool: s.pool.Name, Taken: s.chosen.Taken, Problem: s.problem, Newer: s.newer}
+	rows := cmp.Or(s.outer, s).planned.plan.Parts
+	if i := slices.IndexFunc(rows, func(row PlannedPart) bool { return row.Name == s.name }); i >= 0 {
+		one.From = rows[i].From
+		one.Taken = rows[i].Taken
+		one.Bytes = rows[i].Bytes
+	} else if s.present.IsZero() && s.task == nil {
+		one.From = svc.placeOf(s.shelves[0].Copy)
+		one.Bytes = s.shelves[0].Bytes
+	}
+	for _, t := range s.tasks {
+		if t.Recovering {
+			one.Tasks = append(one.Tasks, t.Name)
+		}
+	}
+	return one
+}
+
+// describe returns the Plan of all shares. Any place that was not searched may have further shares.
+func (p *recoveryPlan) describe() (all Plan) {
+	for _, s := range p.shares {
+		all.add(s.planned.plan)
+	}
+	all.Gaps = p.gaps
+	return all
+}
+
+func (p *recoveryPlan) close() {
+	if p.endVisit != nil {
+		p.endVisit()
+	}
+}
+
+func (svc *Service) newRecoveryPlan(ctx context.Context, options Options) (*recoveryPlan, error) {
 	if _, known := svc.Pools.Named(options.Pool); options.Pool != "" && !known {
 		return nil, fail.PoolNotFound(svc.Name(), options.Pool, svc.Pools.Names(ctx))
 	}
-	known, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	options.Accept = options.Accept.withUncopied()
+	return &recoveryPlan{options: options, finder: svc.newFinder(ctx), ofTasks: map[btrfs.UUID]*finder{}}, nil
+}
+
+// plan surveys the places and the pools. The caller must close the result.
+func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, error) {
+	p, err := svc.newRecoveryPlan(ctx, options)
 	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
+		return nil, err
 	}
-	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
-	if err != nil {
-		return nil, fmt.Errorf("read policies: %w", err)
-	}
-	p := &recoveryPlan{finder: svc.newFinder(ctx), accept: options.Accept.withUncopied(), policies: policies}
-	p.inherited = seq.Filter(svc.VaultJobs.InheritedPolicies(), func(other state.Policy) bool {
-		return !slices.ContainsFunc(policies, func(own state.Policy) bool { return own.Name == other.Name && !own.Recovered })
-	})
+	p.inherited = svc.VaultJobs.InheritedPolicies()
 	svc.askAll(ctx, p)
+	if err := svc.visit(ctx, p); err != nil {
+		return nil, err
+	}
+	if err := svc.planShares(ctx, p); err != nil {
+		p.close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return err
+	}
+	if p.policies, err = state.Read(svc.Store, (*state.Tx).Policies); err != nil {
+		return fmt.Errorf("read policies: %w", err)
+	}
+	p.inherited = seq.Filter(p.inherited, func(other state.Policy) bool {
+		return !slices.ContainsFunc(p.policies, func(own state.Policy) bool { return own.Name == other.Name && !own.Recovered })
+	})
+	known, err := svc.planInherited(ctx, p, slices.Clone(table.Tasks))
+	if err != nil {
+		return err
+	}
+	if err := svc.planVanished(ctx, p, table); err != nil {
+		return err
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	svc.noteGaps(p, known)
+	return p.arrange(table.Tasks)
+}
+
+// planInherited adds the shares with replicas that no task continues. It returns known with the tasks for those.
+func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []state.Task) ([]state.Task, error) {
 	inferPolicies(p.finder.shelves)
 	for _, s := range p.groupByShare(known) {
 		known = svc.planTasks(s, known)
@@ -126,7 +213,7 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 			svc.noteNewerWork(p, s)
 			continue
 		}
-		s.problem = svc.locate(ctx, p, s, options.Pool)
+		s.problem = svc.locate(ctx, p, s)
 		if len(s.tasks) == 0 && errors.Is(s.problem, errNameTaken) { // no task tells whether that is the recovered share
 			p.note(Notice{Kind: LeftOutNameTaken, Share: s.name})
 			continue
@@ -140,18 +227,22 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 		p.shares = append(p.shares, s)
 		svc.addNotices(p, s)
 	}
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
+	return known, nil
+}
+
+// noteGaps names the places that were not searched. A disk that is about to receive the shares is none.
+func (svc *Service) noteGaps(p *recoveryPlan, known []state.Task) {
+	adopted := svc.poolsToAdopt(p)
 	for _, gap := range p.finder.allGaps() {
-		if svc.isAwayAndContinued(gap, known) {
+		switch {
+		case gap.Appliance == svc.Name() && slices.ContainsFunc(adopted, func(v pools.View) bool { return v.Name == gap.Pool }):
+		case svc.isAwayAndContinued(gap, known):
 			p.note(Notice{Kind: DiskAway, Appliance: gap.Appliance, Pool: gap.Pool})
-		} else {
+		default:
 			p.gaps = append(p.gaps, gap)
 		}
 	}
 	p.gaps = append(p.gaps, svc.VaultJobs.InheritedGaps()...)
-	return p, nil
 }
 
 // isAwayAndContinued reports whether a gap is a rotating disk that this appliance has already written to.
@@ -177,60 +268,44 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 	if s.outer != nil {
 		return nil
 	}
-	pool, leave, err := svc.Pools.Look(ctx, s.pool)
+	pool, leave, err := svc.lookAt(ctx, s.pool)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	c, err := p.orderOf(s, svc.newFetcher(p.finder, pool, progress{})).plan(ctx)
+	o, err := svc.orderOf(ctx, p, s, pool, progress{})
 	if err != nil {
 		return err
 	}
-	s.parts = c.parts
-	for _, notice := range c.notices {
+	if s.planned, err = o.plan(ctx); err != nil {
+		return err
+	}
+	if s.vacant {
+		s.planned.plan.Parts[0].Action = Revert
+	}
+	for _, notice := range s.planned.notices {
 		notice.Share = s.name
 		if notice.Kind == AfterMassChange {
 			notice.Kind = PlannedAfterMassChange
 		}
-		p.note(notice)
+		s.notices = append(s.notices, notice)
 	}
 	return nil
 }
 
-func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
-	best := s.shelves[0]
-	for _, t := range s.tasks {
-		if t.Recovering && !t.enable {
-			p.note(Notice{Kind: StaysDisabled, Task: t.Name})
-		}
+// orderOf returns the order that brings s into its pool.
+func (svc *Service) orderOf(ctx context.Context, p *recoveryPlan, s *lostShare, pool *pools.Pool, pr progress) (*order, error) {
+	req := Request{As: s.name, Accept: p.options.Accept}
+	f := p.finder
+	if s.task != nil {
+		f = p.ofTasks[s.task.Pool]
 	}
-	switch {
-	case len(s.tasks) == 0:
-		p.note(Notice{Kind: NoTask, Share: s.name})
-	case best.Guessed:
-		p.note(Notice{Kind: SettingsGuessed, Share: s.name})
+	if err := svc.readOwn(ctx, f, pool); err != nil { // an interrupted recovery may have fetched parts
+		return nil, err
 	}
-	for _, t := range best.Siblings {
-		if vault, isVault := model.VaultOf(t.TargetPool); isVault {
-			if !slices.ContainsFunc(svc.Pools.Places(), func(v pools.View) bool { return v.Name == t.TargetPool }) {
-				p.note(Notice{Kind: OtherVault, Pool: vault})
-			}
-			continue
-		}
-		isListed := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == t.Target })
-		if svc.Members.Has(t.Target) && !isListed {
-			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(t.Target), Lost: t.Share.Appliance.Short(), Successor: svc.Name()})
-		}
+	x := svc.newFetcher(f, pool, pr)
+	if s.task != nil {
+		return x.orderOfTask(*s.task, req), nil
 	}
-	for _, c := range svc.Inventory.Current().CopiesOf(best.Copy.Share) {
-		isListed := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == c.ID.Holder })
-		lost := cmp.Or(best.Origin, best.Sender)
-		if !isListed && !lost.IsZero() && lost != svc.Me {
-			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(c.ID.Holder), Lost: lost.Short(), Successor: svc.Name()})
-		}
-	}
-}
-
-func (p *recoveryPlan) orderOf(s *lostShare, x fetcher) *order {
-	return &order{fetcher: x, Request: Request{As: s.name, Accept: p.accept}, purpose: forRecovery, subject: s.name, shelves: s.shelves}
+	return &order{fetcher: x, Request: req, purpose: forRecovery, subject: s.name, shelves: s.shelves}, nil
 }

@@ -124,7 +124,7 @@ func (f *finder) historyOf(shelves []*shelf) []model.Snapshot {
 // position of their newest snapshots. Direct copies precede relayed ones.
 func (p *recoveryPlan) rank(s *lostShare) {
 	s.history = p.finder.historyOf(s.shelves)
-	s.chosen, _, _ = nesting.Newest(s.history, p.accept.Damage)
+	s.chosen, _, _ = nesting.Newest(s.history, p.options.Accept.Damage)
 	position := map[btrfs.UUID]int{}
 	for i, snap := range s.history {
 		position[snap.Origin] = i

@@ -165,6 +165,6 @@ func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 				}
 			}
 		}
-		return nil
+		return svc.rememberPlaces(tx, shares)
 	})
 }

@@ -60,6 +60,9 @@ type Service struct {
 
 	reverting operation.Turns // see takeTurn
 	attempted sync.Map        // by the UUID of each subvolume that this daemon has tried to revert: the error, if that has stopped
+	replacing operation.Turns // by the zero UUID
+	saving    operation.Turns // by pool; see SaveSetups
+	setups    sync.Map        // by the UUID of a pool: the setup that it has, as a string
 }
 
 // New returns a Service.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -21,15 +22,13 @@ import (
 // the grants for their pools. The successor may also read the relayed copies of its shares. Replace returns the names
 // of the replicas. Repeating it completes an interrupted call.
 func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dryRun bool) ([]string, error) {
-	isMember := svc.Members.Has(lost.ID)
-	if isMember && svc.Peers.Get(lost.ID).Unreachable {
-		return nil, control.Usage("%s still answers other members. Shut it down before you replace it.", lost.Name).
-			Hint(shell.Command("btrmesh ping %s", lost.Name))
+	done, err := svc.replacing.Take(ctx, btrfs.UUID{})
+	if err != nil {
+		return nil, err
 	}
-	if isMember && svc.Peers.Get(lost.ID).Online {
-		if _, err := svc.Contact.Ping(ctx, lost); err == nil {
-			return nil, control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
-		}
+	defer done()
+	if err := svc.checkLost(ctx, lost); err != nil {
+		return nil, err
 	}
 	all, err := svc.Inventory.ListInPools(ctx)
 	if err != nil {
@@ -51,7 +50,7 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 	if dryRun {
 		return names, nil
 	}
-	if isMember {
+	if svc.Members.Has(lost.ID) {
 		event.ApplianceRemoved(lost.Name, lost.ID.Short(), true, nil).Publish(svc.Log)
 		if err := svc.Members.Remove(true, lost.ID); err != nil {
 			return nil, err
@@ -71,6 +70,45 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 		}
 	}
 	return names, svc.Tasks.PassStandIns(ctx, lost.ID, successor)
+}
+
+// checkLost fails for a member that still runs.
+func (svc *Service) checkLost(ctx context.Context, lost state.Peer) error {
+	if !svc.Members.Has(lost.ID) {
+		return nil
+	}
+	if svc.Peers.Get(lost.ID).Unreachable {
+		return control.Usage("%s still answers other members. Shut it down before you replace it.", lost.Name).
+			Hint(shell.Command("btrmesh ping %s", lost.Name))
+	}
+	if svc.Peers.Get(lost.ID).Online {
+		if _, err := svc.Contact.Ping(ctx, lost); err == nil {
+			return control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
+		}
+	}
+	return nil
+}
+
+// AdmitSuccessors calls Replace for each member that has joined with the invite for a successor.
+func (svc *Service) AdmitSuccessors(ctx context.Context) error {
+	invites, err := state.Read(svc.Store, (*state.Tx).Invites)
+	if err != nil {
+		return fmt.Errorf("read invites: %w", err)
+	}
+	peer := func(id certs.ID) state.Peer { return state.Peer{ID: id, Name: svc.Peers.NameOf(id)} }
+	for _, invite := range invites {
+		if invite.Replaces.IsZero() || !svc.Members.Has(invite.UsedBy) {
+			continue
+		}
+		if _, err := svc.Replace(ctx, peer(invite.Replaces), peer(invite.UsedBy), false); err != nil {
+			return err
+		}
+		invite.Replaces = certs.ID{}
+		if err := svc.Store.Update(func(tx *state.Tx) error { return tx.PutInvite(invite) }); err != nil {
+			return fmt.Errorf("store invite %d: %w", invite.Number, err)
+		}
+	}
+	return nil
 }
 
 // IsRelayedFrom reports whether r is a relayed copy of a share of the given appliance, or passed to it.
@@ -112,6 +150,11 @@ func (svc *Service) reassign(ctx context.Context, r inventory.Replica, successor
 	})
 	if err != nil {
 		return err
+	}
+	if successor == svc.Me {
+		if err := svc.inheritSetup(pool, r); err != nil {
+			return err
+		}
 	}
 	if err := pool.Reassign(ctx, r.Replica, successor.String()); err != nil {
 		return err

@@ -114,7 +114,7 @@ func (p *revertPlan) positionAfter(step *revertStep, left model.Provenance) (mod
 		To: to.Origin, Share: to.Share, Sequence: to.Provenance.Sequence, Left: left.Sequence, BeforeAlarm: p.beforeAlarm,
 	}
 	switch {
-	case !step.isLive():
+	case !step.isLive() || p.isVacant:
 		return rollback, model.ForksOfRestore(to, step.declined)
 	case !p.kind.IsTakeover():
 		return rollback, left.Forks

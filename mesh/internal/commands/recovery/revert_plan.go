@@ -36,6 +36,7 @@ type revertPlan struct {
 	steps   []*revertStep // the share itself, then the others from the outside in
 	notices []Notice
 
+	isVacant    bool             // the share has no history of its own
 	beforeAlarm bool             // see model.Rollback
 	source      string           // see model.Reversion
 	replaces    *model.Reversion // the unfinished reversion of the same share, if any

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/replication/places"
 )
 
 // salvage creates one subvolume with the readable files of a snapshot that has no intact copy.
@@ -85,6 +86,10 @@ func (a *assembling) readFiles(ctx context.Context, copies []storedCopy, at stri
 			store := &browse.Local{Open: a.pool.OpenUUID, Acquire: a.Catalog.InUse.Acquire}
 			store.Add(browse.SnapshotOf(c.Snapshot), c.Local)
 			locations = append(locations, browse.Location{Appliance: a.Name(), Pool: a.pool.Name, Store: store})
+			continue
+		}
+		if visit, isVisited := c.shelf.holder.(*places.Visit); isVisited {
+			locations = append(locations, visit.Files(c.shelf.Copy))
 			continue
 		}
 		location, release := a.Files(ctx, c.shelf.Copy)

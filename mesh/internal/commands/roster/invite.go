@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/support/event"
@@ -36,11 +37,17 @@ func StateOf(invite state.Invite, now time.Time) InviteState {
 	return InviteOpen
 }
 
-// Invite creates an invite. Its code is not stored.
-func (svc *Service) Invite(life time.Duration, grant state.Grant) (invite state.Invite, code string, err error) {
+// Invite creates an invite. Its code is not stored. Unless replaces is zero, the joiner succeeds that appliance.
+func (svc *Service) Invite(life time.Duration, grant state.Grant, replaces certs.ID) (invite state.Invite, code string, err error) {
 	invite, secret, err := svc.Members.NewInvite(life, grant)
 	if err != nil {
 		return state.Invite{}, "", err
+	}
+	if !replaces.IsZero() {
+		invite.Replaces = replaces
+		if err := svc.Store.Update(func(tx *state.Tx) error { return tx.PutInvite(invite) }); err != nil {
+			return state.Invite{}, "", fmt.Errorf("store the invite: %w", err)
+		}
 	}
 	event.InviteOpened(invite.Number, invite.Expires).Publish(svc.Log)
 	return invite, secret.Code(), nil

@@ -35,15 +35,15 @@ func (svc *Service) Acknowledge(ctx context.Context, s Subject, snapshot string,
 	})
 }
 
-// AcknowledgeMassChanges ends all mass-change alarms of a subject.
-func (svc *Service) AcknowledgeMassChanges(ctx context.Context, s Subject, dry bool) (Change, error) {
+// AcknowledgeAll ends all alarms of one kind that a subject has.
+func (svc *Service) AcknowledgeAll(ctx context.Context, s Subject, kind model.AlarmKind, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		return svc.acknowledge(pool, s, list, dry, model.MassChange)
+		return svc.acknowledge(pool, s, list, dry, kind)
 	})
 }
 
 func (svc *Service) acknowledge(pool *pools.Pool, s Subject, list []catalog.Item, dry bool, kinds ...model.AlarmKind) (Change, error) {
-	if !dry {
+	if !dry && slices.Contains(kinds, model.MassChange) {
 		if err := svc.noteAcknowledged(pool, s, list); err != nil {
 			return Change{}, err
 		}

@@ -30,6 +30,7 @@ type mode uint8
 const (
 	compareOnly mode = iota
 	testRestore
+	testDownloaded // like testRestore, for a snapshot in a vault that the test has assembled already
 	// repairUnreadable leaves readable data alone: without a checksum, either side may be the wrong one.
 	repairUnreadable
 	repairContent // also replaces readable data that differs

@@ -1,6 +1,10 @@
 package verify
 
-import "slices"
+import (
+	"slices"
+
+	"btrmesh/mesh/internal/commands/recovery"
+)
 
 // Result is the outcome of a verification. Its counts include the nested replicas.
 type Result struct {
@@ -10,7 +14,7 @@ type Result struct {
 	ReadBytes  int64              // from the compared snapshots
 	Repair     Repair
 	Nested     []NestedResult
-	LeftEmpty  []string // in a test restore, the nested subvolumes that were never replicated
+	Restore    recovery.Outcome // of a test restore
 }
 
 // NestedResult is the outcome for the replica of a nested subvolume.

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/operation"
 )
@@ -44,17 +46,38 @@ func (svc *Service) startTree(ctx context.Context, r inventory.Replica, m mode, 
 	if err != nil {
 		return nil, err
 	}
-	if len(parts) == 0 {
+	if len(parts) == 0 && m != testRestore {
 		return svc.start(ctx, r, m)
 	}
 	job := jobFor(r, m)
 	job.Subject += treeSuffix
 	job.Options = scope
 	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, tree *operation.Operation) (*Result, error) {
+		if m == testRestore {
+			return svc.testTree(ctx, tree, r, scope)
+		}
 		return svc.eachReplica(ctx, r, scope, m, func(one inventory.Replica) (*Result, error) {
 			return svc.runWithin(ctx, tree, one, m)
 		})
 	})
+}
+
+// testTree assembles the share of a replica as a restore does, and then compares each subvolume with its source.
+func (svc *Service) testTree(ctx context.Context, tree *operation.Operation, r inventory.Replica, scope Scope) (*Result, error) {
+	var test recovery.ReplicaTest
+	var assemblyErr error
+	if !scope.NoNested { // first, because retention may delete these snapshots during the comparisons
+		test, assemblyErr = svc.Recovery.TestReplica(ctx, r, scope.AllowMissing, tree)
+	}
+	result, err := svc.eachReplica(ctx, r, scope, testRestore, func(one inventory.Replica) (*Result, error) {
+		if one.Pool.IsVault() && test.IsAssembled {
+			return svc.runWithin(ctx, tree, one, testDownloaded)
+		}
+		return svc.runWithin(ctx, tree, one, testRestore)
+	})
+	total := *cmp.Or(result, &Result{}) // the step shares its result with its followers
+	total.Restore = test.Outcome
+	return &total, cmp.Or(err, assemblyErr)
 }
 
 // partsIn returns the parts that the work of m covers. Only a restore needs those that have no replica.
@@ -97,10 +120,6 @@ func (svc *Service) eachReplica(
 	if err != nil {
 		return nil, err
 	}
-	var assemblyErr error
-	if m == testRestore && len(parts) > 0 && !r.Pool.IsVault() { // first, because retention may delete these snapshots during the comparisons
-		assemblyErr = svc.tryAssembly(ctx, r, parts, scope)
-	}
 	outer, err := do(r)
 	if len(parts) == 0 || endsTree(err) {
 		return outer, err
@@ -112,16 +131,13 @@ func (svc *Service) eachReplica(
 	} else {
 		total = *outer
 	}
-	if assemblyErr != nil {
-		failures = append(failures, control.AsError(assemblyErr))
-	}
+
 	var missing []string
 	for _, p := range parts {
 		if ctx.Err() != nil {
 			return nil, svc.explain(r, context.Cause(ctx))
 		}
 		if p.NeverHadCopy(svc.Inventory.Current().IsReplicated) {
-			total.LeftEmpty = append(total.LeftEmpty, p.Path)
 			continue
 		}
 		inner, found, err := svc.reread(ctx, p)

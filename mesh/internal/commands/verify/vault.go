@@ -55,7 +55,7 @@ func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *o
 		return result, svc.explain(r, err)
 	}
 	all := differencesOf(found)
-	if err := errors.Join(svc.markInVault(v, r, found), svc.record(r, all, m == testRestore)); err != nil {
+	if err := errors.Join(svc.markInVault(v, r, found), svc.record(r, all, m == testRestore || m == testDownloaded)); err != nil {
 		return result, err
 	}
 	if len(all) > 0 {

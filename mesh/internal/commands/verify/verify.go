@@ -19,6 +19,7 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -57,6 +58,7 @@ type Deps struct {
 	Operations *operation.Set
 	Gate       *target.Gate
 	Vaults     *vaultpool.Set
+	Recovery   *recovery.Service
 }
 
 // Service verifies the replicas of an appliance. It is safe for concurrent use.
@@ -100,7 +102,7 @@ func jobFor(r inventory.Replica, m mode) operation.Job {
 	case repairContent:
 		j.Kind = "repair"
 		j.Description = "the repair of " + r.Address
-	case testRestore:
+	case testRestore, testDownloaded:
 		j.Description = "the test restore of " + r.Address
 	}
 	return j

@@ -305,6 +305,17 @@ func (svc *Service) saveIfChanged(id certs.ID, previous, report Report) {
 	}
 }
 
+// Inherit stores the tasks and policies of a lost appliance, which were found on its disk, as its last report.
+func (svc *Service) Inherit(lost certs.ID, tasks []Task, policies []state.Policy) error {
+	svc.mu.Lock()
+	report := svc.reports[lost]
+	report.Tasks = tasks
+	report.Policies = policies
+	svc.reports[lost] = report
+	svc.mu.Unlock()
+	return svc.save(lost)
+}
+
 // Load reads the stored reports. One that cannot be read is treated as unknown.
 func (svc *Service) Load() {
 	stored, err := state.Read(svc.Store, (*state.Tx).Reports)

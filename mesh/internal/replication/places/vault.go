@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"syscall"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/sendstream"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
@@ -81,13 +83,19 @@ func (svc *Service) download(
 
 // specFor describes the temporary replica that receives a snapshot. Its source is no appliance, so it counts as no copy.
 func specFor(v *vaultpool.Vault, wanted receive.Received, order Order) receive.Spec {
-	spec := receive.Spec{Subject: wanted.Subject}
+	spec := temporarySpec(wanted, order)
 	spec.Source = "vault-" + v.View().UUID.String()
 	if v.IsVisited() {
 		spec.Source = inventory.VisitSource + v.View().UUID.String()
 		spec.NoCheckpoints = true
 	}
 	spec.SourceName = "vault"
+	return spec
+}
+
+// temporarySpec describes the receipt of a whole snapshot, apart from its source.
+func temporarySpec(wanted receive.Received, order Order) receive.Spec {
+	spec := receive.Spec{Subject: wanted.Subject}
 	spec.Parent = btrfs.UUID{}
 	spec.Guarded = false
 	if order.Progress != nil {
@@ -143,6 +151,9 @@ func explainDownload(v *vaultpool.Vault, order Order, err error) error {
 	switch {
 	case errors.Is(err, vaultpool.ErrNoSnapshot):
 		return errors.Join(failed, ErrNoSnapshot)
+	case errors.Is(err, sendstream.ErrTooMuch), errors.Is(err, syscall.ENOSPC):
+		return control.Errorf(control.CodeRunFailed, "pool %s has no room for snapshot %s of %s.",
+			order.Into.Name, order.Name, order.Replica.ShareName()).Hint("btrmesh space")
 	case vaultpool.IsDamage(err):
 		return errors.Join(failed, ErrUnreadable)
 	case errors.As(err, new(*control.Error)), errors.Is(err, context.Canceled):

@@ -11,9 +11,10 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/pools"
 )
 
-// Visit is a Holder for a vault that this appliance only reads. It lists what a takeover would have found at the start of
+// Visit is a Holder for a vault or disk that this appliance only reads. It lists what a takeover would have found at the start of
 // the visit. OfCopy and the inventory do not know its copies. Fetch keeps no checkpoint, and the next start deletes anything that a
 // kill has left in a claimed pool.
 type Visit struct {
@@ -22,7 +23,9 @@ type Visit struct {
 	Setup vaultpool.Setup // the tasks and policies that a takeover would inherit
 
 	svc      *Service
-	vault    *vaultpool.Visit
+	pool     *pools.Pool
+	vault    *vaultpool.Visit // nil for a disk
+	gaps     []model.Gap
 	replicas []inventory.Replica
 }
 
@@ -44,12 +47,15 @@ func (svc *Service) Visit(ctx context.Context, req vaultpool.Request) (_ *Visit,
 		end()
 		return nil, nil, fmt.Errorf("list the replicas in %s: %w", req.Location, err)
 	}
-	return &Visit{Name: v.Name(), Owner: v.Owner, Setup: v.WithInherited(vaultpool.Setup{}), svc: svc, vault: v, replicas: replicas}, end, nil
+	return &Visit{
+		Name: v.Name(), Owner: v.Owner, Setup: v.WithInherited(vaultpool.Setup{}),
+		svc: svc, pool: v.Pool(), vault: v, gaps: v.InheritedGaps(), replicas: replicas,
+	}, end, nil
 }
 
 // Replicas implements Holder.
 func (v *Visit) Replicas(context.Context) model.Listing[Replica] {
-	listing := model.Listing[Replica]{Gaps: v.vault.InheritedGaps()}
+	listing := model.Listing[Replica]{Gaps: v.gaps}
 	for _, r := range v.replicas {
 		described := v.svc.describe(r, inventory.Report{Tasks: v.Setup.Tasks, Policies: v.Setup.Policies})
 		described.Copy.Archived = described.Copy.Inherited && described.Task.IsGivenUp()
@@ -71,7 +77,7 @@ func (v *Visit) Stored(c inventory.Copy) (inventory.Replica, bool) {
 func (v *Visit) Snapshots(_ context.Context, r Replica) model.Listing[Snapshot] {
 	stored, found := v.Stored(r.Copy)
 	if !found {
-		gap := model.Gap{Appliance: v.svc.Name(), Pool: v.vault.PoolName(), Reason: browse.ErrNoReplica.Error()}
+		gap := model.Gap{Appliance: v.svc.Name(), Pool: v.pool.Name, Reason: browse.ErrNoReplica.Error()}
 		return model.Listing[Snapshot]{Gaps: []model.Gap{gap}}
 	}
 	return model.Listing[Snapshot]{Items: SnapshotsOf(stored)}
@@ -80,12 +86,15 @@ func (v *Visit) Snapshots(_ context.Context, r Replica) model.Listing[Snapshot] 
 // Size implements Holder.
 func (v *Visit) Size(ctx context.Context, r Replica, origin btrfs.UUID) (int64, error) {
 	stored, _ := v.Stored(r.Copy) // an unknown replica lacks the snapshot
-	return sizeIn(ctx, v.vault.Pool(), stored, origin)
+	return sizeIn(ctx, v.pool, stored, origin)
 }
 
 // Fetch implements Holder.
 func (v *Visit) Fetch(ctx context.Context, order Order, use func(receive.Received) error) error {
 	stored, _ := v.Stored(order.Replica.Copy) // an unknown replica lacks the snapshot
+	if v.vault == nil {
+		return copyFromDisk(ctx, v.pool, stored, order, use)
+	}
 	return v.svc.download(ctx, v.vault.Vault, stored, order, use)
 }
 
@@ -95,5 +104,12 @@ func (v *Visit) Files(c inventory.Copy) browse.Location {
 	if !found {
 		return browse.Location{Appliance: v.svc.Name(), Pool: c.PoolName, Err: browse.ErrNoReplica}
 	}
-	return browse.Location{Appliance: v.svc.Name(), Pool: c.PoolName, Store: v.vault.Files(stored.History())}
+	if v.vault != nil {
+		return browse.Location{Appliance: v.svc.Name(), Pool: c.PoolName, Store: v.vault.Files(stored.History())}
+	}
+	store := &browse.Local{Open: v.pool.OpenUUID, Acquire: v.svc.Catalog.InUse.Acquire}
+	for _, s := range stored.History() {
+		store.Add(browse.SnapshotOf(s), s.Local)
+	}
+	return browse.Location{Appliance: v.svc.Name(), Pool: c.PoolName, Store: store}
 }

@@ -74,9 +74,18 @@ func (svc *Service) runningTasks(v *vaultpool.Vault) ([]state.Task, error) {
 	return seq.Filter(all, func(t state.Task) bool { return svc.writesTo(t, v) && lifecycle.PhaseOf(t).Runs() }), nil
 }
 
-// setupFor returns what a recovery from a vault needs to know. It omits all that changes with a run, so that the
-// manifest is rewritten only after a change of settings.
+// setupFor returns the setup for the manifest of a vault.
 func (svc *Service) setupFor(v *vaultpool.Vault) (vaultpool.Setup, error) {
+	own, err := svc.Setup(v.PoolName())
+	if err != nil {
+		return vaultpool.Setup{}, err
+	}
+	return v.WithInherited(own), nil
+}
+
+// Setup returns what a recovery from a vault or a local pool needs to know. It omits all that changes with a run, so
+// that it is rewritten only after a change of settings.
+func (svc *Service) Setup(pool string) (vaultpool.Setup, error) {
 	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
 		return vaultpool.Setup{}, err
@@ -87,7 +96,7 @@ func (svc *Service) setupFor(v *vaultpool.Vault) (vaultpool.Setup, error) {
 	}
 	own := vaultpool.Setup{Policies: policies}
 	for _, t := range table.Tasks {
-		isIrrelevant := t.Phase == task.Archived && !svc.writesTo(t, v)
+		isIrrelevant := t.Phase == task.Archived && (t.Target != svc.Me || t.TargetPool != pool)
 		if t.Recovering || isIrrelevant || !lifecycle.KindOf(t).OfShare() {
 			continue
 		}
@@ -98,7 +107,7 @@ func (svc *Service) setupFor(v *vaultpool.Vault) (vaultpool.Setup, error) {
 		entry.Failing = false
 		own.Tasks = append(own.Tasks, entry)
 	}
-	return v.WithInherited(own), nil
+	return own, nil
 }
 
 // InheritedPolicies returns the policies that came with a vault and that no recovery has restored yet.

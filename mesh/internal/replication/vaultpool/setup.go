@@ -47,6 +47,11 @@ func (s Setup) movedTo(from, to place) Setup {
 	return moved
 }
 
+// Inherited returns s for the successor of its appliance, which knows the pool oldPool as newPool.
+func (s Setup) Inherited(lost, successor certs.ID, oldPool, newPool string) Setup {
+	return s.movedTo(place{lost, oldPool}, place{successor, newPool})
+}
+
 // WithInherited completes the setup of this appliance with what it has inherited with the vault and has not recovered yet.
 func (v *Vault) WithInherited(own Setup) Setup {
 	inherited := v.State().Inherited

@@ -25,7 +25,7 @@ func (svc *Service) Notices(conditions []control.Condition) ([]control.Notice, e
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	notices := []control.Notice{}
 	for _, c := range conditions {
-		if c.Level == control.Note {
+		if c.Level == control.Note || c.Code == codeFormerPlace {
 			notices = append(notices, control.Notice{Condition: c, Dismissed: isDismissed(me, c)})
 		}
 	}

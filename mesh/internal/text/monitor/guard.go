@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -66,7 +67,10 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 			places = append(places, svc.sourceAlarms(t))
 		}
 	}
-	return append(list, svc.incidentConditions(places)...)
+	for i := range places {
+		places[i].others = places
+	}
+	return append(list, svc.incidentConditions(slices.Clone(places))...)
 }
 
 // incidentConditions returns the conditions of the alarms in all places. A mass change that several places have seen gets
@@ -119,8 +123,9 @@ type alarmPlace struct {
 	name, place     string
 	source          certs.ID
 	share           string
-	pool            string // of the share
-	holder, replica string // replica is empty for a local share
+	pool            string       // of the share
+	holder, replica string       // replica is empty for a local share
+	others          []alarmPlace // all that have alarms
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
 	// These are empty if one of the appliances may run an earlier release.
@@ -153,6 +158,10 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		if a.Kind == model.MassChange && at.acknowledgeAll != "" {
 			c.Scope.CommonHints = []string{at.rollBackAll, at.acknowledgeAll}
 		}
+		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
+			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
+			c.Scope.CommonHints = []string{at.outermostWith(a).restore(a.Snapshot), acknowledgeAll + "  # once you have restored it"}
+		}
 		if a.Reversed && at.acknowledgeAll != "" {
 			c.Scope.CommonHints = []string{at.acknowledgeAll}
 			c.Scope.Summary = "a mass change on " + c.Scope.Cause.Subject + " was rolled back, and awaits your acknowledgement"
@@ -160,6 +169,18 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		list = append(list, c)
 	}
 	return list
+}
+
+// outermostWith returns the share whose restore includes the snapshot of an alarm, and which has that alarm too.
+func (at alarmPlace) outermostWith(a model.Alarm) alarmPlace {
+	outermost := at
+	for _, other := range at.others {
+		hasAlarm := slices.ContainsFunc(other.alarms, func(b model.Alarm) bool { return b.Kind == a.Kind && b.Snapshot == a.Snapshot })
+		if hasAlarm && other.source == at.source && other.pool == at.pool && nesting.Contains(other.share, outermost.share) {
+			outermost = other
+		}
+	}
+	return outermost
 }
 
 func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {

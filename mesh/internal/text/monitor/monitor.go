@@ -4,6 +4,7 @@ package monitor
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -101,6 +102,8 @@ type Result struct {
 	Shares     []health.Protection
 	Disks      []health.Disk
 	Conditions []control.Condition // worst first
+
+	RecoveryTests []control.LastRecoveryTest
 }
 
 // Poll is the background check. It asks only the members whose reports may have changed.
@@ -168,6 +171,12 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
 	list = slices.Concat(list, svc.overdueDisks(r.Disks, svc.Now()), svc.allDisksAway(inv, r.Shares), svc.unsentParts(inv, r.Shares))
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		return r, fmt.Errorf("read appliance: %w", err)
+	}
+	r.RecoveryTests = svc.recoveryTests(me, inv)
+	list = slices.Concat(list, svc.formerPlaces(me, inv), failedRecoveryTests(r.RecoveryTests))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())

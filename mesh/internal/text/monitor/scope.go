@@ -190,6 +190,9 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	if svc.View.AwaitsRecovery(p) {
 		scope.Summary = "shares have not been recovered from their vault"
 	}
+	if svc.View.IsLostWithDisk(p) {
+		scope.CommonHints = []string{"sudo btrmesh recover"}
+	}
 	lacksParts := p.Status == health.Incomplete && len(p.Omits) == 0
 	if !lacksParts && !slices.Contains(symptoms, p.Status) {
 		scope.Incident = true

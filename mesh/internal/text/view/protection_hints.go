@@ -39,7 +39,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case svc.AwaitsRecovery(p):
 		return on(best.ID.Holder, "sudo btrmesh recover")
 	case p.Status == health.Orphaned:
-		return svc.orphanHints(source, best.ID.Holder)
+		return svc.orphanHints(source, best.Copy)
 	case p.Status == health.MassChange, p.Status == health.NewerWork:
 		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
 			return on(p.Copies[i].ID.Holder, "btrmesh status")
@@ -68,6 +68,9 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case health.Undecided:
 		return on(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:
+		if svc.IsLostWithDisk(p) {
+			return append(svc.undoHints(p.Tasks...), "sudo btrmesh recover", svc.restoreHint(p))
+		}
 		return append(svc.undoHints(p.Tasks...), svc.restoreHint(p))
 	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
@@ -78,6 +81,13 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	default:
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
 	}
+}
+
+// IsLostWithDisk reports whether a local share is gone together with its snapshots, and has a copy.
+func (svc *Service) IsLostWithDisk(p health.Protection) bool {
+	hasSnapshots := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
+	isExpected := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Phase == task.Active })
+	return p.Status == health.Deleted && p.Share.Appliance == svc.Me && isExpected && !hasSnapshots && len(p.Copies) > 0
 }
 
 // divergedHints returns the commands for a share that has changed since the target of t took it over.
@@ -127,11 +137,15 @@ func (svc *Service) undoHints(tasks ...inventory.Task) []string {
 
 // orphanHints returns the ways to bring back the shares of a lost appliance. They name no share, so that the
 // warnings of all its shares have the same hints.
-func (svc *Service) orphanHints(source, holder certs.ID) []string {
+func (svc *Service) orphanHints(source certs.ID, best inventory.Copy) []string {
+	holder := best.ID.Holder
 	name := svc.Peers.NameOf(source)
 	failover := svc.On(holder, shell.Command("sudo btrmesh failover --all --from %s  # to use the shares there instead", name))
 	if svc.Members.Has(source) { // it is the successor
 		return []string{svc.On(source, "sudo btrmesh recover"), failover}
+	}
+	if isStranger := name == source.Short(); isStranger && holder == svc.Me {
+		return []string{shell.Command("sudo btrmesh recover --from %s", svc.Inventory.Pools.Of(best.ID.Pool, best.PoolName).Path), failover}
 	}
 	replace := shell.Command("sudo btrmesh appliance replace %s", name)
 	if successor, hasJoined := svc.namesakeOf(source); hasJoined {

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"regexp"
+
+	"btrmesh/certs"
+	"btrmesh/internal/browse"
+	"btrmesh/mesh/control"
+)
+
+// openSource prepares the place that --from names, and completes scope. It reports false if a dry run ends with that.
+func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error) {
+	if err := s.rejectEmpty(flagFrom); err != nil {
+		return false, err
+	}
+	from, err := locationOf(s.text(flagFrom))
+	if err != nil {
+		return false, err
+	}
+	purpose, isCode := certs.PurposeOf(from)
+	isInvite := isCode && purpose == certs.ForMesh
+	isPlace := s.has(flagTest) && !isCode && !vaultLocation.MatchString(from)
+	isVault := !isInvite && !isPlace && !browse.IsBackupDisk(from)
+	switch {
+	case isVault && s.has(flagTest):
+		req, err := s.vaultToRecover(from)
+		scope.Vault = &req
+		return true, err
+	case isVault:
+		return s.openVault(from, scope)
+	case s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagAsOf):
+		return false, control.Usage("--key-file, --credentials and --as-of need the location of a vault in --from.")
+	case isInvite:
+		return true, s.joinAsSuccessor(from)
+	case isPlace:
+		scope.Place = from
+	default:
+		scope.Disk = from
+	}
+	return true, nil
+}
+
+// vaultLocation tells a location from the name of a place.
+var vaultLocation = regexp.MustCompile(`^(/|(s3|rest|friend):)|://`)
+
+// joinAsSuccessor pairs with the appliance that has printed a code, unless an earlier command has done so.
+func (s *session) joinAsSuccessor(code string) error {
+	if s.dry.DryRun || s.has(flagTest) {
+		return control.Usage("the copies behind a code can be seen only after pairing.").Hint("sudo btrmesh pair join CODE --at HOST")
+	}
+	if err := checkRequired(s.line, flagAt); err != nil {
+		return err
+	}
+	invite, err := certs.ParseInviteFor(certs.ForMesh, code)
+	if err != nil {
+		return control.Usage("%v.", err)
+	}
+	members, err := call(s, control.RouteAppliances, control.AppliancesRequest{})
+	if err != nil {
+		return err
+	}
+	for _, member := range members.Value {
+		if id, err := certs.ParseID(member.ID); err == nil && !member.Self && invite.Matches(id) {
+			return nil
+		}
+	}
+	joined, err := call(s, control.RouteJoin, control.JoinMesh{Code: code, Address: s.text(flagAt)})
+	if err != nil {
+		return err
+	}
+	return s.note("✓ Paired with " + joined.Value.Inviter + ".")
+}
+
+// vaultToRecover returns the dry run of taking over a vault, with its secrets.
+func (s *session) vaultToRecover(location string) (req control.AddVault, err error) {
+	req = control.AddVault{Location: location, MustExist: true, TakeOver: true, At: s.text(flagAt), AsOf: s.text(flagAsOf)}
+	req.DryRun = true
+	req.SkipDamaged = req.AsOf != "" && s.has(flagSkipDamaged)
+	if req.Credentials, err = s.credentials(); err != nil {
+		return control.AddVault{}, err
+	}
+	req.Key, err = s.recoveryKey()
+	return req, err
+}
+
+// openVault takes over a vault. A dry run only puts it into scope.
+func (s *session) openVault(location string, scope *control.RecoveryScope) (goOn bool, err error) {
+	req, err := s.vaultToRecover(location)
+	if err != nil {
+		return false, err
+	}
+	a, err := call(s, control.RouteVaultAdd, req)
+	if err != nil {
+		return false, err
+	}
+	found := a.Value
+	if found.Known && found.PreviousOwner == "" && req.AsOf == "" && s.dry.DryRun {
+		return true, nil
+	}
+	facts := factLines(s.VaultContents(found))
+	switch {
+	case s.dry.DryRun && s.json:
+		return false, s.raw(a.Raw)
+	case s.dry.DryRun:
+		scope.Vault = &req
+		return true, s.block(append([]string{"Would " + found.Plan.Would + ", and recover from it (nothing changed):"}, facts...)...)
+	case s.interactive() && !s.has(flagYes) && (found.PreviousOwner != "" || req.AsOf != ""):
+		if err := s.confirm("vault", found.Vault.Name, append([]string{"This will " + found.Plan.Would + "."}, facts...)...); err != nil {
+			return false, err
+		}
+	}
+	req.DryRun = false
+	if a, err = call(s, control.RouteVaultAdd, req); err != nil {
+		return false, err
+	}
+	return true, s.note(s.addedVaultLines(a.Value)...)
+}

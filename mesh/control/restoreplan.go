@@ -1,0 +1,47 @@
+package control
+
+import "time"
+
+// RestorePlan describes a restore of whole shares. Every such command has one, in its dry run and in its result.
+type RestorePlan struct {
+	Parts []RestorePart  `json:"parts"` // each share before its nested subvolumes
+	Space []RestoreSpace `json:"space,omitempty"`
+	Gaps  []Silence      `json:"gaps,omitempty"` // places that have copies and were not searched
+}
+
+// PartAction says what a restore does with a subvolume.
+type PartAction string
+
+// The actions of a RestorePart.
+const (
+	PartCreate  PartAction = "create"
+	PartInPlace PartAction = "in_place"
+	PartKeep    PartAction = "keep"    // the live subvolume stays as it is
+	PartEmpty   PartAction = "empty"   // it was excluded
+	PartMissing PartAction = "missing" // no copy was found
+)
+
+// RestorePart is a share, or a subvolume inside it. The warnings of the command explain its three flags.
+type RestorePart struct {
+	Share     string     `json:"share"`
+	Pool      string     `json:"pool"`
+	Action    PartAction `json:"action"`
+	Snapshot  string     `json:"snapshot,omitempty"`
+	TakenAt   time.Time  `json:"taken_at,omitzero"`
+	From      string     `json:"from,omitempty"`       // APPLIANCE:POOL
+	SizeBytes int64      `json:"size_bytes,omitempty"` // of its files; estimated or absent if they take long to count
+
+	Alarm     bool `json:"alarm,omitempty"`      // the snapshot follows a mass change
+	Damage    bool `json:"damage,omitempty"`     // it or a newer one is damaged
+	NewerWork bool `json:"newer_work,omitempty"` // another snapshot has, or may have, work that it lacks
+}
+
+// RestoreSpace compares the data that a restore brings into a pool with its free space.
+type RestoreSpace struct {
+	Pool      string `json:"pool"`
+	NeedBytes int64  `json:"need_bytes"`
+	FreeBytes int64  `json:"free_bytes"`
+}
+
+// Fits reports whether the pool has room.
+func (s RestoreSpace) Fits() bool { return s.NeedBytes <= s.FreeBytes }

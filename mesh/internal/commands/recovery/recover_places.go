@@ -1,0 +1,105 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// addNotices says which tasks and places of s do not return with it.
+func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
+	best := s.shelves[0]
+	for _, t := range s.tasks {
+		if t.Recovering && !t.enable {
+			s.notices = append(s.notices, Notice{Kind: StaysDisabled, Task: t.Name})
+		}
+	}
+	switch {
+	case len(s.tasks) == 0:
+		s.notices = append(s.notices, Notice{Kind: NoTask, Share: s.name})
+	case best.Guessed:
+		s.notices = append(s.notices, Notice{Kind: SettingsGuessed, Share: s.name})
+	}
+	for _, t := range best.Siblings {
+		if vault, isVault := model.VaultOf(t.TargetPool); isVault {
+			isVisited := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.PoolName == t.TargetPool })
+			if !isVisited && !slices.ContainsFunc(svc.Pools.Places(), func(v pools.View) bool { return v.Name == t.TargetPool }) {
+				p.note(Notice{Kind: OtherVault, Pool: vault})
+			}
+			continue
+		}
+		isListed := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == t.Target })
+		if svc.Members.Has(t.Target) && !isListed && t.Target != svc.Me {
+			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(t.Target), Lost: t.Share.Appliance.Short(), Successor: svc.Name()})
+		}
+	}
+	for _, c := range svc.Inventory.Current().CopiesOf(best.Copy.Share) {
+		isListed := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == c.ID.Holder })
+		lost := cmp.Or(best.Origin, best.Sender)
+		if !isListed && !lost.IsZero() && lost != svc.Me {
+			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(c.ID.Holder), Lost: lost.Short(), Successor: svc.Name()})
+		}
+	}
+}
+
+// rememberPlaces stores the other places to which a lost appliance sent some shares. Status warns until each is back.
+func (svc *Service) rememberPlaces(tx *state.Tx, recovered []*lostShare) error {
+	var senders []inventory.Task
+	for _, s := range recovered {
+		for _, at := range s.shelves {
+			senders = append(senders, at.Siblings...)
+		}
+	}
+	return tx.ChangeAppliance(func(me *state.Appliance) {
+		for _, t := range senders {
+			place := state.FormerPlace{Holder: t.Target, Pool: t.TargetPool, Lost: t.Share.Appliance, Task: t.Name}
+			if place.Holder == place.Lost {
+				place.Holder = svc.Me
+			}
+			isKnown := slices.ContainsFunc(me.FormerPlaces, func(p state.FormerPlace) bool { return p.Holder == place.Holder && p.Pool == place.Pool })
+			if t.Kind == lifecycle.Replicate && place.Lost != svc.Me && !isKnown {
+				me.FormerPlaces = append(me.FormerPlaces, place)
+			}
+		}
+	})
+}
+
+// visit adds the replicas of the vault or disk that the options name, if any, without taking it over.
+func (svc *Service) visit(ctx context.Context, p *recoveryPlan) (err error) {
+	var visit *places.Visit
+	switch {
+	case p.options.Vault != nil:
+		if visit, p.endVisit, err = svc.Holders.Visit(ctx, *p.options.Vault); err != nil {
+			return err
+		}
+		p.inherited = append(p.inherited, visit.Setup.Policies...)
+	case p.options.Disk != "":
+		d, err := svc.openDisk(ctx, p.options.Disk)
+		if err != nil {
+			return err
+		}
+		p.endVisit = func() { _ = d.Close() } // it was only read
+		visit = svc.Holders.VisitDisk(d.Pool, d.replicas)
+		if !d.canBeTakenOver() {
+			p.note(Notice{Kind: DiskOnlyRead, Pool: d.Name, Names: []string{d.Path}})
+		}
+	default:
+		return nil
+	}
+	f := p.finder
+	listing := visit.Replicas(ctx)
+	for _, r := range listing.Items {
+		f.gaps[svc.Me] = slices.DeleteFunc(f.gaps[svc.Me], func(gap model.Gap) bool { return gap.Pool == r.Copy.PoolName })
+		f.shelves = slices.DeleteFunc(f.shelves, func(s *shelf) bool { return s.Copy.ID == r.Copy.ID })
+		f.add(r, visit)
+	}
+	f.gaps[svc.Me] = append(f.gaps[svc.Me], listing.Gaps...)
+	return nil
+}

@@ -1,0 +1,136 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"syscall"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/pools"
+)
+
+// A new system may have an empty share under the name of a lost one, such as a mounted home. That subvolume is
+// vacant: it stays, and gets the lost share's state as in a rollback.
+
+// awaitsContent reports whether the subvolume with the name of s is vacant, or half filled by an interrupted recovery.
+func (svc *Service) awaitsContent(ctx context.Context, pool *pools.Pool, s *lostShare, named btrfs.Share) (bool, error) {
+	if s.present.IsZero() {
+		return isEmpty(ctx, pool, named)
+	}
+	reversions, err := svc.Catalog.In(pool).Reversions()
+	if err != nil {
+		return false, err
+	}
+	isBound := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering && t.ShareUUID == named.UUID })
+	isOriginal := slices.ContainsFunc(s.history, func(snap model.Snapshot) bool { return snap.Share == named.UUID })
+	if !isBound || isOriginal {
+		return false, nil
+	}
+	if _, isPending := reversions.Pending(named.UUID); isPending {
+		return true, nil
+	}
+	_, isFilled := reversions.Last(named.UUID)
+	_, isRestored, err := svc.Catalog.In(pool).Restoration(named)
+	if err != nil || isFilled || isRestored {
+		return false, err
+	}
+	return isEmpty(ctx, pool, named)
+}
+
+// isEmpty reports whether a writable share has nothing but directories.
+func isEmpty(ctx context.Context, pool *pools.Pool, share btrfs.Share) (bool, error) {
+	root, err := pool.OpenUUID(share.UUID)
+	if err != nil {
+		return false, fmt.Errorf("open %s: %w", share.Name, err)
+	}
+	defer root.Close() //nolint:errcheck // opened for reading
+	hasFile, err := containsFile(ctx, root)
+	if err != nil {
+		return false, fmt.Errorf("read %s: %w", share.Name, err)
+	}
+	return !hasFile && !share.ReadOnly, nil
+}
+
+func containsFile(ctx context.Context, dir *os.File) (bool, error) {
+	entries, err := dir.ReadDir(0)
+	if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+		return false, err
+	}
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			return true, nil
+		}
+		inner, err := btrfs.OpenBeneath(dir, entry.Name(), os.O_RDONLY|syscall.O_DIRECTORY)
+		if err != nil {
+			return false, err
+		}
+		found, err := containsFile(ctx, inner)
+		if err := errors.Join(err, inner.Close()); err != nil || found {
+			return found, err
+		}
+	}
+	return false, nil
+}
+
+// fill carries out an order in the vacant share with its name, whose tasks must be stored.
+func (o *order) fill(ctx context.Context) (built, error) {
+	done, err := o.takeTurn(ctx, o.progress, false)
+	if err != nil {
+		return built{}, err
+	}
+	defer done()
+	o.Accept.Damage = false // salvaged files cannot be restored in place
+	chosen, err := o.plan(ctx)
+	if err != nil {
+		return built{}, err
+	}
+	p, err := o.planFilling(ctx, chosen)
+	if err != nil {
+		return built{}, err
+	}
+	s := &staging{Service: o.Service, progress: o.progress}
+	defer s.close()
+	if err := s.stage(ctx, p); err != nil {
+		return built{}, err
+	}
+	begun, err := o.begin(ctx, p)
+	if err != nil {
+		return built{}, err
+	}
+	if err := o.finish(ctx, &begun, o.progress); err != nil {
+		return built{}, err
+	}
+	result := built{planned: planned{choice: chosen.choice, plan: p.inPlace(), notices: append(p.notices, begun.notices()...)}}
+	if files := p.describe().Files; files.Replaced+files.Removed > 0 { // they were saved during the transfer
+		result.notices = append(result.notices, Notice{Kind: WritesPinned, Names: []string{begun.saved[0].Name}})
+	}
+	for _, step := range seq.Filter(p.steps, (*revertStep).changes) {
+		live, err := o.pool.Share(ctx, path.Join(o.As, step.path))
+		if err != nil {
+			return built{}, fmt.Errorf("find the recovered share: %w", err)
+		}
+		result.placed = append(result.placed, placed{path: step.path, snapshot: step.snapshot, madeFrom: step.to, uuid: live.UUID})
+	}
+	return result, nil
+}
+
+func (o *order) planFilling(ctx context.Context, chosen planned) (*revertPlan, error) {
+	shares, err := o.boundShares(ctx, o.pool)
+	if err != nil {
+		return nil, err
+	}
+	live, exists := shares[o.As]
+	if !exists {
+		return nil, fail.ShareGone(o.As, o.Name())
+	}
+	p := &revertPlan{fetcher: o.fetcher, kind: model.RolledBack, isVacant: true}
+	return p, o.planRevert(ctx, p, shares, live, chosen)
+}

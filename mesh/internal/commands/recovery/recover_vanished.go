@@ -1,0 +1,122 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// planVanished adds the shares whose tasks have survived them, as after the death of a data disk.
+func (svc *Service) planVanished(ctx context.Context, p *recoveryPlan, table shares.Table) error {
+	for _, v := range svc.Pools.List() {
+		tasks := seq.Filter(table.Tasks, func(t state.Task) bool { return t.Pool == v.UUID && lifecycle.KindOf(t).OfShare() })
+		if _, isReplaced := svc.replacementOf(v); len(tasks) == 0 || (!v.IsOpen() && !isReplaced) { // it is one of the gaps
+			continue
+		}
+		slices.SortStableFunc(tasks, func(a, b state.Task) int {
+			return cmp.Or(cmp.Compare(a.Share, b.Share), seq.TrueFirst(a.Enabled, b.Enabled),
+				seq.TrueFirst(a.Phase != task.Archived, b.Phase != task.Archived), seq.TrueFirst(!a.LocalOnly, !b.LocalOnly))
+		})
+		tasks = slices.CompactFunc(tasks, func(a, b state.Task) bool { return a.Share == b.Share })
+		if err := svc.planVanishedIn(ctx, p, v, table, tasks); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// planVanishedIn is planVanished for one pool. tasks has one for each share, outer ones first.
+func (svc *Service) planVanishedIn(ctx context.Context, p *recoveryPlan, v pools.View, table shares.Table, tasks []state.Task) error {
+	pool, leave, err := svc.lookAt(ctx, v)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	for _, t := range tasks {
+		isPlanned := slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.name == t.Share && s.pool.Name == v.Name })
+		if isPlanned || t.Recovering {
+			continue
+		}
+		s, err := svc.findVanished(ctx, pool, t)
+		if err != nil {
+			return fmt.Errorf("find the share of %s: %w", t.Name, err)
+		}
+		if !s.present.IsZero() {
+			continue
+		}
+		if p.ofTasks[t.Pool] == nil {
+			if p.ofTasks[t.Pool], err = svc.findCopiesOf(ctx, pool, tasks...); err != nil {
+				return err
+			}
+		}
+		s.pool = v
+		s.outer = p.restorerOf(s)
+		if s.outer == nil && !svc.isWantedBack(p, t, table.Of(t)) {
+			continue
+		}
+		if s.problem == nil {
+			s.problem = svc.chooseFor(ctx, p, s)
+		}
+		p.shares = append(p.shares, s)
+	}
+	return nil
+}
+
+// findVanished looks for the share of a task, and for whatever has its name instead.
+func (svc *Service) findVanished(ctx context.Context, pool *pools.Pool, t state.Task) (*lostShare, error) {
+	s := &lostShare{task: &t, name: t.Share}
+	found, err := svc.Catalog.In(pool).Find(ctx, t)
+	switch {
+	case shares.IsGone(err):
+		return s, nil
+	case err != nil:
+		return nil, err
+	case found.Relation.Continues():
+		s.present = found.Subvolume.UUID
+		return s, nil
+	}
+	s.vacant, err = isEmpty(ctx, pool, found.Subvolume)
+	if !s.vacant {
+		s.problem = nameTaken(found.Subvolume)
+	}
+	return s, err
+}
+
+// isWantedBack reports whether a recovery restores a share that is gone. If not, it notes the reason. A share whose local
+// snapshots remain was deleted rather than lost with its disk, so the owner has to name it.
+func (svc *Service) isWantedBack(p *recoveryPlan, t state.Task, record state.Share) bool {
+	f := p.ofTasks[t.Pool]
+	siblings := f.siblingsOf(t)
+	for _, at := range f.shelves {
+		if at.Copy.State == inventory.Promoted && slices.ContainsFunc(siblings, at.isWrittenBy) && t.Phase != task.Archived {
+			p.note(Notice{Kind: LeftOutPromoted, Share: t.Share, Appliance: svc.Peers.NameOf(at.Copy.ID.Holder), Successor: svc.Name()})
+			return false
+		}
+	}
+	hasCopy := len(f.history(t.ShareUUID, siblings)) > 0
+	wasSent := slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() })
+	wasDeleted := len(f.takenOf(t.ShareUUID)) > 0
+	switch {
+	case shares.HasMoved(record.Role):
+	case slices.Contains(p.options.Shares, t.Share):
+		return true
+	case t.Enabled && !hasCopy && !wasSent:
+		p.note(Notice{Kind: LeftOutUncopied, Share: t.Share, Task: t.Name})
+	case t.Enabled && !wasDeleted:
+		return true
+	case t.Enabled:
+		p.note(Notice{Kind: LeftOutDeleted, Share: t.Share})
+	case hasCopy && record.Role != shares.Deleted:
+		p.note(Notice{Kind: LeftOutStopped, Share: t.Share, Task: t.Name})
+	}
+	return false
+}

@@ -1,0 +1,85 @@
+package recovery
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/support/operation"
+)
+
+// rehearse plans and assembles the share of o, and discards it. It never fills the pool, which may be in use. The plan
+// accompanies an error.
+func (o *order) rehearse(ctx context.Context) (built, error) {
+	p, err := o.plan(ctx)
+	if err != nil {
+		return built{planned: p}, err
+	}
+	if space := p.plan.Space[0]; !space.Fits() {
+		return built{planned: p}, control.Errorf(control.CodeNoSpace, "the test needs %s, and pool %s has %s free.",
+			control.Size(uint64(space.Need)), space.Pool, control.Size(uint64(space.Free)))
+	}
+	result, err := o.assemble(ctx, p, func(*assembling) error { return nil })
+	if err != nil {
+		return built{planned: p}, err
+	}
+	return result, nil
+}
+
+// ReplicaTest is the result of TestReplica.
+type ReplicaTest struct {
+	Outcome
+	IsAssembled bool // from the newest snapshots
+}
+
+// TestReplica does what Restore would do with the newest state of a replica, and discards the share. It leaves missing
+// parts and damage to the verification that follows, which reports them in more detail.
+func (svc *Service) TestReplica(ctx context.Context, r inventory.Replica, allowMissing bool, op *operation.Operation) (ReplicaTest, error) {
+	result, err := svc.rehearseReplica(ctx, r, progress{op})
+	test := ReplicaTest{Outcome: result.outcome()}
+	switch {
+	case err == nil:
+	case slices.Contains(obstacles, control.AsError(err).Code), control.AsError(err).Code == control.CodeSnapshotDamaged:
+		test.Notices = append(test.Notices, Notice{Kind: NotAssembled, Problem: Reason(err)})
+		return test, nil
+	default:
+		return test, err
+	}
+	test.IsAssembled = !slices.ContainsFunc(result.plan.Parts, func(p PlannedPart) bool { return p.Damage })
+	var unplaced []string
+	for _, n := range seq.Filter(result.notices, func(n Notice) bool { return n.Kind == PartNotPlaced }) {
+		unplaced = append(unplaced, n.Part)
+	}
+	if len(unplaced) > 0 && !allowMissing {
+		return test, fail.PartsNotPlaced("the test copy of "+r.Address, unplaced)
+	}
+	return test, nil
+}
+
+func (svc *Service) rehearseReplica(ctx context.Context, r inventory.Replica, p progress) (built, error) {
+	into, err := svc.poolToRestore(ctx, r, "")
+	if err != nil {
+		return built{}, err
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, into.UUID, into.Name)
+	if err != nil {
+		return built{}, err
+	}
+	defer leave()
+	o, err := svc.orderOfReplica(ctx, pool, r, Request{As: svc.Holders.Describe(r).ShareName(), Accept: Tolerance{Missing: true}})
+	if err != nil {
+		return built{}, err
+	}
+	o.progress = p
+	// No other place may stand in for the one that is tested.
+	f := o.finder
+	f.hasAskedRelays = true
+	f.shelves = seq.Filter(f.shelves, func(s *shelf) bool {
+		isThere := func(other *shelf) bool { return other.Copy.ID.Pool == r.ID.Pool && other.HasShare(s.Copy.Share) }
+		return s.Copy.ID.Pool == r.ID.Pool || !slices.ContainsFunc(f.shelves, isThere)
+	})
+	return o.rehearse(ctx)
+}

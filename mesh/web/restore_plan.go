@@ -1,0 +1,59 @@
+package web
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+// restorePreview is the plan of a restore as a form shows it.
+type restorePreview struct {
+	Rows     []restoreRow
+	Steps    []string // sentences below the table
+	Cautions []string // hints
+}
+
+// restoreRow is one share or nested subvolume.
+type restoreRow struct {
+	Share, AsOf, From, Size, Action string
+	IsDoubtful                      bool
+}
+
+// previewOf describes a plan, which may be nil. Empty warnings are left out.
+func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *restorePreview {
+	p := &restorePreview{Cautions: seq.Filter(warnings, func(w string) bool { return w != "" })}
+	if plan == nil {
+		return p
+	}
+	for _, part := range plan.Parts {
+		row := restoreRow{Share: part.Share, Action: capital(say.PartAction(part))}
+		row.IsDoubtful = part.Alarm || part.Damage || part.NewerWork || part.Action == control.PartMissing
+		if appliance, pool, found := strings.Cut(part.From, ":"); found {
+			row.From = l.Place(appliance, pool)
+			row.AsOf = l.Exactly(part.TakenAt)
+		}
+		if part.SizeBytes > 0 {
+			row.Size = l.Amount(part.SizeBytes)
+		}
+		p.Rows = append(p.Rows, row)
+	}
+	for _, space := range plan.Space {
+		text := fmt.Sprintf("This needs %s in pool %s, which has %s free.", l.Amount(space.NeedBytes), space.Pool, l.Amount(space.FreeBytes))
+		if space.Fits() {
+			p.Steps = append(p.Steps, text)
+		} else {
+			p.Cautions = append(p.Cautions, text+" That is not enough.")
+		}
+	}
+	for _, gap := range plan.Gaps {
+		unsearched := gap.Appliance + say.Prefixed(":", gap.Pool) + " was not searched"
+		if !slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, unsearched) }) {
+			p.Cautions = append(p.Cautions, unsearched+": "+gap.Reason)
+		}
+	}
+	return p
+}
