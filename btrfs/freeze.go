@@ -53,14 +53,13 @@ func checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error 
 		return fmt.Errorf("check %s for open files: %w", share.Name, err)
 	}
 	if number != 0 {
-		return tree.inUse(ctx, share.Name, number)
+		return tree.inUse(share.Name, number, writersOf(ctx, subvolume, anyInode))
 	}
 	return nil
 }
 
 // inUse returns the error for a file that is open for writing.
-func (t fileTree) inUse(ctx context.Context, share string, number uint64) *InUseError {
-	writers := writersOf(ctx, t.root)
+func (t fileTree) inUse(share string, number uint64, writers []string) *InUseError {
 	if len(writers) == 0 {
 		writers = []string{fmt.Sprintf("a loop device, the NFS server or a hidden process (%q)", t.describe(number, ""))}
 	}

@@ -18,6 +18,12 @@ type RevertRequest struct {
 	// share's nested subvolumes stay whether or not they are listed.
 	Keep []string
 
+	// Folder, unless it is empty, limits the revert to the directory at this path in the share. Missing directories above
+	// it are created. A file that differs and has a hard link outside gets a new inode. All metadata of the folder is read.
+	Folder string
+	// MayRemoveFolder accepts that To has no directory at that path. Otherwise the error wraps [ErrNoFolder].
+	MayRemoveFolder bool
+
 	// Saved is the local UUID of a snapshot that was just taken of the share. Revert then plans from that snapshot, so
 	// the files that programs add afterwards stay, and it destroys no file content that the snapshot lacks. Without
 	// it, Revert discards whatever it finds. PlanRevert ignores this and the next two fields.
@@ -75,7 +81,7 @@ func (p *Pool) PlanRevert(ctx context.Context, r RevertRequest) (_ Reversion, er
 		return Reversion{}, err
 	}
 	defer trees.close()
-	plan, err := p.planRevert(ctx, trees, r.Keep, nil)
+	plan, err := p.planRevert(ctx, trees, r, nil)
 	if err != nil {
 		return Reversion{}, err
 	}
@@ -96,8 +102,8 @@ func (p *Pool) PlanRevert(ctx context.Context, r RevertRequest) (_ Reversion, er
 // other data at such a path, Revert changes nothing and returns a [*NestedConflictError], or EBUSY for a
 // mount point.
 //
-// A received snapshot does not know the flags of chattr(1), so files keep the ones they have. The exception
-// is +C, which must match the snapshot's file for a reflink. Likewise, files with equal content keep their holes.
+// A received snapshot does not know the flags of chattr(1), so files keep the ones they have. New files inherit
+// +C from their directory. Data is copied where +C rules out a reflink. Files with equal content keep their holes.
 //
 // If the subvolumes have a common ancestor, Revert reads only the tree leaves written since, and the
 // directories and extent lists that changed. Otherwise it reads all metadata. It reads file data only to
@@ -158,7 +164,7 @@ func (r *reverter) planFrom(ctx context.Context, base savedTree) (*revertPlan, e
 	then := r.trees
 	then.live = base.fileTree
 	then.liveInfo = base.info
-	plan, err := r.pool.planRevert(ctx, then, r.Keep, r.busy)
+	plan, err := r.pool.planRevert(ctx, then, r.RevertRequest, r.busy)
 	if err != nil {
 		return nil, err
 	}

@@ -140,7 +140,7 @@ func (p *revertPlan) rewrite(ctx context.Context, r *reverter, number uint64) (e
 		return err
 	}
 	r.rewritten[partner] = number
-	return p.restoreData(ctx, file.File, live, to)
+	return p.restoreData(ctx, file.File, live, to, p.repairs[number])
 }
 
 // restrictAccess leaves a file to the owner that it has in the snapshot, until its attributes are restored.
@@ -259,11 +259,14 @@ func (p *revertPlan) create(ctx context.Context, dir *os.File, name string, numb
 	}
 	live, err := p.inodeOfNew(file, to)
 	if err == nil && to.isRegular() {
-		err = p.restoreData(ctx, file, live, to)
+		err = p.restoreData(ctx, file, live, to, p.repairs[number])
 	}
 	p.partners[number] = live.handle()
 	return errors.Join(err, closer.Close())
 }
+
+// unrepairedDirMode is the mode of a new directory until it is repaired.
+const unrepairedDirMode = 0
 
 // createInode creates and opens an inode of the same type as to. A regular file is open for writing.
 func (p *revertPlan) createInode(dir *os.File, name string, to fullInode) (*os.File, error) {
@@ -272,7 +275,7 @@ func (p *revertPlan) createInode(dir *os.File, name string, to fullInode) (*os.F
 	case unix.S_IFREG:
 		return OpenBeneath(dir, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL)
 	case unix.S_IFDIR:
-		err = unix.Mkdirat(int(dir.Fd()), name, 0o700)
+		err = unix.Mkdirat(int(dir.Fd()), name, unrepairedDirMode)
 	case unix.S_IFLNK:
 		var target string
 		target, err = p.to.linkTarget(to.number)

@@ -122,11 +122,11 @@ func (t revertTrees) xattrsOfBoth(live, to uint64) (have, want xattrSet, err err
 	return have, want, nil
 }
 
-// wantedFlags returns the flags that a live inode should have. live is zero for a new inode.
+// wantedFlags returns the flags that a live inode should have.
 func (t revertTrees) wantedFlags(live, to fullInode) InodeFlags {
 	canChange := to.isDir() || to.isRegular()
 	isKnown := !t.isToReceived() // a send stream has no flags
-	if !canChange || !isKnown && live.exists() {
+	if !canChange || !isKnown {
 		return live.flags & restoredFlags
 	}
 	return to.flags & restoredFlags

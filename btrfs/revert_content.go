@@ -155,9 +155,9 @@ func sameRanges(ctx context.Context, a, b *os.File, ranges []byteRange) (bool, e
 	return true, nil
 }
 
-// restoreData gives file, which is the inode live, the content of the inode to. It clones only the ranges
-// that the two do not share.
-func (t revertTrees) restoreData(ctx context.Context, file *os.File, live, to fullInode) error {
+// restoreData gives file, which is the inode live, the content of the inode to and the dataFlags among flags. It clones
+// only the ranges that the two do not share.
+func (t revertTrees) restoreData(ctx context.Context, file *os.File, live, to fullInode, flags InodeFlags) error {
 	have, err := t.live.dataExtents(live, t.blockSize)
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (t revertTrees) restoreData(ctx context.Context, file *os.File, live, to fu
 		return err
 	}
 	isInline := func(list []dataExtent) bool { return len(list) > 0 && list[0].inline != "" }
-	otherMode := (live.flags^to.flags)&(flagNoChecksums|dataFlags) != 0
+	otherMode := (live.flags^flags)&dataFlags != 0 || (live.flags^to.flags)&flagNoChecksums != 0
 	kept := min(live.size, to.size) / t.blockSize * t.blockSize
 	if otherMode || isInline(have) || isInline(want) {
 		kept = 0
@@ -181,7 +181,7 @@ func (t revertTrees) restoreData(ctx context.Context, file *os.File, live, to fu
 		return err
 	}
 	if otherMode { // the kernel changes this only for an empty file
-		if err := setDataFlags(file, to.flags); err != nil {
+		if err := setDataFlags(file, flags); err != nil {
 			return err
 		}
 	}
@@ -195,7 +195,7 @@ func (t revertTrees) restoreData(ctx context.Context, file *os.File, live, to fu
 	defer source.Close() //nolint:errcheck // opened for reading
 	ranges, _ := unsharedRanges(have, want)
 	err = cloneRanges(ctx, file, source, append(rangesBelow(ranges, kept), byteRange{kept, to.size}))
-	if errors.Is(err, unix.EINVAL) { // no flag selects "no checksums, but copy-on-write"
+	if errors.Is(err, unix.EINVAL) { // only one of the two has checksums
 		return copyExtents(ctx, file, source, want, to.size)
 	}
 	return err

@@ -48,11 +48,7 @@ func (p *revertPlanner) compareDirs(ctx context.Context, live, to fullInode, dep
 	if dirs.changed {
 		p.unlock(live)
 	}
-	if !to.exists() {
-		return nil
-	}
-	if !live.exists() {
-		p.repair(live, to)
+	if !to.exists() || !live.exists() {
 		return nil
 	}
 	same, err := p.sameAttributes(live, to)
@@ -135,7 +131,7 @@ func (p *revertPlanner) compareEntry(ctx context.Context, dirs *dirPair, name st
 		return nil
 	}
 	step := placement{entryName: entryName{dirs.to.number, name}, number: to.number, depth: dirs.depth, occupant: live.number}
-	return p.place(ctx, step, partner, to)
+	return p.place(ctx, step, partner, to, p.flagsOfNew(dirs, live, to))
 }
 
 // partnerOf returns the live inode that an inode of the snapshot is already paired with, or zero.
@@ -213,8 +209,8 @@ func (p *revertPlanner) evict(ctx context.Context, name liveName, live fullInode
 	return nil
 }
 
-// place completes a placement for the inode to, whose partner is zero if it has none.
-func (p *revertPlanner) place(ctx context.Context, step placement, partner, to fullInode) error {
+// place completes a placement for the inode to, whose partner is zero if it has none. It is then created with flags.
+func (p *revertPlanner) place(ctx context.Context, step placement, partner, to fullInode, flags InodeFlags) error {
 	if partner.isDir() {
 		from, err := p.live.nameOf(partner.number)
 		if err != nil {
@@ -233,9 +229,10 @@ func (p *revertPlanner) place(ctx context.Context, step placement, partner, to f
 		p.partners[to.number] = partner.handle()
 		p.unlock(partner)
 	case to.isDir():
+		p.repairs[to.number] = flags
 		return p.compareDirs(ctx, fullInode{}, to, step.depth+1)
 	case to.isFile() && !isCreated:
-		p.repair(fullInode{}, to)
+		p.repairs[to.number] = flags
 		return p.countData(to)
 	}
 	return nil

@@ -48,6 +48,9 @@ func (p *revertPlanner) pinAll(r pinRequest) error {
 		if !isCleanRelative(at) || at == "." {
 			return fail("keep", at, fs.ErrInvalid)
 		}
+		if !isWithin(at, p.folder) {
+			continue
+		}
 		if err := p.checkVacant(at, i < len(paths)); err != nil {
 			return err
 		}

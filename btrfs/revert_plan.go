@@ -58,8 +58,9 @@ const stepBytes = 2 << 10
 // revertPlanner builds a revertPlan.
 type revertPlanner struct {
 	*revertPlan
-	pins pins
-	busy map[uint64]bool // see reverter
+	folder string // see RevertRequest
+	pins   pins
+	busy   map[uint64]bool // see reverter
 
 	related    bool            // inodes can have twins
 	candidates map[uint64]bool // see [Pool.candidates]
@@ -69,14 +70,14 @@ type revertPlanner struct {
 	depths     map[uint64]int  // of directories in the snapshot
 }
 
-func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, busy map[uint64]bool) (*revertPlan, error) {
+func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, busy map[uint64]bool) (*revertPlan, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	if err := SyncFS(t.share.root); err != nil { // the tree search sees neither dirty data nor delayed items
 		return nil, err
 	}
-	pinned, err := p.pinRequestFor(t.share.id, keep)
+	pinned, err := p.pinRequestFor(t.share.id, r.Keep)
 	if err != nil {
 		return nil, err
 	}
@@ -92,8 +93,9 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, bus
 		revertPlan: &revertPlan{
 			revertTrees: t, partners: map[uint64]handle{}, locked: map[handle]InodeFlags{}, repairs: map[uint64]InodeFlags{},
 		},
-		// Only a walk by name can leave out the private directory.
-		related: liveRoot.isSame(toRoot.fileInode) && pinned.private == "",
+		// Only a walk by name can leave out the private directory, or all but a folder.
+		related: liveRoot.isSame(toRoot.fileInode) && pinned.private == "" && r.Folder == "",
+		folder:  r.Folder,
 		busy:    busy, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
 		replaced: map[uint64]bool{}, depths: map[uint64]int{rootInode: 0},
 	}
@@ -106,9 +108,12 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, bus
 	if err := planner.pinAll(pinned); err != nil {
 		return nil, err
 	}
-	if planner.related {
+	switch {
+	case r.Folder != "":
+		err = planner.compareFolder(ctx, r, pinned)
+	case planner.related:
 		err = planner.compareCandidates(ctx)
-	} else {
+	default:
 		err = planner.compareDirs(ctx, liveRoot, toRoot, 0)
 	}
 	if err != nil {
@@ -294,6 +299,15 @@ func (p *revertPlanner) compareFiles(ctx context.Context, live, to fullInode) (f
 	if err != nil {
 		return fileUnusable, p.to.failAt("compare", to.number, "", err)
 	}
+	if same {
+		sameAttributes, err := p.sameAttributes(live, to)
+		if err != nil || sameAttributes && live.times[1] == to.times[1] {
+			return fileEqual, err
+		}
+	}
+	if isShared, err := p.isLinkedOutside(live); err != nil || isShared {
+		return fileUnusable, err
+	}
 	if !same {
 		// The program that put another file under this name may still have it open.
 		isTrusted := p.areTwins(live, to) || live.uid == to.uid
@@ -304,10 +318,6 @@ func (p *revertPlanner) compareFiles(ctx context.Context, live, to fullInode) (f
 		p.rewrites = append(p.rewrites, to.number)
 		p.repair(live, to)
 		return fileRepaired, p.countData(to)
-	}
-	same, err = p.sameAttributes(live, to)
-	if err != nil || same && live.times[1] == to.times[1] {
-		return fileEqual, err
 	}
 	p.repair(live, to)
 	return fileRepaired, nil
@@ -332,7 +342,7 @@ func (p *revertPlanner) sameContent(ctx context.Context, live, to fullInode) (bo
 	return live.device == to.device, nil
 }
 
-// countData accounts for a file whose content is restored.
+// countData accounts for a file whose content is restored. Its repair must be planned.
 func (p *revertPlanner) countData(to fullInode) error {
 	const extentBytes = 256 // a file extent item and its back reference, duplicated
 	if !to.isRegular() {
@@ -344,19 +354,30 @@ func (p *revertPlanner) countData(to fullInode) error {
 	for _, e := range extents {
 		p.NeedBytes += extentBytes + 2*int64(len(e.inline))
 	}
-	if to.flags&(flagNoChecksums|flagNoCOW) == flagNoChecksums { // may have to be copied
+	changesMode := (to.flags^p.repairs[to.number])&flagNoCOW != 0
+	if changesMode || to.flags&(flagNoChecksums|flagNoCOW) == flagNoChecksums { // may have to be copied
 		p.NeedBytes += int64(to.allocated)
 	}
 	return err
 }
 
-// repair plans to give the attributes of to to its partner live, which is zero if it must be created.
+// repair plans to give the attributes of to to its partner live.
 func (p *revertPlanner) repair(live, to fullInode) {
 	p.repairs[to.number] = p.wantedFlags(live, to)
-	if live.exists() {
-		p.partners[to.number] = live.handle()
-		p.unlock(live)
+	p.partners[to.number] = live.handle()
+	p.unlock(live)
+}
+
+// flagsOfNew returns the flags of an inode that is created for to in a directory. occupant has its name now, or is zero.
+func (p *revertPlanner) flagsOfNew(in *dirPair, occupant, to fullInode) InodeFlags {
+	if occupant.format() != to.format() {
+		inherited := in.live.flags
+		if !in.live.exists() {
+			inherited = p.repairs[in.to.number]
+		}
+		occupant.flags = to.flags | inherited&flagNoCOW
 	}
+	return p.wantedFlags(occupant, to)
 }
 
 // unlock notes that a step changes a live inode or its names.

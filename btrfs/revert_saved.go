@@ -177,7 +177,7 @@ func (r *reverter) leaseForWriting(ctx context.Context, h handle) (leasedFile, e
 			return leasedFile{}, err
 		}
 		if isOpen {
-			return leasedFile{}, share.inUse(ctx, r.Share.Name, h.number)
+			return leasedFile{}, share.inUse(r.Share.Name, h.number, writersOf(ctx, share.root, h.number))
 		}
 	}
 	return leasedFile{}, errBusy

@@ -44,7 +44,7 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 		}
 	}
 	for _, nested := range append(f.nestedIn(f.nameOf(live)), r.Keep...) {
-		if to.files.occupies(nested) {
+		if (r.Folder == "" || within(nested, r.Folder)) && to.files.occupies(nested) {
 			return revertPlan{}, &btrfs.NestedConflictError{Path: nested}
 		}
 	}
@@ -56,28 +56,35 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 		}
 		plan.have = base.files
 	}
+	if r.Folder != "" {
+		plan.have = plan.have.inFolder(r.Folder)
+		plan.want = plan.want.inFolder(r.Folder)
+		if _, isFile := plan.want[r.Folder]; (isFile || len(plan.want) == 0) && !r.MayRemoveFolder {
+			return revertPlan{}, btrfs.ErrNoFolder
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(plan.have)) {
-		if _, wanted := to.files[name]; !wanted {
+		if _, wanted := plan.want[name]; !wanted {
 			plan.Removed++
 			plan.names = append(plan.names, name)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(to.files)) {
+	for _, name := range slices.Sorted(maps.Keys(plan.want)) {
 		switch content, found := plan.have[name]; {
 		case !found:
 			plan.Restored++
-		case content != to.files[name]:
+		case content != plan.want[name]:
 			plan.Replaced++
 		default:
 			continue
 		}
-		if r.Verify && to.files[name] == Unreadable {
+		if r.Verify && plan.want[name] == Unreadable {
 			return revertPlan{}, fail("read", name, unix.EIO)
 		}
-		plan.Bytes += int64(len(to.files[name]))
+		plan.Bytes += int64(len(plan.want[name]))
 		plan.names = append(plan.names, name)
 	}
-	plan.Directories = int64(len(without(plan.have.dirs(), to.files.dirs())) + len(without(to.files.dirs(), plan.have.dirs())))
+	plan.Directories = int64(len(without(plan.have.dirs(), plan.want.dirs())) + len(without(plan.want.dirs(), plan.have.dirs())))
 	return plan, nil
 }
 
@@ -189,4 +196,16 @@ func (f *Fake) revertFile(plan revertPlan, name string) error {
 func (f *Fake) CheckIdle(ctx context.Context, share btrfs.Share) error {
 	_, err := call(ctx, f, OpCheckIdle, func() (*volume, error) { return f.share("open share", share) })
 	return err
+}
+
+// CheckFolderIdle mirrors [btrfs.Pool.CheckFolderIdle], with the faults of CheckIdle.
+func (f *Fake) CheckFolderIdle(ctx context.Context, share btrfs.Share, _ string) error {
+	return f.CheckIdle(ctx, share)
+}
+
+// inFolder returns the files at or below a path.
+func (f files) inFolder(dir string) files {
+	found := maps.Clone(f)
+	maps.DeleteFunc(found, func(name, _ string) bool { return !within(name, dir) })
+	return found
 }

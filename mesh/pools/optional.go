@@ -77,6 +77,17 @@ func (p *Pool) CheckIdle(ctx context.Context, share btrfs.Share) error {
 	return pool.CheckIdle(ctx, share)
 }
 
+// CheckFolderIdle calls [btrfs.Pool.CheckFolderIdle].
+func (p *Pool) CheckFolderIdle(ctx context.Context, share btrfs.Share, folder string) error {
+	pool, ok := p.Shares.(interface {
+		CheckFolderIdle(context.Context, btrfs.Share, string) error
+	})
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return pool.CheckFolderIdle(ctx, share, folder)
+}
+
 // RenameShare calls [btrfs.Pool.RenameShare].
 func (p *Pool) RenameShare(name, to string) error {
 	pool, ok := p.Shares.(interface{ RenameShare(name, to string) error })
