@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,8 +20,14 @@ import (
 // restoreCommand is file restore with safer defaults.
 func restoreCommand() *cli.Command {
 	return leaf{
-		name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true, flags: fileRestoreFlags(),
-		run: func(s *session) error { return s.restorePath(control.RestoreFile{Missing: true, Undoable: true}) },
+		name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true,
+		flags: append(fileRestoreFlags(), flagSinceTime.define("in a folder, restore only the files that were deleted since `TIME`")),
+		run: func(s *session) error {
+			if err := s.rejectEmpty(flagSinceTime); err != nil {
+				return err
+			}
+			return s.restorePath(control.RestoreFile{Missing: true, Undoable: true, Since: s.text(flagSinceTime)})
+		},
 	}.command()
 }
 
@@ -35,7 +42,7 @@ func fileRestoreFlags() []cli.Flag {
 
 func runFileRestore(s *session) error { return s.restorePath(control.RestoreFile{}) }
 
-// restorePath restores the path that the command line names, with the Missing and Undoable of mode.
+// restorePath restores the path that the command line names, with the Missing, Since and Undoable of mode.
 func (s *session) restorePath(mode control.RestoreFile) error {
 	if err := s.rejectEmpty(flagAt, flagTo); err != nil {
 		return err
@@ -43,7 +50,7 @@ func (s *session) restorePath(mode control.RestoreFile) error {
 	req := control.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
 		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
-		Dry: s.dry, Missing: mode.Missing, Undoable: mode.Undoable,
+		Dry: s.dry, Missing: mode.Missing, Since: mode.Since, Undoable: mode.Undoable,
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"
@@ -101,6 +108,12 @@ func (s *session) fileRestoreLines(r control.FileRestore) []string {
 }
 
 func restoreNotes(r control.FileRestore) (lines []string) {
+	if r.LeftPaths > 0 {
+		lines = append(lines, detail("left", say.PathsLeft(r)))
+	}
+	if r.CanRollBack {
+		lines = append(lines, detail("hint", say.RemoveLeft(r)))
+	}
 	if r.SavedSnapshot != "" {
 		lines = append(lines, detail("undo", say.UndoRestore(r)))
 	}
@@ -116,11 +129,38 @@ func (s *session) missingLines(r control.FileRestore) []string {
 	case !r.Done:
 		lines = []string{fmt.Sprintf("Would restore %s in %s (nothing changed):", control.Count(r.MissingPaths, "missing path"), r.To)}
 	}
-	lines = append(lines, each(r.Missing, func(name string) string { return "  " + name })...)
-	if more := r.MissingPaths - int64(len(r.Missing)); more > 0 {
-		lines = append(lines, fmt.Sprintf("  and %d more", more))
+	mayBeParsed := !s.out.terminal && r.SinceAt.IsZero()
+	if mayBeParsed || len(r.Deletions) == 0 {
+		return slices.Concat(lines, pathLines("  ", r.Missing, r.MissingPaths), restoreNotes(r))
 	}
-	return append(lines, restoreNotes(r)...)
+	return slices.Concat(lines, s.deletionLines(r), restoreNotes(r))
+}
+
+// deletionLines lists the missing paths by the time of their deletion.
+func (s *session) deletionLines(r control.FileRestore) (lines []string) {
+	const maxGroups = 10
+	earlier := r.MissingPaths
+	for _, d := range r.Deletions[:min(len(r.Deletions), maxGroups)] {
+		lines = append(lines, "  "+say.Deleted(d, s.Moment)+":")
+		lines = append(lines, pathLines("    ", d.Paths, d.Count)...)
+		earlier -= d.Count
+	}
+	if earlier > 0 {
+		lines = append(lines, "  Deleted earlier: "+control.Count(earlier, "path"))
+	}
+	if len(r.Deletions) > 1 && r.SinceAt.IsZero() {
+		lines = append(lines, detail("note", "--since TIME selects only the recent deletions"))
+	}
+	return lines
+}
+
+// pathLines lists the first of count paths.
+func pathLines(indent string, first []string, count int64) []string {
+	lines := each(first, func(name string) string { return indent + name })
+	if more := count - int64(len(first)); more > 0 {
+		lines = append(lines, fmt.Sprintf("%sand %d more", indent, more))
+	}
+	return lines
 }
 
 // restoreProgress shows a file restore as one repainted line on a terminal, and as occasional lines elsewhere.

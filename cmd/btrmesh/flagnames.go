@@ -58,6 +58,7 @@ const (
 const (
 	flagAs          textFlag = "as"
 	flagAt          textFlag = "at"
+	flagSinceTime   textFlag = "since"
 	flagConfig      textFlag = "config"
 	flagDiscover    textFlag = "discover"
 	flagFile        textFlag = "file"

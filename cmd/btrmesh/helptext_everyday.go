@@ -25,9 +25,10 @@ var everydayDocs = map[string]commandDoc{
 		summary: "Bring back a file, or the missing files of a folder",
 		details: "In a folder or share that exists, it restores only the missing files, each in its newest version " +
 			"unless you give --at. It leaves out states that a rollback rejected, and outdated database journals. " +
-			"It saves the present state first and prints how to undo. " +
-			"To return a whole share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
+			"With --since, earlier deletions stay deleted. It saves the present state first and prints how to undo. " +
+			"To return a whole folder or share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
 		examples: []string{
+			"sudo btrmesh restore /tank/photos --since yesterday",
 			"sudo btrmesh restore /tank/photos/2026",
 			"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
 			"sudo btrmesh restore photos --from /mnt/usb/vault --to /root/rescued",

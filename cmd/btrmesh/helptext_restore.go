@@ -4,11 +4,13 @@ package main
 var restoreDocs = map[string]commandDoc{
 	"rollback": {
 		group:   groupGetBack,
-		summary: "Return whole shares to an earlier time, in place",
+		summary: "Return shares or folders to an earlier time, in place",
 		details: "Files that the snapshot lacks are removed, and unchanged files are not touched. The present state is pinned first. " +
-			"Nested subvolumes are included. Stop the programs that write to the shares beforehand.",
+			"Nested subvolumes are included. Stop the programs that write to the shares beforehand. " +
+			"For one folder, give SHARE/PATH or its absolute path; the rest of the share stays as it is and may remain in use.",
 		examples: []string{
 			"sudo btrmesh rollback photos --to yesterday", "sudo btrmesh rollback --before-alarm", "sudo btrmesh rollback photos --undo",
+			"sudo btrmesh rollback photos/2026 --to yesterday",
 		},
 	},
 	"failover": {

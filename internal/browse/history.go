@@ -118,8 +118,13 @@ type snapshot struct {
 // isUnfinished reports whether s may mix two states of the share. Only its name selects it.
 func (s *snapshot) isUnfinished() bool { return s.record.Provenance.Unfinished }
 
-// isRejected reports whether a rollback gave up the work in s.
+// isRejected reports whether a rollback gave up the work in s at the requested path.
 func (h *history) isRejected(s *snapshot) bool {
+	for folder, rollback := range h.share.FolderRollbacks {
+		if nesting.Contains(folder, h.path) && rollback.Declines(h.share.Subvolumes[0], s.record) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(h.included, func(in inclusion) bool { return in.shelf.rejected[s.origin] })
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
 
@@ -35,6 +36,26 @@ func (f *refilling) isStaleJournal(ctx context.Context, name string, t tree) (bo
 	}
 	stored, _ := databaseOf(t.history.path)
 	return f.differsFromSnapshot(ctx, database, stored, t)
+}
+
+// packedRefsOf returns the path of the file into which git would pack the references at a path.
+func packedRefsOf(name string) (string, bool) {
+	repository, _, isRef := strings.Cut(name, ".git/refs/")
+	return repository + ".git/packed-refs", isRef
+}
+
+// checkGitRef returns errStaleRef if t, which is to be restored as a path of the share, may override a newer packed
+// reference. That would set a branch back.
+func (f *refilling) checkGitRef(ctx context.Context, name string, t tree) error {
+	packed, _ := packedRefsOf(name)
+	stored, isRef := packedRefsOf(t.history.path)
+	if !isRef || !nesting.Contains(f.history.path, packed) {
+		return nil
+	}
+	if differs, err := f.differsFromSnapshot(ctx, packed, stored, t); err != nil || !differs {
+		return err
+	}
+	return errStaleRef
 }
 
 // checkJournalsOf fails if t, which is to be restored as a path of the share, would become the database of a journal

@@ -18,7 +18,12 @@ import (
 // maxNamedPaths limits the paths that the result of a restore lists.
 const maxNamedPaths = 20
 
-var errStaleJournal = errors.New("the database of the journal has changed")
+// The reasons to leave a missing entry out.
+var (
+	errStaleJournal = errors.New("the database of the journal has changed")
+	errStaleRef     = errors.New("git has packed its references since")
+	errRejected     = errors.New("the rollback of a folder has rejected it")
+)
 
 // refilling restores the missing entries of a directory that exists. Each appears at once and replaces nothing,
 // so repeating an interrupted restore completes it.
@@ -33,6 +38,8 @@ type refilling struct {
 	passed    map[string]*snapshot
 	rejected  filetree.Paths // left out, because only rejected states have them
 	journals  filetree.Paths // left out, because their databases have changed
+	refs      filetree.Paths // left out, because git has packed them
+	deletions deletions
 	failures  []string
 	hasDamage bool // a failure is due to unreadable data
 }
@@ -52,7 +59,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 	f := refilling{restoring: r, req: req, spelling: newSpelling(dir, system), passed: map[string]*snapshot{}}
 	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
 	h := r.history
-	snapshots := h.finishedSnapshots()
+	snapshots := h.currentSince(r.status.SinceAt, h.finishedSnapshots())
 	if req.At != "" {
 		snapshots = h.snapshotsAt(req.At, r.root.snapshot)
 	}
@@ -94,7 +101,7 @@ func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error
 	if p.State == nesting.Missing && !p.Tentative && slices.Contains(f.parts, p) {
 		f.warn("no copy was found of the nested subvolume " + control.EscapePath(p.Path))
 	}
-	own := f.filter(p.history, p.own, rejected)
+	own := f.filter(p.history, p.history.currentSince(f.status.SinceAt, p.own), rejected)
 	if len(own) == 0 {
 		return nil
 	}
@@ -174,6 +181,14 @@ func (f *refilling) refill(ctx context.Context, h *history, name string, seen si
 	switch {
 	case errors.Is(err, fs.ErrExist): // someone has just created it
 		return nil
+	case errors.Is(err, errRejected):
+		f.passed[name] = seen.snapshot
+		f.rejected.Add(filetree.OnePath(rel))
+		return nil
+	case errors.Is(err, errStaleRef):
+		f.passed[name] = seen.snapshot
+		f.refs.Add(filetree.OnePath(rel))
+		return nil
 	case errors.Is(err, errStaleJournal):
 		f.passed[name] = seen.snapshot
 		f.journals.Add(filetree.OnePath(rel))
@@ -200,7 +215,7 @@ func (f *refilling) refill(ctx context.Context, h *history, name string, seen si
 	if base := path.Base(stored); base != path.Base(rel) {
 		f.lost.Add(filetree.Losses{Renamed: filetree.OnePath(path.Join(path.Dir(name), base))})
 	}
-	f.noteRestored(name, stored, seen.snapshot)
+	f.noteRestored(h, name, stored, seen.snapshot)
 	return nil
 }
 
@@ -213,9 +228,12 @@ func isAboutOneEntry(err error) bool {
 	}, e.Code)
 }
 
-func (f *refilling) noteRestored(name, rel string, seen *snapshot) {
+func (f *refilling) noteRestored(h *history, name, rel string, seen *snapshot) {
 	if f.req.DryRun {
 		f.passed[name] = seen
+	}
+	if f.req.At == "" { // otherwise later snapshots may have it too
+		f.deletions.add(control.EscapePath(rel), h, seen)
 	}
 	f.status.MissingPaths++
 	if len(f.status.Missing) < maxNamedPaths {
@@ -239,6 +257,12 @@ func (f *refilling) selectEntry(ctx context.Context, name string, seen *snapshot
 func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting, dest destination) error {
 	t, err := f.selectEntry(ctx, name, seen.snapshot)
 	if err != nil {
+		return err
+	}
+	if f.passesOver(t.history, t.root.snapshot) {
+		return errRejected
+	}
+	if err := f.checkGitRef(ctx, name, t); err != nil {
 		return err
 	}
 	if err := f.checkJournalsOf(ctx, name, t); err != nil {
@@ -291,6 +315,8 @@ func (f *refilling) warnLeftOut(paths filetree.Paths, noun, reason string) {
 func (f *refilling) finish() error {
 	f.warnLeftOut(f.rejected, "path", "that a rollback rejected")
 	f.warnLeftOut(f.journals, "journal file", "whose database has changed since")
+	f.warnLeftOut(f.refs, "git reference", "whose packed-refs has changed since")
+	f.status.Deletions = f.deletions
 	if err := f.report(filetree.Totals{}); err != nil {
 		return err
 	}

@@ -35,9 +35,16 @@ func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send fun
 
 func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error) error {
 	accept := tolerance{missing: req.AllowMissing, damage: req.SkipDamaged, uncopied: true}
+	since, err := h.readSince(req)
+	if err != nil {
+		return err
+	}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
 		return err
+	}
+	if req.Since != "" && !t.root.Entry.IsDir() {
+		return control.Usage("--since needs a folder, and %s is a file.", h.subject())
 	}
 	dest, err := b.destinationFor(h, t.root.Entry, req)
 	if err != nil {
@@ -67,9 +74,10 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	h.noteGaps(ctx)
 	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}, undoable: req.Undoable}
 	r.room = space
+	r.left = map[string]bool{}
 	r.status = control.FileRestore{
 		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: overwrites,
-		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly,
+		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly, SinceAt: since,
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
 	if err := h.share.alarmsErr; err != nil {
@@ -88,6 +96,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		err = r.run(ctx)
 	}
 	r.saveResult(ctx)
+	r.reportLeft()
 	r.warn(describeLosses(r.lost))
 	r.status.Warnings = append(r.status.Warnings, h.library.excusedWarnings()...)
 	if err != nil {
@@ -146,6 +155,7 @@ type restoring struct {
 	kept        *filetree.Kept // of the destination
 	interrupted bool           // the restore failed, and repeating it may succeed
 	lost        filetree.Losses
+	left        map[string]bool // see noteLeft; relative to the destination
 
 	stubs      map[string]bool // placeholders that no part has filled
 	knowsStubs bool            // an older release does not report them
@@ -202,6 +212,7 @@ func (r *restoring) write(ctx context.Context) (err error) {
 	if err := commit(w, r.kept); err != nil {
 		return err
 	}
+	r.noteLeft(".", w.Left)
 	err = r.restoreParts(ctx, r.openLive)
 	if err != nil && !errors.Is(err, errKeptData) {
 		return control.AsError(r.dest.explain(err)).Fact("%s was restored, but not all of its nested subvolumes", r.dest.name)
@@ -361,10 +372,14 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err 
 	for _, warning := range p.warnings() {
 		r.warn(warning)
 	}
-	if r.dest.Exists {
-		return commit(w, kept)
+	if !r.dest.Exists {
+		return w.Commit()
 	}
-	return w.Commit()
+	if err := commit(w, kept); err != nil {
+		return err
+	}
+	r.noteLeft(p.Path, w.Left)
+	return nil
 }
 
 func (r *restoring) report(t filetree.Totals) error {

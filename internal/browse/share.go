@@ -36,6 +36,9 @@ type Share struct {
 	Rollback  model.Rollback
 	alarmsErr error // why that is unknown
 
+	// FolderRollbacks is like Rollback for single folders, by path. No snapshot records them.
+	FolderRollbacks map[string]model.Rollback
+
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location
 }

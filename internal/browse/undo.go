@@ -68,6 +68,9 @@ func (r *restoring) saveBeforeRefill(ctx context.Context) error {
 			r.status.SavedShare = s.Name
 		}
 	}
+	if folder, _ := filetree.Rel(dir, r.dest.name); folder != "." && r.dest.isPlainName() {
+		r.status.SavedFolder = folder
+	}
 	return nil
 }
 

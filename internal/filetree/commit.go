@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -29,7 +30,7 @@ func (w *Writer) Commit() error {
 		}
 		return errors.Join(w.Close(), w.syncDir(live.dir))
 	}
-	for _, m := range []merger{{checkOnly: true, savedAt: w.SavedAt}, {fidelity: w.fidelity}} {
+	for _, m := range []merger{{checkOnly: true, savedAt: w.SavedAt, left: &w.Left}, {fidelity: w.fidelity}} {
 		if err := m.merge(staged, live, w.root.Path); err != nil {
 			return err
 		}
@@ -91,6 +92,7 @@ func renameIfFree(from, to node) error {
 type merger struct {
 	checkOnly bool
 	savedAt   time.Time // see Writer
+	left      *[]string // likewise; only with checkOnly
 	fidelity  fidelity
 }
 
@@ -140,8 +142,24 @@ func (m merger) mergeDir(staged, live node, name string) error {
 			return err
 		}
 	}
-	if !m.checkOnly {
-		_, err = node{to, "."}.apply(e, m.fidelity)
+	if m.checkOnly {
+		return m.noteLeft(to, children, name)
 	}
+	_, err = node{to, "."}.apply(e, m.fidelity)
 	return err
+}
+
+// noteLeft records the entries of the live directory at a path that are not among the staged ones.
+func (m merger) noteLeft(live *os.File, staged []string, dir string) error {
+	present, err := live.Readdirnames(-1)
+	if err != nil {
+		return fmt.Errorf("list %s: %w", dir, err)
+	}
+	slices.Sort(staged)
+	for _, child := range present {
+		if _, isStaged := slices.BinarySearch(staged, child); !isStaged && !IsStagingName(child) {
+			*m.left = append(*m.left, path.Join(dir, child))
+		}
+	}
+	return nil
 }

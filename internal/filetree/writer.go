@@ -26,6 +26,7 @@ type Totals struct {
 type Writer struct {
 	Totals
 	Lost Losses
+	Left []string // set by Commit: the paths in the destination that the tree lacks; a directory stands for its contents
 
 	// SavedAt is the FileTime at which the destination was saved in a snapshot. Unless it is zero, Commit refuses to replace
 	// a file that may have later writes, with ErrUnsaved.

@@ -97,6 +97,10 @@ type Reversion struct {
 	Source   string        `json:"source,omitempty"` // of a takeover: the ID of the other appliance
 	Finished bool          `json:"finished,omitempty"`
 
+	// Folder, unless it is empty, is the only directory of the share that changes, with the subvolumes in it. The later
+	// snapshots of the share itself then do not carry its Rollback.
+	Folder string `json:"folder,omitempty"`
+
 	// FirstSaved is the Saved of the first rollback in a series, which an undo does not reach. It is empty
 	// unless this reversion continues such a series.
 	FirstSaved string `json:"first_saved,omitempty"`
@@ -156,4 +160,12 @@ func (r Reversion) Part(share btrfs.UUID) (RevertedPart, bool) {
 		}
 	}
 	return RevertedPart{}, false
+}
+
+// FolderOf returns the directory to which the change of a part is limited, or "" for all of it.
+func (r Reversion) FolderOf(part RevertedPart) string {
+	if part.Path != "." {
+		return ""
+	}
+	return r.Folder
 }

@@ -55,9 +55,24 @@ func Moment(text string, now time.Time) (time.Time, error) {
 	if IsLatest(text) {
 		return endOfTime, nil
 	}
+	_, last, err := period(text, now)
+	return last, err
+}
+
+// Since is like Moment, but returns the start of a day, minute or second. It also takes an age without "ago", such as 2h.
+func Since(text string, now time.Time) (time.Time, error) {
+	if first, _, err := period(text, now); err == nil {
+		return first, nil
+	}
+	return ago(Normalize(text), now)
+}
+
+// period returns the first and the last instant that a text denotes.
+func period(text string, now time.Time) (first, last time.Time, err error) {
 	text = Normalize(text)
 	if age, ok := strings.CutSuffix(text, " ago"); ok {
-		return ago(age, now)
+		t, err := ago(age, now)
+		return t, t, err
 	}
 	for _, layout := range []string{"20060102T150405Z07:00", time.RFC3339, time.DateTime, "2006-01-02T15:04:05"} {
 		t, err := time.ParseInLocation(layout, strings.ToUpper(text), now.Location())
@@ -65,22 +80,23 @@ func Moment(text string, now time.Time) (time.Time, error) {
 			continue
 		}
 		if t.Nanosecond() == 0 {
-			t = t.Add(time.Second - 1)
+			return t, t.Add(time.Second - 1), nil
 		}
-		return t, nil
+		return t, t, nil
 	}
 	day, clock, ok := cutDay(text, now)
 	if ok && clock == "" {
-		return endOfDay(day), nil
+		return endOfDay(day.AddDate(0, 0, -1)).Add(1), endOfDay(day), nil
 	}
 	minutes, err := Clock(clock)
 	if err != nil || IsBare(clock) {
-		return time.Time{}, errMoment
+		return time.Time{}, time.Time{}, errMoment
 	}
 	if strings.HasPrefix(clock, "24") {
-		return endOfDay(day), nil
+		return endOfDay(day), endOfDay(day), nil
 	}
-	return time.Date(day.Year(), day.Month(), day.Day(), 0, minutes, 0, 0, now.Location()).Add(time.Minute - 1), nil
+	first = time.Date(day.Year(), day.Month(), day.Day(), 0, minutes, 0, 0, now.Location())
+	return first, first.Add(time.Minute - 1), nil
 }
 
 var dayPattern = regexp.MustCompile(`^(today|yesterday|\d{4}-\d\d?-\d\d?)(?:$| at | |t)`)

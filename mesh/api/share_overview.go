@@ -104,7 +104,7 @@ func lastRollback(reversions catalog.Reversions, share btrfs.UUID, snapshots []s
 	if !found || (last.Finished && !canUndo) {
 		return nil
 	}
-	return &control.LastRollback{TakenAt: last.Taken, Unfinished: !last.Finished}
+	return &control.LastRollback{TakenAt: last.Taken, Unfinished: !last.Finished, Folder: last.Folder}
 }
 
 func (a *API) addProtections(all overviews, assessed []health.Protection) {

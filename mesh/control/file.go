@@ -87,6 +87,8 @@ type RestoreFile struct {
 	// Missing restores only the missing entries if the destination is a directory that exists. Without At, each comes
 	// from the newest snapshot that has it and that no rollback has rejected. Overwrite takes precedence.
 	Missing bool `json:"missing,omitempty"`
+	// Since limits Missing to the entries that may have been deleted after a time or snapshot. It excludes At and Overwrite.
+	Since string `json:"since,omitempty"`
 	// Undoable refuses to overwrite anything that cannot be saved in a snapshot first. Otherwise that is a warning.
 	// It also saves the state before missing entries are restored, where that is possible.
 	Undoable bool `json:"undoable,omitempty"`
@@ -198,8 +200,24 @@ type FileRestore struct {
 	Unchanged     bool   `json:"unchanged,omitempty"`      // there is no other accepted version, so nothing was written
 	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before the restore
 	SavedShare    string `json:"saved_share,omitempty"`    // with MissingOnly, the share to roll back to SavedSnapshot for an undo
+	SavedFolder   string `json:"saved_folder,omitempty"`   // the directory in SavedShare that suffices for that
 
 	MissingOnly  bool     `json:"missing_only,omitempty"`  // To exists, and only its missing entries are restored
 	MissingPaths int64    `json:"missing_paths,omitempty"` // the number of those; a directory stands for its contents
 	Missing      []string `json:"missing,omitempty"`       // the first 20 of them, relative to To
+
+	SinceAt   time.Time  `json:"since_at,omitzero"`   // earlier deletions are not reversed
+	Deletions []Deletion `json:"deletions,omitempty"` // the missing paths, last deleted first; absent if At was given
+
+	LeftPaths   int64    `json:"left_paths,omitempty"`    // that an overwrite has kept, because the snapshot lacks them
+	Left        []string `json:"left,omitempty"`          // the first 20 of them, relative to To
+	CanRollBack bool     `json:"can_roll_back,omitempty"` // a rollback of To to Snapshot would remove them
+}
+
+// Deletion is a group of paths that were deleted between two snapshots.
+type Deletion struct {
+	LastSeenAt time.Time `json:"last_seen_at"`
+	GoneAt     time.Time `json:"gone_at,omitzero"` // absent if no later snapshot exists
+	Count      int64     `json:"count"`
+	Paths      []string  `json:"paths"` // the first 20
 }

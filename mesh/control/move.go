@@ -1,10 +1,13 @@
 package control
 
-import "time"
+import (
+	"path"
+	"time"
+)
 
 // Rollback returns shares to an earlier state, in place. Exactly one of To, BeforeAlarm, Undo and Resume is set.
 type Rollback struct {
-	Shares      []string `json:"shares,omitempty"`       // with BeforeAlarm, none means all that have an alarm
+	Shares      []string `json:"shares,omitempty"`       // or folders in them; with BeforeAlarm, none means all that have an alarm
 	To          string   `json:"to,omitempty"`           // a time, or the name of a snapshot
 	BeforeAlarm bool     `json:"before_alarm,omitempty"` // the state before the last mass change
 	Undo        bool     `json:"undo,omitempty"`         // the state before the last rollback
@@ -59,6 +62,7 @@ type ShareOperation struct {
 // ShareChange is what a ShareOperation did to one share, or would do.
 type ShareChange struct {
 	Share     string `json:"share"`
+	Folder    string `json:"folder,omitempty"` // a rollback changes only this directory in Share
 	Pool      string `json:"pool,omitempty"`
 	Path      string `json:"path,omitempty"`
 	Nested    int64  `json:"nested,omitempty"`    // subvolumes inside it that are included
@@ -77,6 +81,9 @@ type ShareChange struct {
 	Warnings []string `json:"warnings,omitempty"`
 	Error    *Error   `json:"error,omitempty"`
 }
+
+// Subject returns the name of the share, followed by the path of the folder if there is one.
+func (c ShareChange) Subject() string { return path.Join(c.Share, c.Folder) }
 
 // FileChanges counts the files that a change in place touches.
 type FileChanges struct {

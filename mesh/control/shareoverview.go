@@ -33,4 +33,5 @@ type ShareOverview struct {
 type LastRollback struct {
 	TakenAt    time.Time `json:"taken_at"` // of the snapshot that the share returns to
 	Unfinished bool      `json:"unfinished,omitempty"`
+	Folder     string    `json:"folder,omitempty"` // if only this directory of the share returns
 }

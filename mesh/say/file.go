@@ -1,6 +1,10 @@
 package say
 
 import (
+	"fmt"
+	"strings"
+	"time"
+
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
@@ -10,6 +14,8 @@ func FileRestored(r control.FileRestore) string {
 	switch {
 	case r.Unchanged:
 		return r.To + " is the same as its newest version, so there is nothing to restore"
+	case r.MissingOnly && r.MissingPaths == 0 && !r.SinceAt.IsZero():
+		return "Nothing has gone missing in " + r.To + " since then"
 	case r.MissingOnly && r.MissingPaths == 0:
 		return "Nothing is missing in " + r.To
 	case r.MissingOnly:
@@ -20,8 +26,38 @@ func FileRestored(r control.FileRestore) string {
 
 // UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
 func UndoRestore(r control.FileRestore) string {
+	if r.SavedFolder != "" {
+		return shell.Command("sudo btrmesh rollback %s --to %s  # returns the whole folder", r.To, r.SavedSnapshot)
+	}
 	if r.MissingOnly {
 		return shell.Command("sudo btrmesh rollback %s --to %s  # returns the whole share", r.SavedShare, r.SavedSnapshot)
 	}
 	return shell.Command("sudo btrmesh restore %s --at %s --overwrite", r.To, r.SavedSnapshot)
+}
+
+// SomePaths lists the first of count paths on one line.
+func SomePaths(first []string, count int64) string {
+	text := strings.Join(first, ", ")
+	if more := count - int64(len(first)); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// PathsLeft names the paths that an overwrite has kept.
+func PathsLeft(r control.FileRestore) string {
+	return control.Count(r.LeftPaths, "newer path") + ": " + SomePaths(r.Left, r.LeftPaths)
+}
+
+// RemoveLeft returns the hint that removes those paths. r.CanRollBack must be set.
+func RemoveLeft(r control.FileRestore) string {
+	return shell.Command("for exactly that state: sudo btrmesh rollback %s --to %s", r.To, r.Snapshot)
+}
+
+// Deleted says when a group of paths was deleted.
+func Deleted(d control.Deletion, format func(time.Time) string) string {
+	if d.GoneAt.IsZero() {
+		return "Deleted after " + format(d.LastSeenAt)
+	}
+	return "Deleted between " + format(d.LastSeenAt) + " and " + format(d.GoneAt)
 }

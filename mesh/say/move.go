@@ -34,13 +34,13 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 }
 
 func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry bool) string {
-	share := c.Share
+	share := c.Subject()
 	if c.Nested > 0 {
 		share += " (with " + control.Count(c.Nested, "nested subvolume") + ")"
 	}
 	switch {
 	case c.Error != nil:
-		return "✗ " + c.Share + ": " + c.Error.Msg
+		return "✗ " + c.Subject() + ": " + c.Error.Msg
 	case c.Unchanged:
 		return "✓ " + share + s.unchanged(o, c)
 	}
@@ -118,12 +118,12 @@ func (s Style) savedStates(changes []control.ShareChange, dry bool) []string {
 		if !c.SavedUntil.IsZero() {
 			until = " until " + s.Day(c.SavedUntil)
 		}
-		line := "The previous state of " + c.Share + " is pinned as snapshot " + c.Saved + until + "."
+		line := "The previous state of " + c.Subject() + " is pinned as snapshot " + c.Saved + until + "."
 		switch {
 		case dry:
 			line = "The present state would first be pinned as a snapshot," + until + "."
 		case c.Files == nil: // it was resumed
-			line = "The previous state of " + c.Share + " is pinned as snapshot " + c.Saved + "."
+			line = "The previous state of " + c.Subject() + " is pinned as snapshot " + c.Saved + "."
 		}
 		if !slices.Contains(lines, line) {
 			lines = append(lines, line)

@@ -209,6 +209,21 @@ func (b fileBrowser) RestoreFolderURL() string {
 	return b.url("do", "restore-file", "file", cmp.Or(b.Path, "."))
 }
 
+// RestoreRecentURL leads to the same form, for the recent deletions in the folder and below it.
+func (b fileBrowser) RestoreRecentURL() string {
+	b.At = ""
+	return b.url("do", "restore-file", "file", cmp.Or(b.Path, "."), "since", "yesterday")
+}
+
+// RollBackURL leads to the form that returns the folder to the shown time. It is empty if that is impossible.
+func (b fileBrowser) RollBackURL() string {
+	if b.Path == "" || b.Snapshot == nil || !b.IsLive() || !b.of.CanRollBack() {
+		return ""
+	}
+	folder := path.Join(b.of.Address, control.UnescapePath(b.Path))
+	return b.url("do", "rollback", "shares", folder, "state", stateAtTime, "to", b.Snapshot.Snapshot)
+}
+
 // selectedIn returns the index of the requested time in a history, or -1 if it has none of that name.
 func (b fileBrowser) selectedIn(history []control.Snapshot) int {
 	if i := slices.IndexFunc(history, func(s control.Snapshot) bool { return s.Name == b.At }); i >= 0 {

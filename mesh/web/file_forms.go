@@ -39,17 +39,22 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	for _, f := range tolerance {
 		f.Advanced = f.Advanced || !isFolder
 	}
+	fields := append([]*field{destination, overwriteField(&req.Overwrite)}, tolerance...)
+	if isFolder && at.At == "" && list.LiveDir != "" {
+		fields = slices.Insert(fields, 0, sinceField(r.URL.Query().Get("since"), &req.Since))
+		destination.codes = slices.DeleteFunc(destination.codes, func(code string) bool { return code == control.CodeUsage }) // either may be wrong
+	}
 	restore := func(ctx context.Context, j *job) (result outcome, err error) {
 		err = s.API.RestoreFile(ctx, req, func(progress control.FileRestore) error {
 			j.bytes.Store(progress.DoneBytes)
-			result = restoredFiles(progress)
+			result = s.locale().restoredFiles(progress)
 			return nil
 		})
 		return result, err
 	}
 	return &form{
 		Title: "Restore " + path.Base(name), Button: "Restore", Intro: []string{intro},
-		Fields: append([]*field{destination, overwriteField(&req.Overwrite)}, tolerance...),
+		Fields: fields,
 		submit: func(ctx context.Context) (outcome, error) {
 			check := req
 			check.Dry = dryRun // reports a bad destination in the form, however slow the copies are
@@ -68,7 +73,27 @@ func undoRefill(r control.FileRestore) []string {
 	if r.SavedShare == "" {
 		return nil
 	}
-	return []string{"To undo this, roll all of " + r.SavedShare + " back to the restore point " + r.SavedSnapshot + ". It is kept for 7 days."}
+	folder := path.Join(r.SavedShare, r.SavedFolder)
+	return []string{"To undo this, roll all of " + folder + " back to the restore point " + r.SavedSnapshot + ". It is kept for 7 days."}
+}
+
+// pathsLeft names the paths that an overwrite has kept, if there are any.
+func pathsLeft(r control.FileRestore) []string {
+	if r.LeftPaths == 0 {
+		return nil
+	}
+	return []string{"Left " + say.PathsLeft(r)}
+}
+
+func sinceField(value string, to *string) *field {
+	return &field{
+		Name: "since", Label: "Deleted since", Value: value,
+		Help: "Such as yesterday or 2026-12-22 14:00. Leave it empty for all files that were ever deleted, or to overwrite.",
+		read: func(_, text string) error {
+			*to = strings.TrimSpace(text)
+			return nil
+		},
+	}
 }
 
 func overwriteField(to *bool) *field {
@@ -141,7 +166,7 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 
 func describeRestores(result control.FileRestores) (details []string) {
 	for _, r := range result.Restored {
-		details = slices.Concat(details, []string{say.FileRestored(r)}, r.Warnings, undoRefill(r))
+		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsLeft(r), r.Warnings, undoRefill(r))
 	}
 	for _, name := range result.Existing {
 		details = append(details, name+" exists and was not overwritten")
@@ -173,12 +198,22 @@ func (s *Server) checkRestore(ctx context.Context, req control.RestoreFile) erro
 	return err
 }
 
-func restoredFiles(r control.FileRestore) outcome {
-	details := slices.Concat(r.Missing, r.Warnings, undoRefill(r))
-	if r.SavedSnapshot != "" && !r.MissingOnly {
-		details = append(details, undoOverwrite)
+func (l locale) restoredFiles(r control.FileRestore) outcome {
+	result := outcome{Notice: say.FileRestored(r)}
+	if len(r.Deletions) == 0 {
+		result.Details = r.Missing
 	}
-	return outcome{Notice: say.FileRestored(r), Details: details}
+	for _, d := range r.Deletions {
+		result.Details = append(result.Details, say.Deleted(d, l.Exactly)+": "+say.SomePaths(d.Paths, d.Count))
+	}
+	result.Details = slices.Concat(result.Details, pathsLeft(r), r.Warnings, undoRefill(r))
+	if r.SavedSnapshot != "" && !r.MissingOnly {
+		result.Details = append(result.Details, undoOverwrite)
+	}
+	if r.CanRollBack {
+		result.Hints = []string{say.RemoveLeft(r)}
+	}
+	return result
 }
 
 // destinationField proposes the original place of a file, if its share is live on this appliance, or else a

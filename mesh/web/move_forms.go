@@ -77,7 +77,7 @@ const (
 // rollbackTexts has the texts of the rollback form for each state.
 var rollbackTexts = map[string]struct{ title, intro, button, job, notice string }{
 	stateAtTime: {
-		title: "Roll back to an earlier time?", intro: "The shares return to that state in place. You can undo this.",
+		title: "Roll back to an earlier time?", intro: "The shares or folders return to that state in place. You can undo this.",
 		button: "Roll back", job: "Rolling back", notice: "The rollback is complete.",
 	},
 	stateBeforeAlarm: {
@@ -86,7 +86,7 @@ var rollbackTexts = map[string]struct{ title, intro, button, job, notice string 
 		button: "Roll back", job: "Rolling back", notice: "The rollback is complete.",
 	},
 	stateUndo: {
-		title: "Undo the rollback?", intro: "The shares return to their state before the last rollback.",
+		title: "Undo the rollback?", intro: "The shares or folders return to their state before the last rollback.",
 		button: "Undo rollback", job: "Undoing the rollback", notice: "The rollback was undone.",
 	},
 	stateResume: {

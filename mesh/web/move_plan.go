@@ -29,9 +29,9 @@ func (p movePlan) changed() []control.ShareChange {
 func (p movePlan) address(c control.ShareChange) string {
 	isLocal := p.Kind == control.KindRollback || p.Kind == control.KindHandover
 	if isLocal && c.Pool != "" {
-		return c.Pool + ":" + c.Share
+		return c.Pool + ":" + c.Subject()
 	}
-	return c.Share
+	return c.Subject()
 }
 
 // figures matches the numbers in a text that are not part of a name.
@@ -116,6 +116,10 @@ func (p movePlan) changes() []string {
 			"Nothing that was written here goes to " + p.Peer + ".",
 		}
 	case control.KindRollback:
+		if !slices.ContainsFunc(p.Shares, func(c control.ShareChange) bool { return c.Folder == "" }) {
+			return append(p.fileChanges(), "Every edit in the folder since that time is undone too. Close any files that are open in it.",
+				"The rest of the share stays as it is.")
+		}
 		return append(p.fileChanges(), "Every edit since that time is undone too. Close any files that are open in these shares.")
 	}
 	list := append([]string{"The shares become live on " + p.self + ". Point their clients there afterwards."}, p.fileChanges()...)
@@ -142,9 +146,9 @@ func (p movePlan) fileChanges() (list []string) {
 			sum.Removed += c.Files.Removed
 		case p.Kind != control.KindRollback:
 		case !c.InPlace:
-			list = append(list, c.Share+" is created again.")
+			list = append(list, c.Subject()+" is created again.")
 		case c.FetchedFrom != "":
-			list = append(list, c.Share+" is first fetched from "+c.FetchedFrom+", so its files are not counted here.")
+			list = append(list, c.Subject()+" is first fetched from "+c.FetchedFrom+", so its files are not counted here.")
 		}
 	}
 	if !isCounted {
@@ -228,16 +232,16 @@ func (p movePlan) outcome() outcome {
 func (p movePlan) result(c control.ShareChange) string {
 	switch {
 	case c.Error != nil:
-		return c.Share + ": " + c.Error.Msg
+		return c.Subject() + ": " + c.Error.Msg
 	case c.Unchanged:
-		return c.Share + " needed no change."
+		return c.Subject() + " needed no change."
 	case p.Kind == control.KindUndo:
-		return c.Share + " belongs to " + p.Peer + " again."
+		return c.Subject() + " belongs to " + p.Peer + " again."
 	case p.Kind == control.KindHandover, p.Kind == control.KindLeave:
-		return c.Share + " is read-only here."
+		return c.Subject() + " is read-only here."
 	case p.Kind == control.KindRollback:
-		return c.Share + " is as it was " + p.When(c.TakenAt) + "."
+		return c.Subject() + " is as it was " + p.When(c.TakenAt) + "."
 	default:
-		return c.Share + " is live" + say.Prefixed(" at ", c.Path) + ", as it was on " + p.Peer + " " + p.When(c.TakenAt) + "."
+		return c.Subject() + " is live" + say.Prefixed(" at ", c.Path) + ", as it was on " + p.Peer + " " + p.When(c.TakenAt) + "."
 	}
 }

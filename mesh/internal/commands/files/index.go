@@ -37,7 +37,8 @@ type ownShare struct {
 	btrfs.Share
 	pool     pools.View
 	tasks    []state.Task
-	rollback model.Rollback // the last one
+	rollback model.Rollback            // the last one
+	folders  map[string]model.Rollback // see browse.Share.FolderRollbacks
 }
 
 func (c *shareIndex) close() {
@@ -59,7 +60,9 @@ func (c *shareIndex) load(ctx context.Context) error {
 		reversions, reversionsErr := c.Catalog.In(p).Reversions()
 		for _, share := range live {
 			last, _ := reversions.Last(share.UUID)
-			c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(p.UUID, p.Name), rollback: last.Rollback})
+			c.own = append(c.own, &ownShare{
+				Share: share, pool: c.Pools.Of(p.UUID, p.Name), rollback: last.Rollback, folders: reversions.FolderRollbacks(share.UUID),
+			})
 		}
 		for _, t := range seq.Filter(tasks, func(t state.Task) bool { return t.Pool == p.UUID }) {
 			if found, lost := c.Catalog.In(p).Find(ctx, t); lost == nil {
@@ -164,7 +167,7 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 	share := browse.Share{
 		Name: s.Name, Dir: s.Path, Addresses: []string{qualified, s.Name, cmp.Or(s.Path, path.Join(s.pool.Path, s.Name))},
 		Locations: func(ctx context.Context) []browse.Location { return c.locationsOf(ctx, s) },
-		Family:    s.pool.UUID.String(), Path: s.Name, Subvolumes: []btrfs.UUID{s.UUID}, Rollback: s.rollback,
+		Family:    s.pool.UUID.String(), Path: s.Name, Subvolumes: []btrfs.UUID{s.UUID}, Rollback: s.rollback, FolderRollbacks: s.folders,
 	}
 	for _, t := range s.tasks {
 		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, shares.Lineage(t))

@@ -35,6 +35,9 @@ type record struct {
 
 	Acknowledged model.Point `json:"acknowledged,omitzero"` // beside Guard; see NoteAcknowledged
 
+	// FolderReversion is apart from Reversion, which an earlier release would resume or undo for the whole share.
+	FolderReversion *model.Reversion `json:"folder_reversion,omitempty"` // see folderPrefix
+
 	err error // why it cannot be read
 }
 
@@ -50,12 +53,13 @@ const (
 	restoredPrefix  = "restored-" // describes this restored share
 	settledPrefix   = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
 	reversionPrefix = "reverted-" // the last reversion of this share, finished or not
+	folderPrefix    = "folder-"   // the same for one folder of a share; see storeReversion
 	guardPrefix     = "guard-"    // the guard setting of a replica; see guardRecordName
 )
 
 func (r record) isEmpty() bool {
 	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Review != nil || r.Provenance != nil
-	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil
+	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil || r.FolderReversion != nil
 	describesReplica := r.Guard != model.GuardSetting{} || r.Acknowledged != model.Point{}
 	return !describesSnapshot && !describesShare && !describesReplica
 }

@@ -88,7 +88,7 @@ func (s *sending) revertedTo(ctx context.Context) (btrfs.Snapshot, error) {
 	if err != nil {
 		return btrfs.Snapshot{}, err
 	}
-	last, _ := reversions.Last(s.share.UUID)
+	last, _ := reversions.LastWriting(s.share.UUID)
 	i := slices.IndexFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.UUID == last.To })
 	if i < 0 {
 		return btrfs.Snapshot{}, nil
