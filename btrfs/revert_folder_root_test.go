@@ -25,7 +25,10 @@ func TestRevertFolder_LeavesTheRestUntouched(t *testing.T) {
 		c.request.Folder = "a/app"
 		same := identityOf(t, c.dir+"/a/app/same")
 		c.revert()
-		wantSameTree(t, c.dir+"/a/app", c.to+"/a/app")
+		const list = "/a/app; find . -printf '%p %m %n %T@\\n' | sort; grep -r . | sort"
+		if have, want := c.sh("cd "+c.dir+list), c.sh("cd "+c.to+list); have != want {
+			t.Errorf("the folder has\n%s\nwant\n%s", have, want)
+		}
 		wantUntouched(t, c.dir, map[string]identity{"/a/app/same": same})
 		c.wantOutput("cat out/{f,linked,left/f} a/apple; stat -c %a out/mode a; ls out", "new new new new 600 711 f left linked mode")
 	}

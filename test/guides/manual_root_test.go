@@ -167,6 +167,11 @@ func TestManual_Rollback(t *testing.T) {
 	wantTree(r, r.A, "photos", "first")
 	r.Follow("rollback.md", "Undo a rollback")
 	wantTree(r, r.A, "photos", "mistake")
+	r.A.InPool("mkdir photos/wiki; echo good >photos/wiki/db")
+	r.A.Must("sync")
+	r.A.InPool("echo bad | tee photos/wiki/db photos/wiki/plugin")
+	r.Follow("rollback.md", "Roll back a folder")
+	r.A.WantInPool("photos/wiki/db", "good")
 	wantHealthy(r, r.A, "second")
 }
 

@@ -1,0 +1,141 @@
+//go:build root
+
+package restore
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+// appScript defines shell functions for an application that keeps a database and a repository in the folder app.
+// crash leaves its changes in the write-ahead log.
+const appScript = `
+export GIT_CONFIG_GLOBAL=/dev/null
+sql() { sqlite3 app/db "$@"; }
+crash() { sql '.dbconfig no_ckpt_on_close on' "$@"; test -s app/db-wal; }
+rows() { echo "INSERT INTO t SELECT randomblob(200) FROM generate_series(1, $1)"; }
+repo() { git -C app/repo -c user.name=owner -c user.email=owner@example.com "$@"; }
+commit() { echo $1 >app/repo/$1; repo add .; repo commit -qm $1; }
+`
+
+// newAppLab protects an application with 1,000 rows and two commits, and returns the name of that snapshot.
+func newAppLab(t *testing.T) (f *lab.FileLab, good string) {
+	t.Helper()
+	f = lab.NewFileLab(t, 1<<30)
+	f.Shell(appScript + `mkdir -p app/repo; touch app/db app/obsolete; chattr +C app/db; repo init -q --template=; commit one; commit two
+		sql 'PRAGMA journal_mode=WAL' 'CREATE TABLE t(v UNIQUE)' "$(rows 600)"; crash "$(rows 400)"`)
+	f.A.Must("protect", "--keep-source", "1", "--every", "1h")
+	return f, runTree(f.A, "photos-nas-b")
+}
+
+// wantApp checks a copy of the application, because opening a database changes its files.
+func wantApp(f *lab.FileLab, rows int, commits string) {
+	f.Tb.Helper()
+	f.Shell(appScript + fmt.Sprintf(`cp -a app %[1]s; cd %[1]s; set -x; repo fsck --full --strict; repo diff --exit-code HEAD
+		test "$(sql 'PRAGMA integrity_check' 'SELECT count(*) FROM t' | xargs)" = 'ok %d'
+		test "$(repo log --reverse --format=%%s | xargs)" = '%s'`, f.Tb.TempDir(), rows, commits))
+}
+
+func wantPrinted(t *testing.T, output, pattern string) {
+	t.Helper()
+	if !regexp.MustCompile(pattern).MatchString(output) {
+		t.Errorf("the output lacks %q:\n%s", pattern, output)
+	}
+}
+
+func TestFolder_RestoresKeepApplicationsIntact(t *testing.T) {
+	f, _ := newAppLab(t)
+	f.Shell(appScript + `rm app/obsolete; sql "$(rows 500)"; commit three; repo gc -q`)
+	closed := runTree(f.A, "photos-nas-b")
+
+	syncShares(f, "rm -r app/db app/repo/.git/objects/pack")
+	wantPrinted(t, f.A.Must("restore", "photos/app", "--since", closed), `Deleted between .*:\n +db\n`)
+	wantApp(f, 1500, "one two three")
+	f.Shell("test ! -e app/obsolete; rm app/db app/repo/one")
+
+	// The first snapshot has a journal and a branch that are outdated now.
+	done := f.A.Must("restore", "photos/app")
+	wantApp(f, 1500, "one two three")
+	f.Shell("test -e app/obsolete; printf work >outside")
+	paste(f, regexp.MustCompile(`sudo btrmesh rollback [^#\n]*`).FindString(done)+" --yes")
+	f.Shell("test ! -e app/obsolete")
+	f.WantText("outside", "work")
+
+	f.Shell("echo garbage | tee app/db app/repo/.git/objects/pack/*.pack app/plugin")
+	wantPrinted(t, f.A.Must("restore", "photos/app", "--at", closed, "--overwrite"), `1 newer path: plugin\n`)
+	wantApp(f, 1500, "one two three")
+
+	f.Shell(appScript + `crash 'DELETE FROM t WHERE rowid > 10'; commit four`)
+	done = f.A.Must("restore", "photos/app", "--at", closed, "--overwrite")
+	wantPrinted(t, done, `newer journal .*db-wal`)
+	paste(f, regexp.MustCompile(`sudo btrmesh rollback .*`).FindString(done)+" --yes")
+	wantApp(f, 1500, "one two three")
+}
+
+func TestFolder_RollbackAndUndoKeepApplicationsIntact(t *testing.T) {
+	f, good := newAppLab(t)
+	syncShares(f, appScript+`sql 'DELETE FROM t WHERE rowid > 5' VACUUM; crash "$(rows 5)"; commit three; touch app/plugin`)
+	for range 3 { // until only nas-b has the good state
+		syncShares(f, "echo later >>notes")
+	}
+	open := func(name string) *os.File {
+		file, err := os.OpenFile(filepath.Join(f.Share, name), os.O_WRONLY|os.O_CREATE, 0o644)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = file.Close() })
+		return file
+	}
+	client := open("outside")
+	rollBack := func(how ...string) string {
+		if _, err := client.WriteString("x"); err != nil {
+			t.Fatal(err)
+		}
+		return f.A.Must(append([]string{"rollback", filepath.Join(f.Share, "app"), "--yes"}, how...)...)
+	}
+
+	wantPrinted(t, rollBack("--to", good), `(?s)Returned photos/app .*fetched from nas-b.*rollback photos/app --undo`)
+	wantApp(f, 1000, "one two")
+	f.Shell("lsattr -l app/db | grep No_COW; rm notes")
+	f.A.Must("restore", "photos")
+	f.Shell("test ! -e app/plugin; test -e notes")
+	rollBack("--undo")
+	wantApp(f, 10, "one two three")
+
+	f.Shell("rm -r app")
+	rollBack("--to", good)
+	wantApp(f, 1000, "one two")
+	rollBack("--undo")
+	f.Shell("test ! -e app")
+	rollBack("--to", good)
+	f.WantText("outside", "xxxxx")
+	f.A.Must("sync")
+	f.Shell("diff -r . " + filepath.Join(f.B.Pool.Path(), ".btrmesh/replicas/nas-a/photos/latest/"))
+
+	open("app/db")
+	f.A.Refuses(control.ExitConflict, "files of photos/app are open", "rollback", "photos/app", "--undo", "--yes")
+}
+
+func TestFolder_RollbackRecreatesItsSubvolumesAndSendsLittle(t *testing.T) {
+	f := lab.NewFileLab(t, 1<<30)
+	f.Shell("mkdir -p srv/app; btrfs subvolume create srv/app/data; printf good | tee srv/app/data/f; head -c 4M /dev/urandom >srv/app/big")
+	f.A.Must("protect", "--every", "1h")
+	good := runTree(f.A, "photos-nas-b")
+	f.Shell("btrfs subvolume delete srv/app/data; rm -r srv")
+	f.A.Must("task", "run", "photos-nas-b", "--wait")
+	f.A.Refuses(control.ExitUsage, "rollback photos/srv/app/data", "rollback", "photos/srv/app/data/d", "--to", good, "--yes")
+	f.A.Must("rollback", "photos/srv/app", "--to", good, "--yes")
+	f.WantText("srv/app/data/f", "good")
+	f.A.Must("sync")
+	replica := filepath.Join(f.B.Pool.Path(), ".btrmesh/replicas/nas-a/photos")
+	if shared, err := btrfstest.Shared(replica+"/"+good+"/srv/app/big", replica+"/latest/srv/app/big"); err != nil || shared < 4<<20 {
+		t.Errorf("the target reused %d bytes: %v", shared, err)
+	}
+}
