@@ -26,13 +26,13 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	case len(modes) != 1:
 		return control.Usage("choose the state to return to with one of --to, --before-alarm, --undo and --resume.")
 	case len(req.Shares) == 0 && !req.BeforeAlarm:
-		return control.Usage("name the shares to roll back.")
+		return control.Usage("name the shares or folders to roll back.")
 	}
 	to, err := a.selectorOf(req.To)
 	if err != nil {
 		return err
 	}
-	shares, err := a.findTargets(ctx, req.Shares)
+	shares, err := a.findRollbackTargets(ctx, req.Shares)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func changedInPlace(changes []control.ShareChange) []string {
 	var names []string
 	for _, c := range changes {
 		if c.InPlace && !c.Unchanged && c.Error == nil {
-			names = append(names, c.Share)
+			names = append(names, c.Subject())
 		}
 	}
 	return names
@@ -312,7 +312,7 @@ func describeShareOperation(status operation.Status, result recovery.Changes) co
 	}
 	for _, c := range result.Shares {
 		change := control.ShareChange{
-			Share: c.Share, Pool: c.Pool, Path: c.Path, Nested: int64(c.Nested), Unchanged: c.Unchanged,
+			Share: c.Share, Folder: c.Folder, Pool: c.Pool, Path: c.Path, Nested: int64(c.Nested), Unchanged: c.Unchanged,
 			Snapshot: c.Snapshot, TakenAt: c.Taken, FetchedFrom: c.From,
 			InPlace: c.InPlace, Saved: c.Saved, SavedUntil: c.SavedUntil, Targets: c.Targets,
 		}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // troubleScripts cause the damage, and then follow the manual.
@@ -39,6 +40,22 @@ func (d *drill) loseFiles() {
 	for _, share := range d.shares() {
 		d.do(d.live, "restore", d.live.path(share))
 	}
+	d.loseFolder()
+}
+
+// loseFolder deletes a folder while the work around it goes on, and follows docs/rollback.md.
+func (d *drill) loseFolder() {
+	folder := d.live.path(d.shares()[0] + "/wiki")
+	d.must(os.Mkdir(folder, 0o755))
+	d.must(os.WriteFile(folder+"/page", []byte(contentOf("page")), 0o644))
+	d.sync()
+	before := time.Now().Format(time.RFC3339Nano)
+	d.must(os.RemoveAll(folder))
+	d.work()
+	if d.do(d.live, "rollback", folder, "--to", before) && d.readTree(folder)["page"] != contentOf("page") {
+		d.fail(hintsLeadHome, "the rollback did not bring back %s", folder)
+	}
+	d.must(os.RemoveAll(folder)) // the final checks know only the files of the clients
 }
 
 // sufferRansomware encrypts the protected subvolumes, and follows docs/guides/ransomware.md.

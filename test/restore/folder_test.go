@@ -41,29 +41,31 @@ func wantOnlyAppGood(a *meshtest.Member) {
 
 func TestRollbackFolder_UndoKeepsWorkOutside(t *testing.T) {
 	for _, name := range []string{"photos/app", "photos"} {
-		withFolders(t, func(a, b *meshtest.Member, good string) {
-			plan := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos/app/"}, To: good, Dry: control.Dry{DryRun: true}})).Shares[0]
-			if plan.Folder != "app" || plan.Nested != 1 || plan.Files.Replaced != 2 || plan.Files.Removed != 1 || len(plan.Warnings) > 0 {
-				a.T.Errorf("the plan is %+v with %+v", plan, plan.Files)
-			}
-			a.WantFile("photos", "app/db", "bad")
-			a.RollBack("photos/app", good)
-			wantOnlyAppGood(a)
-			a.Write("photos", map[string]string{"one": "work"})
-			a.Write("photos/raw", map[string]string{"two": "work"})
-			time.Sleep(11 * time.Minute)
-			b.WantExactly(b.NewestPath("photos@nas-a"), map[string]string{"one": "work", "app/db": "good", "wiki/page": "bad"})
-			if !a.RollBack("photos/app", good).Unchanged {
-				a.T.Error("a repeated rollback changed the folder")
-			}
-			for range 2 {
-				undoRollback(a, name)
-				a.WantExactly("photos", map[string]string{"one": "work", "app/db": "bad", "app/plugin": "bad", "wiki/page": "bad"})
-				a.WantFile("photos/app/data", "blob", "bad")
-				a.WantFile("photos/raw", "two", "work")
-			}
-			time.Sleep(time.Minute)
-			a.WantQuiet()
+		t.Run(name, func(t *testing.T) {
+			withFolders(t, func(a, b *meshtest.Member, good string) {
+				plan := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos/app/"}, To: good, Dry: control.Dry{DryRun: true}})).Shares[0]
+				if plan.Folder != "app" || plan.Nested != 1 || plan.Files.Replaced != 2 || plan.Files.Removed != 1 || len(plan.Warnings) > 0 {
+					a.T.Errorf("the plan is %+v with %+v", plan, plan.Files)
+				}
+				a.WantFile("photos", "app/db", "bad")
+				a.RollBack("photos/app", good)
+				wantOnlyAppGood(a)
+				a.Write("photos", map[string]string{"one": "work"})
+				a.Write("photos/raw", map[string]string{"two": "work"})
+				time.Sleep(11 * time.Minute)
+				b.WantExactly(b.NewestPath("photos@nas-a"), map[string]string{"one": "work", "app/db": "good", "wiki/page": "bad"})
+				if !a.RollBack("photos/app", good).Unchanged {
+					a.T.Error("a repeated rollback changed the folder")
+				}
+				for range 2 {
+					undoRollback(a, name)
+					a.WantExactly("photos", map[string]string{"one": "work", "app/db": "bad", "app/plugin": "bad", "wiki/page": "bad"})
+					a.WantFile("photos/app/data", "blob", "bad")
+					a.WantFile("photos/raw", "two", "work")
+				}
+				time.Sleep(time.Minute)
+				a.WantQuiet()
+			})
 		})
 	}
 }
@@ -117,16 +119,18 @@ func TestRollbackFolder_ResumesAfterACrash(t *testing.T) {
 
 func TestRollbackFolder_ReversesNoAlarmOfTheShare(t *testing.T) {
 	for _, untilRollback := range []time.Duration{0, time.Hour} {
-		withFolders(t, func(a, _ *meshtest.Member, good string) {
-			a.Write("photos", meshtest.NumberedFiles(0, 50, "good"))
-			time.Sleep(11 * time.Minute)
-			a.Write("photos", meshtest.NumberedFiles(0, 50, "encrypted"))
-			time.Sleep(untilRollback)
-			a.RollBack("photos/app", good)
-			time.Sleep(11 * time.Minute)
-			a.WantFile("photos", "7", "encrypted")
-			a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
-			a.WantFile("photos", "7", "good")
+		t.Run(untilRollback.String(), func(t *testing.T) {
+			withFolders(t, func(a, _ *meshtest.Member, good string) {
+				a.Write("photos", meshtest.NumberedFiles(0, 50, "good"))
+				time.Sleep(11 * time.Minute)
+				a.Write("photos", meshtest.NumberedFiles(0, 50, "encrypted"))
+				time.Sleep(untilRollback)
+				a.RollBack("photos/app", good)
+				time.Sleep(11 * time.Minute)
+				a.WantFile("photos", "7", "encrypted")
+				a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
+				a.WantFile("photos", "7", "good")
+			})
 		})
 	}
 }

@@ -81,7 +81,8 @@ func TestWeb_SharePageOffersUndoOnlyAfterRollback(t *testing.T) {
 // move follows a button of a share's page and submits its form as it is.
 func move(b *meshtest.Browser, page, label string) {
 	b.T.Helper()
-	found := regexp.MustCompile(`href="([^"]+)"><svg[^>]*><use[^>]*></svg>` + label + `…`).FindStringSubmatch(b.Get(page).Body.String())
+	found := regexp.MustCompile(`href="([^"]+)">(?:<svg[^>]*><use[^>]*></svg>)?` + label + `…`).
+		FindStringSubmatch(b.Get(page).Body.String())
 	if found == nil {
 		b.T.Fatalf("%s of %s does not offer %s: %s", page, b.Name, label, meshtest.Text(b.T, b.Get(page).Body.String()))
 	}
@@ -128,5 +129,25 @@ func TestWeb_FailsOverSharesWithAtSigns(t *testing.T) {
 		if regexp.MustCompile("Fail over…").Match(c.Browse().Get("/shares/photos@nas-a@nas-b").Body.Bytes()) {
 			f.T.Error("a relayed copy offers a failover")
 		}
+	})
+}
+
+func TestWeb_FileBrowserRollsBackOneFolder(t *testing.T) {
+	meshtest.WithPair(t, 300, func(_ *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
+		const page = "/shares/tank:photos?path=app"
+		a.Write("photos", map[string]string{"app/db": "good"})
+		time.Sleep(6 * time.Minute)
+		a.Write("photos", map[string]string{"app/db": "bad", "one": "work"})
+		user := a.Browse()
+		user.WantText(page, "Bring back recently deleted files…")
+		user.WantText(page+"&do=restore-file&since=yesterday", "Deleted since")
+		move(user, page, "Roll this folder back")
+		a.WantFile("photos", "app/db", "good")
+		a.WantFile("photos", "one", "work")
+		user.WantText(page, "The folder app was rolled back")
+		a.Write("photos", map[string]string{"one": "more work"})
+		move(user, page, "Undo rollback")
+		a.WantFile("photos", "app/db", "bad")
+		a.WantFile("photos", "one", "more work")
 	})
 }

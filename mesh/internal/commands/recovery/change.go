@@ -14,8 +14,9 @@ import (
 // Change is what a rollback, handover, failover or failback did to one share, or what a dry run would do.
 type Change struct {
 	Share, Pool, Path string
-	Nested            int  // subvolumes inside it that are included
-	Unchanged         bool // an earlier command has done it, or nothing differs
+	Folder            string // see model.Reversion
+	Nested            int    // subvolumes inside it that are included
+	Unchanged         bool   // an earlier command has done it, or nothing differs
 
 	Snapshot string // the state that the share has afterwards; empty if that has yet to arrive
 	Taken    time.Time

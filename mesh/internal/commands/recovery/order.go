@@ -42,6 +42,7 @@ type order struct {
 	Request
 	purpose purpose
 	subject string // names the original in errors
+	folder  string // of a rollback: see model.Reversion
 
 	// Exactly one of these has the history to choose from.
 	task    *state.Task        // all places of its share
@@ -110,7 +111,7 @@ func (o *order) chooseAmongKnown() (choice, error) {
 	if err != nil {
 		return choice{}, err
 	}
-	return o.complete(c), nil
+	return o.limitToFolder(o.complete(c))
 }
 
 // keepersOf returns the tasks that hold a fetched snapshot as a parent, because their targets may have it too. That

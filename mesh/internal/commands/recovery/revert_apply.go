@@ -25,6 +25,9 @@ const savedPinDuration = 30 * 24 * time.Hour
 // savedPin returns the pin for the state that a plan replaces.
 func (svc *Service) savedPin(p *revertPlan) model.Pin {
 	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + string(p.kind), CreatedAt: svc.Now()}
+	if p.folder != "" {
+		pin.Note = noteSavedFolder + p.folder
+	}
 	if !p.keepSaved {
 		pin.Until = pin.CreatedAt.Add(savedPinDuration)
 	}
@@ -38,7 +41,7 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (attempt, error) {
 	}
 	snapshots := svc.Catalog.In(p.pool)
 	root := p.root().snapshot
-	r := model.Reversion{Kind: p.kind, Snapshot: root.Name, Taken: root.Taken, Source: p.source, Parts: p.parts()}
+	r := model.Reversion{Kind: p.kind, Snapshot: root.Name, Taken: root.Taken, Source: p.source, Folder: p.folder, Parts: p.parts()}
 	var tree []source.Subvolume
 	for _, step := range seq.Filter(p.steps, (*revertStep).isLive) {
 		tasks, err := svc.bind(step.live)
@@ -81,7 +84,7 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (attempt, error) {
 		if err != nil {
 			return err
 		}
-		last, _ := reversions.Of(r.Root())
+		last, _ := reversions.OfFolder(r.Root(), r.Folder)
 		r.FirstSaved = r.FirstSavedAfter(last)
 		return snapshots.NoteReversion(r)
 	})
@@ -166,7 +169,7 @@ func (svc *Service) carryOut(ctx context.Context, a *attempt, p progress) error 
 	if err := svc.Catalog.In(pool).NoteReversion(r); err != nil {
 		return unfinished(pool, r, root.Name, err)
 	}
-	event.ShareReverted(root.Name, pool.Name, string(r.Kind), r.Snapshot, r.Saved).Publish(svc.Log)
+	event.ShareReverted(path.Join(root.Name, r.Folder), pool.Name, string(r.Kind), r.Snapshot, r.Saved).Publish(svc.Log)
 	if err := svc.sendResult(ctx, pool, root.Name, r); err != nil { // the next run takes a snapshot instead
 		svc.Log.Warn("no snapshot taken of the restored share", "kind", r.Kind, "share", root.Name, "err", err)
 	}
@@ -203,6 +206,7 @@ func (svc *Service) revertPart(ctx context.Context, a *attempt, part model.Rever
 	}
 	_, err = a.pool.Revert(ctx, btrfs.RevertRequest{
 		Share: live, To: part.To, Keep: placeholders(a.Parts, part.Path), Progress: p.percent(name, "restored"),
+		Folder: a.FolderOf(part), MayRemoveFolder: a.Kind == model.Undone,
 		Saved:     saved,
 		SaveAgain: func() (btrfs.UUID, error) { return svc.pinAgain(ctx, a, live) },
 		Left:      func(file string) { a.left = append(a.left, path.Join(part.Path, file)) },

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,7 +95,8 @@ func (a *attempt) notices() []Notice {
 	}
 	for _, part := range a.Parts {
 		if part.Altered > 0 {
-			notices = append(notices, Notice{Kind: ChangedSinceRollback, Part: partName(part.Path), Snapshot: a.Snapshot, Count: int(part.Altered)})
+			where := cmp.Or(a.FolderOf(part), partName(part.Path))
+			notices = append(notices, Notice{Kind: ChangedSinceRollback, Part: where, Snapshot: a.Snapshot, Count: int(part.Altered)})
 		}
 	}
 	return notices

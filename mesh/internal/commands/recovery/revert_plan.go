@@ -37,6 +37,7 @@ type revertPlan struct {
 	notices []Notice
 
 	isVacant    bool             // the share has no history of its own
+	folder      string           // see model.Reversion
 	beforeAlarm bool             // see model.Rollback
 	source      string           // see model.Reversion
 	replaces    *model.Reversion // the unfinished reversion of the same share, if any
@@ -114,7 +115,7 @@ func (o *order) planRevert(ctx context.Context, p *revertPlan, shares map[string
 	}
 	for _, rel := range root.Nested {
 		isReverted := steps[rel] != nil && steps[rel].changes()
-		if !isReverted && !accounted[rel] && !model.IsTransient(path.Join(root.Name, rel)) {
+		if isInFolder(p.folder, rel) && !isReverted && !accounted[rel] && !model.IsTransient(path.Join(root.Name, rel)) {
 			p.notices = append(p.notices, Notice{Kind: PartIsNewer, Part: rel})
 		}
 	}
@@ -152,7 +153,8 @@ func (svc *Service) checkNoOtherReversion(p *revertPlan) error {
 		if !isPending {
 			continue
 		}
-		if pending.Root() != p.root().live.UUID || pending.Kind.IsTakeover() || p.kind.IsTakeover() {
+		isSameScope := pending.Root() == p.root().live.UUID && pending.Folder == p.folder
+		if !isSameScope || pending.Kind.IsTakeover() || p.kind.IsTakeover() {
 			return control.Errorf(control.CodeOperationRunning, "the %s of %s has not finished.", describeKind(pending.Kind), step.live.Name).
 				Hint(resumeHint(p.pool, step.live.Name))
 		}
@@ -251,7 +253,7 @@ func (p *revertPlan) describe() Change {
 	root := p.root()
 	change := Change{
 		Share: root.live.Name, Pool: p.pool.Name, Path: root.live.Path, Snapshot: root.snapshot.Name, Taken: root.snapshot.Taken,
-		InPlace: true, Unchanged: p.isUnchanged(), Notices: p.notices, Plan: p.inPlace(),
+		Folder: p.folder, InPlace: true, Unchanged: p.isUnchanged(), Notices: p.notices, Plan: p.inPlace(),
 	}
 	var files btrfs.Reversion
 	isCounted := true
@@ -297,6 +299,10 @@ func (p *revertPlan) inPlace() Plan {
 		if step.from != "" && len(p.finder.takenOf(step.live.UUID)) == 0 { // otherwise only the differences are fetched
 			space.Need += row.Bytes
 		}
+	}
+	if p.folder != "" {
+		plan.Parts[0].Name = path.Join(plan.Parts[0].Name, p.folder)
+		plan.Parts[0].Bytes = 0 // only the whole subvolume was measured
 	}
 	plan.Space = []Space{space}
 	return plan

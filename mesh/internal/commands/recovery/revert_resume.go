@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -15,6 +16,7 @@ import (
 
 // unfinished returns the error for a reversion that has stopped half-way.
 func unfinished(pool *pools.Pool, r model.Reversion, share string, cause error) error {
+	share = path.Join(share, r.Folder)
 	e := control.Errorf(control.CodeRestoreIncomplete, "the %s of %s stopped half-way: %s.", describeKind(r.Kind), share, Reason(cause))
 	return e.Fact("the previous state is pinned as snapshot %s, and the share is not replicated until this is finished", r.Saved).
 		Hint(resumeHint(pool, share))
@@ -99,10 +101,13 @@ func (svc *Service) resume(ctx context.Context, pool *pools.Pool, r model.Revers
 		if !hasTask {
 			continue
 		}
-		if err := pool.CheckIdle(ctx, s.Share); err != nil && !part.To.IsZero() {
+		tree = append(tree, source.Subvolume{Share: s.Share, Task: s.tasks[0]})
+		if part.To.IsZero() {
+			continue
+		}
+		if err := checkIdleIn(ctx, pool, s.Share, r.FolderOf(part)); err != nil {
 			return Change{}, unfinished(pool, r, root.Name, err)
 		}
-		tree = append(tree, source.Subvolume{Share: s.Share, Task: s.tasks[0]})
 	}
 	change := describeRecorded(pool, root, r)
 	if dry {
@@ -133,6 +138,6 @@ func describeRecorded(pool *pools.Pool, root btrfs.Share, r model.Reversion) Cha
 	changed := slices.DeleteFunc(slices.Clone(r.Parts[1:]), func(part model.RevertedPart) bool { return part.To.IsZero() })
 	return Change{
 		Share: root.Name, Pool: pool.Name, Path: root.Path, Nested: len(changed), Snapshot: r.Snapshot, Taken: r.Taken,
-		InPlace: true, Saved: r.Saved, Unchanged: r.Finished,
+		Folder: r.Folder, InPlace: true, Saved: r.Saved, Unchanged: r.Finished,
 	}
 }

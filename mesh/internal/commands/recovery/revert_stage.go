@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"
@@ -68,7 +69,7 @@ func (p *revertPlan) checkIdle(ctx context.Context) error {
 		if step.live.ReadOnly && !p.kind.IsTakeover() {
 			return control.Errorf(control.CodeShareHandedOver, "%s is read-only, as after a handover.", step.live.Name).Hint("btrmesh status")
 		}
-		if err := p.pool.CheckIdle(ctx, step.live.Share); err != nil {
+		if err := checkIdleIn(ctx, p.pool, step.live.Share, p.folderOf(step)); err != nil {
 			return p.explain(step, err)
 		}
 	}
@@ -81,7 +82,7 @@ func (p *revertPlan) explain(step *revertStep, err error) error {
 	beside := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s",
 		root.live.tasks[0].Name, root.snapshot.Name, strings.ReplaceAll(root.live.Name, "/", "-")+"-restored")
 	if busy, ok := errors.AsType[*btrfs.InUseError](err); ok {
-		return errInUse(step.live.Name, busy)
+		return errInUse(path.Join(step.live.Name, p.folderOf(step)), busy)
 	}
 	if errors.As(err, new(*btrfs.RootFileSystemError)) {
 		return control.Errorf(control.CodeShareInUse, "%s is the root file system of the running system.", step.live.Name).
@@ -91,7 +92,7 @@ func (p *revertPlan) explain(step *revertStep, err error) error {
 		return control.Errorf(control.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",
 			step.snapshot.Name, path.Join(step.live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
 	}
-	return err
+	return p.explainFolder(err)
 }
 
 func errInUse(share string, busy *btrfs.InUseError) error {
@@ -167,6 +168,7 @@ func (s *staging) compare(ctx context.Context, p *revertPlan, step *revertStep, 
 	if step.isLive() {
 		step.files, err = p.pool.PlanRevert(ctx, btrfs.RevertRequest{
 			Share: step.live.Share, To: to, Keep: placeholders(p.parts(), step.path),
+			Folder: p.folderOf(step), MayRemoveFolder: p.kind == model.Undone,
 			Verify: !s.dry, Progress: s.progress.percent(step.live.Name, "checked"),
 		})
 	} else {

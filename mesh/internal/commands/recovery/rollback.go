@@ -26,12 +26,15 @@ type Target struct {
 	Pool     btrfs.UUID
 	PoolName string
 	Share    string
+	Folder   string // limits a rollback to this directory in the share
 }
+
+func (t Target) name() string { return path.Join(t.Share, t.Folder) }
 
 func namesOf(targets []Target) []string {
 	var names []string
 	for _, target := range targets {
-		names = append(names, target.Share)
+		names = append(names, target.name())
 	}
 	return names
 }
@@ -94,6 +97,9 @@ type rollbackPool struct {
 func (r *rollingBack) run(ctx context.Context) error {
 	targets, err := r.targets(ctx)
 	if err != nil {
+		return err
+	}
+	if err := r.req.checkFolders(targets); err != nil {
 		return err
 	}
 	r.progress.step("looking for snapshots")
@@ -159,7 +165,7 @@ func (r *rollingBack) planPool(ctx context.Context, targets []Target) error {
 		if slices.ContainsFunc(covered, func(outer string) bool { return nesting.Contains(outer, target.Share) }) {
 			continue
 		}
-		includesNested, err := r.planShare(ctx, in, target.Share, tasks[i])
+		includesNested, err := r.planShare(ctx, in, target, tasks[i])
 		if err != nil {
 			return err
 		}
@@ -210,15 +216,18 @@ func (r *rollingBack) taskOf(in rollbackPool, share string) (state.Task, error) 
 }
 
 // planShare adds the work for one share. It reports whether that includes the subvolumes inside the share.
-func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share string, t state.Task) (includesNested bool, err error) {
+func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, target Target, t state.Task) (includesNested bool, err error) {
+	share := target.Share
 	live, exists := in.shares[share]
 	switch {
+	case target.Folder != "" && (!exists || live.namesake):
+		return false, errFolderWithoutShare(target)
 	case !exists && (r.req.Undo || r.req.Resume):
 		return false, fail.ShareGone(share, r.Name())
 	case r.req.Resume:
-		return true, r.resumeShare(ctx, in, live)
+		return true, r.resumeShare(ctx, in, live, target.Folder)
 	case r.req.Undo:
-		return true, r.planUndo(ctx, in, live)
+		return true, r.planUndo(ctx, in, live, target.Folder)
 	}
 	which := r.req.To
 	which.partsUntil = which.Before
@@ -229,6 +238,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 		}
 	}
 	o := r.orderOf(in, t, share, which)
+	o.folder = target.Folder
 	if !exists {
 		r.deleted = append(r.deleted, o)
 		return true, nil
@@ -237,13 +247,13 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 	if err != nil {
 		return false, err
 	}
-	p := &revertPlan{fetcher: o.fetcher, kind: model.RolledBack, beforeAlarm: r.req.BeforeAlarm}
-	if last, found := in.reversions.Of(live.UUID); found && last.Snapshot == c.root.Name { // the command is repeated
+	p := &revertPlan{fetcher: o.fetcher, kind: model.RolledBack, folder: target.Folder, beforeAlarm: r.req.BeforeAlarm}
+	if last, found := in.reversions.OfFolder(live.UUID, p.folder); found && last.Snapshot == c.root.Name { // the command is repeated
 		p.notices = append(p.notices, in.finder.interimPins(last)...)
 	}
 	r.plans = append(r.plans, p)
 	if which.IsNewest() {
-		r.planLostParts(ctx, in, share, c.choice)
+		r.planLostParts(ctx, in, target, c.choice)
 	}
 	return true, o.planRevert(ctx, p, in.shares, live, c)
 }
@@ -254,10 +264,10 @@ func (r *rollingBack) orderOf(in rollbackPool, t state.Task, share string, which
 	return r.newFetcher(in.finder, in.Pool, r.progress).orderOfTask(t, req)
 }
 
-func (r *rollingBack) resumeShare(ctx context.Context, in rollbackPool, live boundShare) error {
+func (r *rollingBack) resumeShare(ctx context.Context, in rollbackPool, live boundShare, folder string) error {
 	pending, isPending := in.reversions.Pending(live.UUID)
 	if !isPending {
-		r.addUnchanged(in, live)
+		r.addUnchanged(in, live, folder)
 		return nil
 	}
 	change, err := r.resume(ctx, in.Pool, pending, r.progress, r.dry)
@@ -269,9 +279,9 @@ func (r *rollingBack) resumeShare(ctx context.Context, in rollbackPool, live bou
 }
 
 // addUnchanged reports a share for which an earlier command has done the work.
-func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare, notices ...Notice) {
-	change := Change{Share: live.Name, Pool: in.Name, Path: live.Path, InPlace: true, Unchanged: true}
-	if last, found := in.reversions.Of(live.UUID); found {
+func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare, folder string, notices ...Notice) {
+	change := Change{Share: live.Name, Folder: folder, Pool: in.Name, Path: live.Path, InPlace: true, Unchanged: true}
+	if last, found := in.reversions.OfFolder(live.UUID, folder); found {
 		change = describeRecorded(in.Pool, live.Share, last)
 		change.Notices = in.finder.interimPins(last)
 	}
@@ -280,24 +290,26 @@ func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare, notices ...
 }
 
 // planUndo plans the return to the state that the last rollback of a share has pinned.
-func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live boundShare) error {
-	last, found := in.reversions.Of(live.UUID)
+func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live boundShare, folder string) error {
+	last, found := in.toUndo(live, folder)
+	folder = cmp.Or(folder, last.Folder)
+	subject := path.Join(live.Name, folder)
 	if in.finder.hasOwn(live.UUID, last.FirstSaved) {
-		r.result.Notices = append(r.result.Notices, Notice{Kind: EarlierRollback, Share: live.Name, Snapshot: last.FirstSaved})
+		r.result.Notices = append(r.result.Notices, Notice{Kind: EarlierRollback, Share: subject, Snapshot: last.FirstSaved})
 	}
 	switch {
 	case !found:
-		return control.Errorf(control.CodeSnapshotNotFound, "%s has no rollback to undo.", live.Name).
+		return control.Errorf(control.CodeSnapshotNotFound, "%s has no rollback to undo.", subject).
 			Hint(shell.Command("btrmesh snapshot list %s", live.Name))
 	case last.Kind.IsTakeover():
 		return control.Errorf(control.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind).
 			Hint(shell.Command("sudo btrmesh rollback %s --to %s  # returns to the state before it", live.Name, last.Saved))
 	case last.Kind == model.Undone && last.Finished:
-		r.addUnchanged(in, live)
+		r.addUnchanged(in, live, folder)
 		return nil
 	}
 	o := r.orderOf(in, live.tasks[0], live.Name, Selector{Text: last.Saved})
-	p := &revertPlan{fetcher: o.fetcher, kind: model.Undone, notices: in.finder.interimPins(last)}
+	p := &revertPlan{fetcher: o.fetcher, kind: model.Undone, folder: folder, notices: in.finder.interimPins(last)}
 	for _, part := range last.Parts {
 		name := path.Join(live.Name, part.Path)
 		step := &revertStep{path: part.Path, live: in.shares[name]}

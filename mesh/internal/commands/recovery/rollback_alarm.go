@@ -150,7 +150,7 @@ func (r *rollingBack) beforeAlarm(
 	case !alarms.raised:
 		return Selector{}, false, errNoAlarm("neither " + share + " nor a subvolume in it").Hint(shell.Command("btrmesh snapshot list %s", share))
 	case len(open) == 0:
-		r.addUnchanged(in, in.shares[share], alarms.notices...)
+		r.addUnchanged(in, in.shares[share], "", alarms.notices...)
 		return Selector{}, false, nil
 	case !isNamed && len(alarms.own) == 0: // the subvolumes inside it have their own turn
 		return Selector{}, false, nil

@@ -14,12 +14,14 @@ import (
 
 // planLostParts adds the deleted parts of a share whose tasks still expect them. Its latest state c lacks them if a run
 // followed the accident.
-func (r *rollingBack) planLostParts(ctx context.Context, in rollbackPool, share string, c choice) {
+func (r *rollingBack) planLostParts(ctx context.Context, in rollbackPool, target Target, c choice) {
 	var covered []string
 	for _, part := range c.parts {
-		covered = append(covered, path.Join(share, part.Path))
+		covered = append(covered, path.Join(target.Share, part.Path))
 	}
-	expected := in.finder.tasksWhere(func(t state.Task) bool { return t.Enabled && !t.Base.IsZero() && nesting.Contains(share, t.Share) })
+	expected := in.finder.tasksWhere(func(t state.Task) bool {
+		return t.Enabled && !t.Base.IsZero() && nesting.Contains(target.name(), t.Share)
+	})
 	slices.SortStableFunc(expected, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
 	for _, t := range expected {
 		comesWithOuter := slices.ContainsFunc(r.deleted, func(o *order) bool { return o.pool == in.Pool && nesting.Contains(o.As, t.Share) })

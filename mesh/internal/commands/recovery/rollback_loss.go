@@ -33,7 +33,7 @@ func (a *attempt) countAltered(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("find %s: %w", part.Path, err)
 		}
-		lost, files, err := countLost(ctx, a.pool, live, part.To)
+		lost, files, err := countLost(ctx, a.pool, btrfs.RevertRequest{Share: live, To: part.To, Folder: a.FolderOf(part)})
 		if err != nil {
 			return fmt.Errorf("compare %s with its snapshot: %w", live.Name, err)
 		}
@@ -164,7 +164,7 @@ func (in rollbackPool) lossesSinceReversal(ctx context.Context, live btrfs.Share
 	}
 	var losses []localLoss
 	for _, s := range since {
-		lost, files, err := countLost(ctx, in.Pool, live, s.Local)
+		lost, files, err := countLost(ctx, in.Pool, btrfs.RevertRequest{Share: live, To: s.Local})
 		if in.wasPruned(err, s) {
 			continue
 		}
@@ -181,12 +181,12 @@ func (in rollbackPool) lossesSinceReversal(ctx context.Context, live btrfs.Share
 }
 
 // countLost counts the files of a snapshot that a subvolume lacks or has changed and, if there are any, all of its files.
-func countLost(ctx context.Context, pool *pools.Pool, live btrfs.Share, snapshot btrfs.UUID) (lost, files int64, err error) {
-	differences, err := pool.PlanRevert(ctx, btrfs.RevertRequest{Share: live, To: snapshot})
+func countLost(ctx context.Context, pool *pools.Pool, compared btrfs.RevertRequest) (lost, files int64, err error) {
+	differences, err := pool.PlanRevert(ctx, compared)
 	lost = differences.Restored + differences.Replaced
 	if err != nil || lost == 0 {
 		return 0, 0, err
 	}
-	all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: snapshot})
+	all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: compared.To})
 	return lost, all.Added, err
 }

@@ -68,7 +68,7 @@ func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([
 	var trees [][]inventory.Task
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		t := byName[name]
-		isRequested := len(req.Shares) == 0 || slices.Contains(req.Shares, Target{t.Pool, t.PoolName, t.ShareName})
+		isRequested := len(req.Shares) == 0 || slices.Contains(req.Shares, Target{Pool: t.Pool, PoolName: t.PoolName, Share: t.ShareName})
 		if i := slices.IndexFunc(roots, func(root string) bool { return nesting.Contains(root, name) }); i >= 0 {
 			trees[i] = append(trees[i], t)
 		} else if isRequested && health.IsTakenOver(inv, t) {
