@@ -31,7 +31,7 @@ func newAppLab(t *testing.T) (f *lab.FileLab, good string) {
 	f = lab.NewFileLab(t, 1<<30)
 	f.Shell(appScript + `mkdir -p app/repo; touch app/db app/obsolete; chattr +C app/db; repo init -q --template=; commit one; commit two
 		sql 'PRAGMA journal_mode=WAL' 'CREATE TABLE t(v UNIQUE)' "$(rows 600)"; crash "$(rows 400)"`)
-	f.A.Must("protect", "--keep", "30", "--keep-source", "1", "--every", "1h")
+	f.A.Must("protect", "--keep-target", "30", "--keep-source", "1", "--every", "1h")
 	return f, runTree(f.A, "photos-nas-b")
 }
 
@@ -126,7 +126,7 @@ func TestFolder_RollbackAndUndoKeepApplicationsIntact(t *testing.T) {
 func TestFolder_RollbackRecreatesItsSubvolumesAndSendsLittle(t *testing.T) {
 	f := lab.NewFileLab(t, 1<<30)
 	f.Shell("mkdir -p srv/app; btrfs subvolume create srv/app/data; printf good | tee srv/app/data/f; head -c 4M /dev/urandom >srv/app/big")
-	f.A.Must("protect", "--keep", "10", "--every", "1h")
+	f.A.Must("protect", "--keep-target", "10", "--every", "1h")
 	good := runTree(f.A, "photos-nas-b")
 	f.Shell("btrfs subvolume delete srv/app/data; rm -r srv")
 	f.A.Must("task", "run", "photos-nas-b", "--wait")
