@@ -42,7 +42,8 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	fields := append([]*field{destination, overwriteField(&req.Overwrite)}, tolerance...)
 	if isFolder && at.At == "" && list.LiveDir != "" {
 		fields = slices.Insert(fields, 0, sinceField(r.URL.Query().Get("since"), &req.Since))
-		destination.codes = slices.DeleteFunc(destination.codes, func(code string) bool { return code == control.CodeUsage }) // either may be wrong
+		// A usage error may now concern either field.
+		destination.codes = slices.DeleteFunc(destination.codes, func(code string) bool { return code == control.CodeUsage })
 	}
 	restore := func(ctx context.Context, j *job) (result outcome, err error) {
 		err = s.API.RestoreFile(ctx, req, func(progress control.FileRestore) error {

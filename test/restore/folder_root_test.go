@@ -79,6 +79,7 @@ func TestFolder_RestoresKeepApplicationsIntact(t *testing.T) {
 	wantApp(f, 1500, "one two three")
 }
 
+//test:full
 func TestFolder_RollbackAndUndoKeepApplicationsIntact(t *testing.T) {
 	f, good := newAppLab(t)
 	syncShares(f, appScript+`sql 'DELETE FROM t WHERE rowid > 5' VACUUM; crash "$(rows 5)"; commit three; touch app/plugin`)
@@ -128,14 +129,19 @@ func TestFolder_RollbackRecreatesItsSubvolumesAndSendsLittle(t *testing.T) {
 	f.Shell("mkdir -p srv/app; btrfs subvolume create srv/app/data; printf good | tee srv/app/data/f; head -c 4M /dev/urandom >srv/app/big")
 	f.A.Must("protect", "--keep-target", "10", "--every", "1h")
 	good := runTree(f.A, "photos-nas-b")
+	latest := filepath.Join(f.B.Pool.Path(), ".btrmesh/replicas/nas-a/photos/latest/srv/app/big")
+	first, err := filepath.EvalSymlinks(latest)
+	if err != nil {
+		t.Fatal(err)
+	}
 	f.Shell("btrfs subvolume delete srv/app/data; rm -r srv")
 	f.A.Must("task", "run", "photos-nas-b", "--wait")
 	f.A.Refuses(control.ExitUsage, "rollback photos/srv/app/data", "rollback", "photos/srv/app/data/d", "--to", good, "--yes")
 	f.A.Must("rollback", "photos/srv/app", "--to", good, "--yes")
 	f.WantText("srv/app/data/f", "good")
 	f.A.Must("sync")
-	replica := filepath.Join(f.B.Pool.Path(), ".btrmesh/replicas/nas-a/photos")
-	if shared, err := btrfstest.Shared(replica+"/"+good+"/srv/app/big", replica+"/latest/srv/app/big"); err != nil || shared < 4<<20 {
+
+	if shared, err := btrfstest.Shared(first, latest); err != nil || shared < 4<<20 {
 		t.Errorf("the target reused %d bytes: %v", shared, err)
 	}
 }
