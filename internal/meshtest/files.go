@@ -56,13 +56,19 @@ func (m *Member) NewestPath(replica string) string {
 // ReplaceDisk gives m an empty disk and adopts it as the pool.
 func (m *Member) ReplaceDisk() {
 	m.T.Helper()
+	m.SwapDisk()
+	_, err := m.AdoptPool(m.Ctx(), control.AdoptPool{Pool: "tank"})
+	m.Check(err)
+}
+
+// SwapDisk is like ReplaceDisk, but does not adopt the new disk.
+func (m *Member) SwapDisk() {
 	m.Halt()
 	m.Fake = m.Cluster.NewFake("tank")
 	m.Volume = NewVolume(m.Fake)
+	m.Volume.MarkUnused()
 	m.Start()
 	time.Sleep(20 * time.Second)
-	_, err := m.AdoptPool(m.Ctx(), control.AdoptPool{Pool: "tank"})
-	m.Check(err)
 }
 
 func SmallShare(a *Member) { a.NewShare("photos", map[string]string{"one": "1", "two": "2"}) }

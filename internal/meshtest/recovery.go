@@ -152,3 +152,31 @@ func (m *Member) TryUndoFailover(home *Member) (last control.ShareOperation) {
 	m.Check(m.UndoFailover(m.Ctx(), control.TakeOver{All: true, From: home.Name}, LastOf(&last)))
 	return last
 }
+
+// TryRecover returns the end of a recovery.
+func (m *Member) TryRecover(scope control.RecoveryScope) (last control.Operation) {
+	m.T.Helper()
+	m.Check(m.Recover(m.Ctx(), control.Recover{Scope: &scope}, func(o control.Operation) error {
+		last = o
+		return nil
+	}))
+	return last
+}
+
+// MustRecover is like TryRecover, but fails the test on an error.
+func (m *Member) MustRecover(scope control.RecoveryScope) {
+	m.T.Helper()
+	if last := m.TryRecover(scope); last.Error != nil {
+		m.T.Fatalf("recover on %s: %s", m.Name, last.Error.Text())
+	}
+}
+
+// TryRecoveryTest returns the end of a rehearsed recovery.
+func (m *Member) TryRecoveryTest(scope control.RecoveryScope) (last control.RecoveryTest) {
+	m.T.Helper()
+	m.Check(m.TestRecovery(m.Ctx(), control.Recover{Scope: &scope}, func(t control.RecoveryTest) error {
+		last = t
+		return nil
+	}))
+	return last
+}

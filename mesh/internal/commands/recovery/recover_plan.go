@@ -277,11 +277,12 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 	if err != nil {
 		return err
 	}
-	if s.planned, err = o.plan(ctx); err != nil {
-		return err
+	s.planned, err = o.plan(ctx)
+	if rows := s.planned.plan.Parts; s.vacant && len(rows) > 0 {
+		rows[0].Action = Revert
 	}
-	if s.vacant {
-		s.planned.plan.Parts[0].Action = Revert
+	if err != nil {
+		return err
 	}
 	for _, notice := range s.planned.notices {
 		notice.Share = s.name

@@ -192,12 +192,13 @@ func (r *rehearsing) testPlace(ctx context.Context, at place, senders []state.Ta
 			r.testShares(ctx, &test, seq.Filter(there, func(other *shelf) bool { return other.Copy.ID.Source == s.Copy.ID.Source }))
 		}
 	}
-	test.Plan.Gaps = sortGaps(r.survey.finder.gapsAt(at.holder, at.pool))
-	for _, gap := range test.Plan.Gaps {
+	gaps := sortGaps(r.survey.finder.gapsAt(at.holder, at.pool))
+	test.Plan.add(Plan{Gaps: gaps})
+	for _, gap := range gaps {
 		test.Failures = append(test.Failures, "it was not searched: "+gap.Reason)
 	}
 	for _, t := range senders {
-		if len(test.Plan.Gaps) == 0 && !slices.ContainsFunc(there, func(s *shelf) bool { return s.isWrittenBy(t) }) {
+		if len(gaps) == 0 && !slices.ContainsFunc(there, func(s *shelf) bool { return s.isWrittenBy(t) }) {
 			test.Failures = append(test.Failures, t.Share+": it has no copy there")
 		}
 	}
@@ -220,7 +221,7 @@ func (r *rehearsing) testShares(ctx context.Context, test *placeTest, shelves []
 		for _, part := range result.parts {
 			tested[part.Share] = part.State == nesting.Found
 		}
-		test.Plan.Parts = append(test.Plan.Parts, result.plan.Parts...)
+		test.Plan.add(Plan{Parts: result.plan.Parts, Gaps: result.plan.Gaps})
 		if cmp.Or(result.plan.Space...).Need >= cmp.Or(test.Plan.Space...).Need { // the largest share decides
 			test.Plan.Space = result.plan.Space
 		}
