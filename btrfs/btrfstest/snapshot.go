@@ -29,6 +29,9 @@ func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at 
 			ShareUUID: v.uuid,
 			CTransID:  copied.generation, OTransID: copied.generation, Generation: copied.generation, ReadOnly: true,
 		}
+		if share.Received { // as in the kernel, all snapshots of it give the same stream
+			s.CTransID = f.volumes[share.UUID].generation
+		}
 		copied.ctransid = s.CTransID
 		f.sources = append(f.sources, &s)
 		return cloneSnapshot(&s), nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -39,7 +40,7 @@ func restoreWithAKill(t *testing.T, a *lab.Appliance, task string, files int, re
 	}
 	a.Must("sync")
 	want := lab.DigestOf(t, share)
-	name := lab.Items[control.Task](a, "task", "list")[0].Base
+	name := filepath.Base(a.Sent(task))
 	a.Must("task", "edit", task, "--bwlimit", "12M")
 	for range 3 {
 		a.InPool("echo more >>photos/note")

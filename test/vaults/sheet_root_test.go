@@ -50,9 +50,8 @@ func (r sheetReader) want(exit int, text string, args ...string) {
 	cmd.Env = append(cmd.Environ(), "TMPDIR="+r.home+"/tmp", "BTRMESH_SOCKET="+r.home+"/none")
 	cmd.Stdin = strings.NewReader(r.key)
 	out, _ := cmd.CombinedOutput()
-	r.T.Logf("%s:\n%s", args, out)
 	if got := cmd.ProcessState.ExitCode(); got != exit || !strings.Contains(string(out), text) {
-		r.T.Errorf("%s: exit %d, want %d with %q", args, got, exit, text)
+		r.T.Errorf("%s: exit %d, want %d with %q:\n%s", args, got, exit, text, out)
 	}
 	if left, err := os.ReadDir(r.home + "/tmp"); err != nil || len(left) > 0 {
 		r.T.Errorf("%s has left %v: %v", args, left, err)
@@ -68,7 +67,7 @@ func (r sheetReader) wantPhotos() {
 func startWithPhotos(t *testing.T, a *lab.Appliance) {
 	t.Helper()
 	lab.WriteRandom(t, filepath.Join(a.Share("photos"), "video"), 2<<20)
-	a.Share("photos/raw")
+	a.InPool("btrfs subvolume create photos/raw")
 	a.InPool("cd photos; echo first >raw/note; ln video link; ln -s video symlink; mkdir old; echo kept >old/file; chmod -R a-w old")
 	a.Start()
 }
@@ -169,5 +168,5 @@ func TestSheet_ReadsServersThatTheApplianceStillWrites(t *testing.T) {
 			newSheetReader(t, a, t.TempDir(), v.Location).wantPhotos()
 		}
 	}
-	lab.WantShares("safe", a)
+	lab.WantShares("safe safe", a)
 }

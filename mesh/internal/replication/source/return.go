@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/stream/wire"
 )
 
 // StartReturn names, stores and starts a temporary task that sends one snapshot of a replica back.
@@ -78,4 +79,14 @@ func (svc *Service) storeReturn(tx *state.Tx, t *state.Task) error {
 	}
 	t.NextRun = last.Number + 1
 	return tx.PutTask(*t)
+}
+
+// holdBegunRestore holds the requested snapshot if the requester has a checkpoint of it, so that the run can resume.
+// The task that began to send it has released its own copy when it ended.
+func (s *sending) holdBegunRestore(ctx context.Context) error {
+	isBegun := func(p wire.Partial) bool { return p.Snapshot == s.task.Returns }
+	if !s.isRestore() || !slices.ContainsFunc(s.have.Partial, isBegun) {
+		return nil
+	}
+	return s.holdReceived(ctx, s.received)
 }

@@ -21,6 +21,9 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if s.here, err = s.relevantSnapshots(ctx); err != nil {
 		return plan.Decision{}, fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
 	}
+	if err := s.holdBegunRestore(ctx); err != nil {
+		return plan.Decision{}, err
+	}
 	now := plan.Situation{Generation: s.changed, There: held(s.have), Stalled: int(s.task.Stalled), Full: s.task.FullRequested}
 	outdated, err := s.isRecordOutdated(ctx)
 	if err != nil {
