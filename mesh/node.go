@@ -163,6 +163,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.pools.Ready = func(ctx context.Context, pool *pools.Pool) {
 		n.services.Catalog.Mounted(pool)
 		n.services.Target.SettlePool(ctx, pool)
+		n.services.Holders.SweepVisits(ctx, pool)
 	}
 	n.pools.Meant = n.referencedPools
 	n.pools.Moved = n.wakeUp

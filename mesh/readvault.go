@@ -35,5 +35,9 @@ func ReadVault(ctx context.Context, location, credentials string, askKey func() 
 	if err != nil {
 		return nil, err
 	}
-	return visit.Backup(), nil
+	b := visit.Backup()
+	for _, gap := range visit.InheritedGaps() {
+		b.Gaps = append(b.Gaps, control.Silence{Appliance: string(b.Kind), Pool: b.Location, Reason: gap.Reason, Incomplete: true})
+	}
+	return b, nil
 }

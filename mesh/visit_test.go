@@ -63,6 +63,9 @@ func TestVisit_ChangesNothing(t *testing.T) {
 			if len(visit.Snapshots(m.Ctx(), photos).Items[0].Pins) == 0 {
 				a.T.Error("the snapshot lacks its pin")
 			}
+			if size, err := visit.Size(m.Ctx(), photos, photos.Copy.Snapshot); err != nil || size == 0 {
+				a.T.Errorf("its size is %d, %v", size, err)
+			}
 			m.Check(fetchOldest(m, visit))
 			end()
 			if !maps.Equal(vault, meshtest.FilesIn(a.T, v.Dir)) || !maps.Equal(state, meshtest.FilesIn(a.T, m.StateDir)) {

@@ -30,7 +30,7 @@ func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at 
 			CTransID:  copied.generation, OTransID: copied.generation, Generation: copied.generation, ReadOnly: true,
 		}
 		if share.Received { // as in the kernel, all snapshots of it give the same stream
-			s.CTransID = f.volumes[share.UUID].generation
+			s.CTransID = v.generation
 		}
 		copied.ctransid = s.CTransID
 		f.sources = append(f.sources, &s)

@@ -56,29 +56,35 @@ func (s *session) runWithFrom(run func(*session) error) error {
 		e.Hints = each(e.Hints, s.hintForBackup)
 	}
 	if err == nil && slices.ContainsFunc(s.backup.Gaps, func(gap control.Silence) bool { return gap.Incomplete }) {
-		return control.Errorf(control.CodeRestoreIncomplete, "some snapshots in %s cannot be read, so a newer version may exist.", s.backup.Location)
+		return control.Errorf(control.CodeRestoreIncomplete, "some snapshots in %s cannot be read, so a newer version may exist.",
+			s.backup.Location)
 	}
 	return err
 }
 
 func (s *session) hasVaultSecrets() bool { return s.given(flagKeyFile) || s.given(flagCredentials) }
 
-var readsFiles = regexp.MustCompile(`^sudo btrmesh (restore|file) `)
+var (
+	readsFiles  = regexp.MustCompile(`^sudo btrmesh (restore|file) `)
+	hintComment = regexp.MustCompile(`  # [^']*$`)
+)
 
 // hintForBackup makes a hint read the same place as this command.
 func (s *session) hintForBackup(hint string) string {
 	if !readsFiles.MatchString(hint) {
 		return hint
 	}
+	comment := hintComment.FindString(hint)
+	hint = strings.TrimSuffix(hint, comment)
 	for _, flag := range []textFlag{flagFrom, flagFromDisk, flagKeyFile, flagCredentials} {
 		if s.given(flag) {
 			hint += " --" + flag.name() + shell.Command(" %s", s.text(flag))
 		}
 	}
 	if os.Geteuid() != 0 {
-		return strings.TrimPrefix(hint, "sudo ")
+		hint = strings.TrimPrefix(hint, "sudo ")
 	}
-	return hint
+	return hint + comment
 }
 
 var remoteLocation = regexp.MustCompile(`^[a-z0-9]+:`)

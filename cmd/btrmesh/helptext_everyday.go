@@ -31,7 +31,7 @@ var everydayDocs = map[string]commandDoc{
 			"sudo btrmesh restore /tank/photos --since yesterday",
 			"sudo btrmesh restore /tank/photos/2026",
 			"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
-			"sudo btrmesh restore photos --from /mnt/usb/vault --to /root/rescued",
+			"sudo btrmesh restore photos --from /mnt/usb/vault --to rescued",
 		},
 	},
 }

@@ -117,6 +117,8 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	wantRows(b, []string{"dir/"}, "file", "ls", "photos", "--deleted", "--from-disk", disk)
 	restoreFile(b, "photos/note", "--from-disk", disk, "--to", f.Share+"/from-disk")
 	f.WantText("from-disk", "two\n")
+	restoreFile(b, "photos/note", "--from", disk, "--to", f.Share+"/from")
+	f.WantText("from", "two\n")
 
 	f.Shell(`ln -s dir link; chown -h 7 link`)
 	b.Refuses(control.ExitConflict, "symbolic link", "file", "restore", "photos/note", "--from-disk", disk, "--to", f.Share+"/link/")

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -157,4 +158,15 @@ func (svc *Service) checkSender(ctx context.Context, holder certs.ID, task strin
 		return control.Errorf(control.CodeRunFailed, "%s has sent nothing for %dm.", name, int(maxSilence.Minutes())).Hint(hint)
 	}
 	return nil
+}
+
+// SweepVisits deletes the snapshots that the visit of a vault had fetched when the daemon was killed.
+// It is called before the pool is used.
+func (svc *Service) SweepVisits(ctx context.Context, pool *pools.Pool) {
+	replicas, _ := pool.Replicas.Replicas(ctx) // the inventory reports the unreadable ones
+	for _, r := range seq.Filter(replicas, inventory.IsFromVisit) {
+		if err := pool.DeleteAll(ctx, r); err != nil {
+			svc.Log.Warn("temporary replica not deleted", "pool", pool.Name, "share", r.Share, "err", err)
+		}
+	}
 }

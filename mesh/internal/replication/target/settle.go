@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -26,17 +24,6 @@ func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
 	}
 	if err != nil {
 		svc.Log.Error("unfinished runs not resolved", "pool", pool.Name, "err", err)
-	}
-	svc.sweepVisits(ctx, pool)
-}
-
-// sweepVisits deletes the snapshots that the visit of a vault had fetched when the daemon was killed.
-func (svc *Service) sweepVisits(ctx context.Context, pool *pools.Pool) {
-	replicas, _ := pool.Replicas.Replicas(ctx) // the inventory reports the unreadable ones
-	for _, r := range seq.Filter(replicas, inventory.IsFromVisit) {
-		if err := pool.DeleteAll(ctx, r); err != nil {
-			svc.Log.Warn("temporary replica not deleted", "pool", pool.Name, "share", r.Share, "err", err)
-		}
 	}
 }
 

@@ -6,12 +6,11 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/model"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/state"
 )
 
-// Backup presents the visit to a program that has no database. Closing the result ends the visit.
+// Backup presents the visit to a program that has no database, apart from InheritedGaps. Closing the result ends the visit.
 func (v *Visit) Backup() *browse.Backup {
 	clock := model.Clock{Now: v.set.Now()}
 	records := catalog.New(catalog.Deps{Log: v.set.Log, Clock: func() model.Clock { return clock }})
@@ -30,9 +29,6 @@ func (v *Visit) Backup() *browse.Backup {
 			}
 		}
 		return "", pinsErr
-	}
-	for _, gap := range v.InheritedGaps() {
-		b.Gaps = append(b.Gaps, control.Silence{Appliance: string(b.Kind), Pool: b.Location, Reason: gap.Reason, Incomplete: true})
 	}
 	return b
 }
