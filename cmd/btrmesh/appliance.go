@@ -42,7 +42,10 @@ func applianceCommand() *cli.Command {
 				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
 		},
-		leaf{name: "replace", args: []string{"OLD", "[NEW]"}, dry: true, slow: true, run: runApplianceReplace},
+		leaf{
+			name: "replace", args: []string{"OLD", "[NEW]"}, dry: true, slow: true, run: runApplianceReplace,
+			flags: []cli.Flag{flagNoWait.define("without NEW, exit after printing the invite")},
+		},
 		leaf{name: "site", args: []string{"[NAME|off]"}, run: runApplianceSite},
 		leaf{
 			name: "drain", args: one, dry: true, long: true, run: runApplianceDrain,

@@ -104,7 +104,7 @@ func (l lab) replaceAndRecover() {
 	successor.wantStored(l.t, "recover --dry-run", "home/inner")
 	page := holder.newTab(successor)
 	page.click("Appliances", "Recover…")
-	page.waitForText("home/inner: restore into tank")
+	page.waitForText("home-inner-nas-b")
 	page.checkLayout("recover")
 	page.submit("Recover")
 	page.waitForText("Recovered the shares")

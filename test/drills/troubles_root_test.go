@@ -88,8 +88,8 @@ func (d *drill) protectedFiles() []string {
 
 // loseSourceDisk follows docs/guides/lost-nas.md.
 func (d *drill) loseSourceDisk() {
-	d.replacePool(d.source, d.source.tank)
-	d.rollBackToLatest()
+	d.replaceDisk(d.source, d.source.tank)
+	d.do(d.source, "recover")
 }
 
 func (d *drill) rollBackToLatest() {
@@ -105,17 +105,18 @@ func (d *drill) loseBackupDisk() {
 		if d.absent == p {
 			d.bringBack()
 		}
-		d.replacePool(p.host, p.disk)
+		d.replaceDisk(p.host, p.disk)
+		d.do(p.host, "pool", "adopt", p.disk.label)
 	}
 	d.sync()
 }
 
-func (d *drill) replacePool(a *appliance, k *disk) {
+func (d *drill) replaceDisk(a *appliance, k *disk) {
 	a.shutDown()
 	k.replace()
 	d.writeOffLosses()
 	d.switchOn(a)
-	d.do(a, "pool", "adopt", k.label)
+
 }
 
 func (d *drill) replaceVault(p *place) {
@@ -156,8 +157,11 @@ func (d *drill) loseSource() {
 	d.writeOffLosses()
 	d.replaceSource()
 	d.live = d.source
-	if len(d.placesOf(targetPool, usbPool)) > 0 {
+	if len(d.placesOf(targetPool)) > 0 {
 		d.do(d.source, "recover")
+	}
+	for _, p := range d.placesOf(usbPool) {
+		d.do(d.source, "recover", "--from", p.disk.dir)
 	}
 	d.recoverVaults()
 }
@@ -179,12 +183,10 @@ func (d *drill) replaceSource() {
 	}
 	for _, p := range d.placesOf(usbPool) {
 		d.attach(p)
-		d.do(d.source, "pool", "adopt", p.pool())
+
 	}
 	for _, p := range d.placesOf(targetPool) {
 		d.pair(p.host, d.source)
-	}
-	for _, p := range d.placesOf(targetPool, usbPool) {
 		d.do(p.host, "appliance", "replace", lost.name, d.source.name)
 	}
 }

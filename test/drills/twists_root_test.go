@@ -112,6 +112,7 @@ func (d *drill) hangPlace() {
 
 // rehearseRestore tests every place, as docs/restoring.md and docs/vaults.md describe.
 func (d *drill) rehearseRestore() {
+	d.do(d.source, "recover", "--test")
 	for _, p := range d.placesOf(targetPool, relayEnd, usbPool) {
 		scratch := d.newDisk("scratch")
 		scratch.plug(d.newDir("scratch"))
@@ -124,6 +125,7 @@ func (d *drill) rehearseRestore() {
 	for _, p := range d.placesOf(usbVault) {
 		spare := d.newAppliance("nas-spare")
 		p.disk.plug(spare.usbPort())
+		d.do(spare, "recover", "--from", vaultIn(p.disk.dir), "--test")
 		d.do(spare, "recover", "--from", vaultIn(p.disk.dir))
 		d.try(spare, "sync")
 		spare.shutDown()

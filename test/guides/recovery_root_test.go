@@ -77,6 +77,7 @@ func TestGuide_RansomwareOnTheNAS(t *testing.T) {
 func TestGuide_LostNAS(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
+	r.Follow(lostNASGuide, "Rehearse it")
 	r.A.ReplaceDisk()
 	r.Follow(lostNASGuide, "The source disk died")
 	wantTree(r, r.A, "photos", "first")

@@ -213,6 +213,7 @@ func TestRecover_FromABackupDiskRestoresThePolicy(t *testing.T) {
 		a.NewTree()
 		a.MustProtect(meshtest.HourlyTo("nas-a:usb"))
 		a.Halt()
+		a.Check(usb.Claim(a.ID()))
 		plugInto(b)
 		disk := control.RecoveryScope{Disk: usb.Fake.Path()}
 		if plan := previewOf(b, disk); len(plan.Shares) != 3 || len(plan.Policies) != 1 || len(plan.Warnings) > 0 {

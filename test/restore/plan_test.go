@@ -2,11 +2,7 @@ package restore
 
 import (
 	"cmp"
-	"errors"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -215,8 +211,13 @@ var planConditions = map[string]struct {
 		bed.a.Write("photos", map[string]string{"rotten": "new"})
 		time.Sleep(100 * time.Second)
 		for _, holder := range []*meshtest.Member{bed.b, bed.c} {
-			holder.Volume.CorruptReads(spoilIfPresent("rotten"))
-			holder.WantEnd(holder.Verify(control.VerifyReplica{Deep: true}), control.CodeReplicaDamaged)
+			photos, _, err := holder.Fake.Find(holder.Ctx(), bed.a.ID(), "photos")
+			holder.Check(err)
+			newest := photos.Snapshots[len(photos.Snapshots)-1]
+			holder.Check(holder.Fake.WriteNote(photos, newest, "damage", []byte(`{"confirmed":true,"files":["rotten"]}`)))
+			holder.Volume.CorruptReads(meshtest.Overwrite("rotten"))
+			holder.Restart() // it caches the marks
+			time.Sleep(time.Minute)
 		}
 	}, planFindings{damage: true}},
 	"unasked place": {func(bed *planBed) {
@@ -239,15 +240,6 @@ var planConditions = map[string]struct {
 			holder.Check(holder.Fake.DeleteAll(holder.Ctx(), raw))
 		}
 	}, planFindings{missing: true}},
-}
-
-func spoilIfPresent(name string) func(dir string) error {
-	return func(dir string) error {
-		if _, err := os.Stat(filepath.Join(dir, name)); errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		return meshtest.Overwrite(name)(dir)
-	}
 }
 
 //test:full
@@ -273,7 +265,7 @@ func TestPlan_EveryCommandWithEveryCondition(t *testing.T) {
 
 // leaveRoom shrinks a pool so that about bytes are free beyond its reserve.
 func leaveRoom(m *meshtest.Member, bytes uint64) {
-	for range 3 { // the reserve depends on the size
+	for range 10 { // the reserve depends on the size
 		space, err := m.Fake.Space()
 		m.Check(err)
 		m.Fake.Resize(space.Total - space.Free + pools.Reserve(space) + bytes)

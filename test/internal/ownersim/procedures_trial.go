@@ -1,6 +1,7 @@
 package ownersim
 
 import (
+	"maps"
 	"os"
 	"path"
 
@@ -14,6 +15,7 @@ func (s *sim) testRestore() bool {
 	if !ok {
 		return false
 	}
+	s.rehearseRecovery()
 	s.note(s.at, "test a restore of %s", share.Path)
 	req := control.TestRestore{Path: path.Join(share.Path, labelFile), To: s.t.TempDir(), Dry: control.Dry{DryRun: s.Virtual}}
 	test, err := call(s.t.Context(), s.at, control.RouteFileTest, "", req)
@@ -30,4 +32,24 @@ func (s *sim) testRestore() bool {
 		s.fail("the test restore delivered %q, want %q", got, want)
 	}
 	return true
+}
+
+// rehearseRecovery tests every place. A place may fail, but the test must not create or change a share.
+func (s *sim) rehearseRecovery() {
+	s.note(s.at, "test a recovery")
+	contents := func() map[string]content {
+		s.observe()
+		byPath := map[string]content{}
+		for _, share := range s.disks.shares(s.at) {
+			byPath[share.Path] = share.content
+		}
+		return byPath
+	}
+	before := contents()
+	if test, err := call(s.t.Context(), s.at, control.RouteRecoveryTest, "", control.Recover{}); err == nil && test.Error == nil {
+		s.Tally.add("checked: rehearsed recovery")
+	}
+	if after := contents(); !maps.Equal(before, after) {
+		s.fail("a recovery test changed the shares from %v to %v", before, after)
+	}
 }

@@ -23,6 +23,7 @@ var unsimulated = map[string]string{
 	"RouteApplianceLimit":   "tunes a connection; the drivers own the network",
 	"RouteApplianceRename":  "the oracle recognises senders by the names on the disks",
 	"RouteApplianceKeep":    "resolves disputed removals and cloned keys, which need more than three members",
+	"RouteRecoveryPreview":  "only reads; it is a POST because it may carry a key",
 	"RouteInviteRevoke":     "ends an invite that nobody has used",
 }
 

@@ -127,7 +127,8 @@ func (r *recovering) run(ctx context.Context) error {
 // replicas with those other shares.
 func (r *recovering) reserveNames(ctx context.Context, remaining []*lostShare) error {
 	for _, s := range remaining {
-		if !s.pool.IsOpen() || (!s.vacant && !errors.Is(s.problem, errNameTaken)) {
+		isStored := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return !t.Created.IsZero() })
+		if isStored || !s.pool.IsOpen() || (!s.vacant && !errors.Is(s.problem, errNameTaken)) {
 			continue
 		}
 		view, err := r.Pools.Claim(ctx, s.pool, false)

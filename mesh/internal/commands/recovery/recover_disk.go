@@ -36,7 +36,7 @@ func (svc *Service) SaveSetups(ctx context.Context) error {
 // SaveSetup is like SaveSetups for one pool. It does nothing for a vault, whose runs save the setup.
 func (svc *Service) SaveSetup(ctx context.Context, pool string) error {
 	v, isPool := svc.Pools.Named(pool)
-	if !isPool || v.There.Owner != svc.Me.String() {
+	if !isPool {
 		return nil
 	}
 	done, err := svc.saving.Take(ctx, v.UUID)
