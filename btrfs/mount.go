@@ -49,14 +49,17 @@ func MountAt(path string) Mount {
 }
 
 // Mounts inspects every btrfs mount that is not hidden by another mount.
-func Mounts() ([]Mount, error) {
+func Mounts() ([]Mount, error) { return InspectMounts(MountAt) }
+
+// InspectMounts is like Mounts, with inspect in the place of MountAt.
+func InspectMounts(inspect func(path string) Mount) ([]Mount, error) {
 	table, err := btrfsMounts()
 	if err != nil {
 		return nil, fail("list mounts", mountTable, err)
 	}
 	var mounts []Mount
 	for _, e := range table {
-		m := MountAt(e.Mountpoint)
+		m := inspect(e.Mountpoint)
 		_, err := os.Stat(e.Source)
 		m.Gone = errors.Is(err, fs.ErrNotExist)
 		mounts = append(mounts, m)

@@ -41,7 +41,8 @@ func (p *Pool) owner() (id string, used bool, err error) {
 
 // claims serializes writes to owner files. The pool lock excludes other processes, but this process
 // may have opened a pool more than once.
-var claims sync.Mutex
+// Each pool has its own mutex, so that one that hangs blocks no other.
+var claims sync.Map // UUID to *sync.Mutex
 
 // Claim locks the pool like [Pool.Lock] and records the appliance id as its owner, atomically and
 // durably.
@@ -49,8 +50,10 @@ func (p *Pool) Claim(id string) error {
 	if err := p.Lock(); err != nil {
 		return err
 	}
-	claims.Lock()
-	defer claims.Unlock()
+	stored, _ := claims.LoadOrStore(p.uuid, new(sync.Mutex))
+	claim, _ := stored.(*sync.Mutex)
+	claim.Lock()
+	defer claim.Unlock()
 	if owner, _, err := p.owner(); err != nil || owner == id {
 		return err
 	}

@@ -181,7 +181,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}, n.services)
 	n.api.Routes(n.control)
 	control.Handle(n.control, control.RouteAlertTest, n.testAlerts)
-	n.metrics = metrics.New(n.api.Status)
+	n.metrics = metrics.New(n.api.PassiveStatus)
 	n.metrics.Active = n.activeRuns
 	n.metrics.Now = n.now
 	control.Handle(n.control, control.RouteMetrics, func(ctx context.Context, _ control.None) (string, error) {
@@ -256,6 +256,7 @@ func (n *Node) run(ctx context.Context) error {
 	n.pools.Scan(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	netCtx, closeNet := context.WithCancel(context.WithoutCancel(ctx))
+	defer closeNet()
 	g.Go(func() error { return n.net.Run(netCtx) })
 	g.Go(func() error {
 		defer closeNet() // close the network last so that services can notify peers
@@ -269,7 +270,7 @@ func (n *Node) run(ctx context.Context) error {
 			n.log.Warn("vaults not closed", "err", err)
 		}
 	}()
-	if err := g.Wait(); !errors.Is(err, context.Canceled) {
+	if err := n.awaitServices(ctx, g.Wait); !errors.Is(err, context.Canceled) {
 		return err
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/platform"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
@@ -108,7 +109,10 @@ func Check(cfg Config) error {
 }
 
 func checkPool(at pools.Place) error {
-	m := btrfs.MountAt(at.Path)
+	m, answers := stall.Try(stall.NewMounts(btrfs.AwaitResponse).At(at.Path), func() btrfs.Mount { return btrfs.MountAt(at.Path) })
+	if !answers {
+		return nil // the daemon starts without it, and reports it
+	}
 	if foreign, ok := errors.AsType[*btrfs.ForeignError](m.Err); ok {
 		mounts, _ := btrfs.Mounts() // used only for the hint
 		var places []string

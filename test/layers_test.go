@@ -75,6 +75,7 @@ var layers = map[string][]string{
 	"internal/inodes":         {},
 	"internal/mkfs":           {},
 	"internal/jitter":         {},
+	"internal/stall":          {},
 	"internal/wallclock":      {},
 	"internal/shell":          {},
 	"internal/model":          {"btrfs"},
@@ -264,7 +265,7 @@ func TestLayers(t *testing.T) {
 		}
 		// Any package may use these.
 		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes",
-			"internal/jitter", "internal/wallclock", "internal/seq")
+			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}

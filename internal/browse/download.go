@@ -27,6 +27,9 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 		if err != nil {
 			return control.None{}, err
 		}
+		if err := t.settle(ctx, false); err != nil {
+			return control.None{}, err
+		}
 		if h.isIncomplete() { // a download has no way to deliver both the data and an error
 			return control.None{}, t.refuseUncertain()
 		}

@@ -33,6 +33,7 @@ func sourcesOf(chosen sighting, all []sighting) []sighting {
 		}
 	}
 	slices.SortStableFunc(sources, func(a, b sighting) int { return a.holder.rank - b.holder.rank })
+	sources = append(sources, lateCopiesOf(chosen)...)
 	var trusted, suspect []sighting
 	for _, s := range slices.CompactFunc(sources, func(a, b sighting) bool { return a.inode() == b.inode() }) {
 		if s.holder.copies[s.Snapshot].IsIntact() {

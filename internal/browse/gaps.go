@@ -22,6 +22,7 @@ func (l *Location) mayHideSnapshots() bool {
 
 // need records that a location which was not searched may change the answer.
 func (l *library) need(at Location) {
+	l.needsLate = l.needsLate || at.isLate()
 	if at.Excused {
 		l.excused[at.String()] = true
 	} else {
@@ -40,6 +41,7 @@ func (l *library) excusedWarnings() []string {
 
 // needAll records that the answer depends on every snapshot of the shares that have been listed.
 func (h *history) needAll() {
+	h.library.needLate()
 	for _, at := range h.holders {
 		if at.mayHideSnapshots() {
 			h.library.need(at.Location)
@@ -64,6 +66,7 @@ func (h *history) needSnapshot(s *snapshot) {
 	}
 	for _, at := range s.holders {
 		h.library.hiding[at.String()] = true
+		h.library.needsLate = h.library.needsLate || at.isLate()
 	}
 }
 
@@ -175,6 +178,7 @@ func (h *history) silences() []control.Silence {
 			holders = append(holders, &holder{Location: l.Location, skipped: l.skipped})
 		}
 	}
+	holders = append(holders, slices.SortedFunc(maps.Keys(h.library.late), func(a, b *holder) int { return a.rank - b.rank })...)
 	var list []control.Silence
 	for _, at := range holders {
 		one := control.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap(), Incomplete: h.library.hiding[at.String()]}

@@ -76,6 +76,8 @@ type holder struct {
 	copies  map[btrfs.UUID]model.Snapshot
 	skipped []string    // reasons for leaving out single snapshots
 	unread  []*snapshot // those that it listed but could not read
+
+	substitutes []*holder // see substitutesOf
 }
 
 // isInDoubt reports whether the copy of s may have damage that its mark does not name.
@@ -143,6 +145,9 @@ func withHistory[T any](ctx context.Context, b *Browser, given, cwd string, use 
 	if ctx.Err() != nil {
 		return none, ctx.Err()
 	}
+	if err == nil || isAboutRequest(err) {
+		err = cmp.Or(h.settle(ctx), err)
+	}
 	if err == nil {
 		h.noteGaps(ctx)
 		return result, nil
@@ -173,6 +178,12 @@ func (h *history) eachHolder(query func(*holder) error) {
 		}
 	}
 	all.Wait()
+	for _, at := range h.holders {
+		if at.isLate() {
+			at.substitutes = h.substitutesOf(at)
+			h.library.noteLate(at)
+		}
+	}
 }
 
 // snapshotName matches the names of snapshots.

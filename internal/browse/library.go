@@ -22,6 +22,9 @@ type library struct {
 	owners  map[btrfs.UUID]*shelf // by origin
 	hiding  map[string]bool       // the locations that were not searched and may change the answer
 	excused map[string]bool       // like hiding, for those that fail no command
+
+	late      map[*holder]bool // of all histories of the request
+	needsLate bool             // a location that was not waited for may change the answer
 }
 
 // shelf holds the snapshots of one share.
@@ -51,6 +54,7 @@ type listing struct {
 func newLibrary(ctx context.Context, b *Browser) *library {
 	return &library{
 		browser: b, shelves: map[string]*shelf{}, owners: map[btrfs.UUID]*shelf{}, hiding: map[string]bool{}, excused: map[string]bool{},
+		late: map[*holder]bool{},
 		list: func(s Share) []listing { return listAll(ctx, s.Locations(ctx)) },
 	}
 }
@@ -91,6 +95,7 @@ func (l *library) shelfOf(share Share) *shelf {
 	s := &shelf{share: share, listings: l.list(share)}
 	var histories [][]model.Snapshot
 	for _, at := range s.listings {
+		l.needsLate = l.needsLate || (at.Takes && at.isLate()) // the live share is unknown too
 		histories = append(histories, at.snapshots)
 	}
 	s.merged = model.MergeFor(cmp.Or(share.Subvolumes...), histories...)

@@ -60,6 +60,9 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	if overwrites && !req.Overwrite {
 		return fail.FileExists(dest.name)
 	}
+	if err := t.settle(ctx, unchanged || accept.damage || (missingOnly && req.At == "")); err != nil {
+		return err
+	}
 	if h.isIncomplete() && (overwrites || !isLatest(req.At)) {
 		return t.refuseUncertain()
 	}

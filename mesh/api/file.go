@@ -38,7 +38,7 @@ func (a *API) DiffSnapshots(ctx context.Context, req control.DiffSnapshots) (con
 // Cancelling ctx abandons the restore and leaves the destination unchanged.
 func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
-	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error {
+	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error {
 		return b.Restore(ctx, req, func(r control.FileRestore) error {
 			if r.Done {
 				a.Log.Info("file restored", "to", r.To, "snapshot", r.Snapshot, "from", r.Locations, "warnings", r.Warnings)
@@ -84,13 +84,13 @@ func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []control.Res
 // DownloadFile streams a file or an archive. Pass it to control.ServeDownload.
 func (a *API) DownloadFile(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
-	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.Download(ctx, req, start) })
+	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error { return b.Download(ctx, req, start) })
 }
 
 func askBrowser[Req, Resp any](
 	ctx context.Context, a *API, method func(*browse.Browser, context.Context, Req) (Resp, error), req Req,
 ) (resp Resp, err error) {
-	err = a.svc.Files.Browse(ctx, func(b *browse.Browser) (err error) {
+	err = a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) (err error) {
 		resp, err = method(b, ctx, req)
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"btrmesh/internal/browse"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -20,7 +21,7 @@ func (a *API) TestRestore(ctx context.Context, req control.TestRestore) (control
 		return control.RestoreTest{}, err
 	}
 	req.Path = cmp.Or(req.Path, unsettled)
-	test, err := askBrowser(ctx, a, (*browse.Browser).TestRestore, req)
+	test, err := a.tryRestore(ctx, req)
 	if failure, failed := errors.AsType[*browse.TrialError](err); failed {
 		a.recordFailedTest(failure.Test)
 	}
@@ -51,7 +52,7 @@ func (a *API) repeatableFailure(ctx context.Context) (string, error) {
 	if again.Path == "" {
 		return "", nil
 	}
-	if _, err := askBrowser(ctx, a, (*browse.Browser).TestRestore, again); err != nil {
+	if _, err := a.tryRestore(ctx, again); err != nil {
 		return "", ctx.Err()
 	}
 	return again.Path, nil
@@ -91,4 +92,13 @@ func (a *API) LastRestoreTest() (control.RestoreTest, error) {
 	return control.RestoreTest{
 		Path: last.Path, To: last.To, Location: last.Location, SizeBytes: last.SizeBytes, TakenAt: last.Taken, TestedAt: last.At,
 	}, nil
+}
+
+// tryRestore waits for every place, because the distant ones are the ones to test.
+func (a *API) tryRestore(ctx context.Context, req control.TestRestore) (test control.RestoreTest, err error) {
+	err = a.svc.Files.Browse(ctx, func(b *browse.Browser) (err error) {
+		test, err = b.TestRestore(stall.Patient(ctx), req)
+		return err
+	})
+	return test, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/replication/places"
@@ -49,11 +50,18 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 
 // Status returns an overview of this appliance and its mesh.
 func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.Status, error) {
+	a.svc.Vaults.Refresh(ctx)
+	return a.PassiveStatus(ctx, req)
+}
+
+// PassiveStatus is like Status, but sends no request to a vault, which may be billed.
+func (a *API) PassiveStatus(ctx context.Context, req control.StatusRequest) (control.Status, error) {
+	ctx = stall.Hurry(ctx)
 	st, err := a.unfilteredStatus(ctx)
 	if err != nil {
 		return st, err
 	}
-	if st.Vaults, err = a.Vaults(ctx, control.None{}); err != nil {
+	if st.Vaults, err = a.knownVaults(); err != nil {
 		return st, err
 	}
 	st.Warnings, err = a.svc.Monitor.WithoutDismissed(st.Warnings)
@@ -123,7 +131,8 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
-			st.Warnings = append(st.Warnings, monitor.Folders(p.Name, p.Path)...)
+			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition { return monitor.Folders(p.Name, p.Path) })
+			st.Warnings = append(st.Warnings, notes...)
 		}
 		isNew := func(c control.Condition) bool {
 			return !slices.ContainsFunc(checked.Conditions, func(w control.Condition) bool {

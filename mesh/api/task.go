@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/health"
@@ -34,7 +35,7 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	if err != nil {
 		return control.Task{}, err
 	}
-	inv, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime)
+	inv, err := a.svc.Inventory.Refresh(stall.Hurry(ctx), peers.SurveyTime)
 	if err != nil {
 		return control.Task{}, err
 	}

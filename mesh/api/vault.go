@@ -20,7 +20,12 @@ import (
 )
 
 // Vaults lists the vaults of this appliance. It sends no request to a bucket.
-func (a *API) Vaults(context.Context, control.None) ([]control.Vault, error) {
+func (a *API) Vaults(ctx context.Context, _ control.None) ([]control.Vault, error) {
+	a.svc.Vaults.Refresh(ctx)
+	return a.knownVaults()
+}
+
+func (a *API) knownVaults() ([]control.Vault, error) {
 	list := []control.Vault{}
 	for _, v := range a.svc.Vaults.All() {
 		shown, err := a.showVault(v)

@@ -78,7 +78,7 @@ type way struct {
 func newSlots(v View, now time.Time) *slots {
 	s := &slots{view: v, now: now, resources: map[any]*resource{}, needed: map[way][]*resource{}}
 	for _, t := range v.Tasks {
-		if t.Running {
+		if t.Running && !t.Stuck {
 			s.take(t)
 		}
 	}

@@ -1,6 +1,7 @@
 package pools
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -28,7 +29,7 @@ func (p *Set) EachOf(ctx context.Context, views []View, do func(*Pool) error) []
 			gaps = append(gaps, model.Gap{Pool: v.Name, Reason: err.Error()})
 			continue
 		}
-		if err := do(pool); err != nil {
+		if err := cmp.Or(do(pool), pool.Abandoned()); err != nil {
 			gaps = append(gaps, model.Gap{Pool: v.Name, Reason: Unreadable(v.Name, err)})
 		}
 		leave()
@@ -48,5 +49,6 @@ func (p *Set) Inspect(ctx context.Context, v View, also func(*Pool) error) (View
 	}
 	defer leave()
 	health, healthErr := pool.Health()
-	return v, health, errors.Join(healthErr, also(pool))
+	err := errors.Join(healthErr, also(pool))
+	return v, health, cmp.Or(pool.Abandoned(), err)
 }

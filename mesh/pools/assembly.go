@@ -19,7 +19,7 @@ var _ assembler = (*receive.Target)(nil)
 
 // Assemble calls [receive.Target.Assemble].
 func (p *Pool) Assemble() (receive.Assembly, error) {
-	target, ok := p.Replicas.(assembler)
+	target, ok := p.direct().Replicas.(assembler)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
@@ -30,7 +30,7 @@ func (p *Pool) Assemble() (receive.Assembly, error) {
 func (p *Pool) MarkPromoted(
 	ctx context.Context, r receive.Replica, snap receive.Received, share btrfs.UUID, name string,
 ) (receive.Promotion, error) {
-	target, ok := p.Replicas.(assembler)
+	target, ok := p.direct().Replicas.(assembler)
 	if !ok {
 		return receive.Promotion{}, errors.ErrUnsupported
 	}
@@ -39,7 +39,7 @@ func (p *Pool) MarkPromoted(
 
 // EndPromotion calls [receive.Target.EndPromotion].
 func (p *Pool) EndPromotion(ctx context.Context, r receive.Replica) error {
-	target, ok := p.Replicas.(assembler)
+	target, ok := p.direct().Replicas.(assembler)
 	if !ok {
 		return errors.ErrUnsupported
 	}

@@ -38,34 +38,34 @@ var (
 
 // CountChanges calls [btrfs.Pool.CountChanges].
 func (p *Pool) CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Changes, error) {
-	c, ok := p.Shares.(changeCounter)
+	c, ok := p.direct().Shares.(changeCounter)
 	if !ok {
 		return btrfs.Changes{}, errors.ErrUnsupported
 	}
-	return c.CountChanges(ctx, r)
+	return Read(p, func() (btrfs.Changes, error) { return c.CountChanges(ctx, r) })
 }
 
 // LastChange calls [btrfs.Pool.LastChange]. In a pool without a log, CTransID covers every change.
 func (p *Pool) LastChange(ctx context.Context, s btrfs.Snapshot) (uint64, error) {
-	r, ok := p.Shares.(logReplayer)
+	r, ok := p.direct().Shares.(logReplayer)
 	if !ok {
 		return s.CTransID, nil
 	}
-	return r.LastChange(ctx, s)
+	return Read(p, func() (uint64, error) { return r.LastChange(ctx, s) })
 }
 
 // ReadNote calls [receive.Target.ReadNote]. A pool that cannot store notes has none.
 func (p *Pool) ReadNote(replica receive.Replica, snap receive.Received, name string) ([]byte, error) {
-	a, ok := p.Replicas.(annotator)
+	a, ok := p.direct().Replicas.(annotator)
 	if !ok {
 		return nil, nil
 	}
-	return a.ReadNote(replica, snap, name)
+	return Read(p, func() ([]byte, error) { return a.ReadNote(replica, snap, name) })
 }
 
 // WriteNote calls [receive.Target.WriteNote].
 func (p *Pool) WriteNote(replica receive.Replica, snap receive.Received, name string, content []byte) error {
-	a, ok := p.Replicas.(annotator)
+	a, ok := p.direct().Replicas.(annotator)
 	if !ok {
 		return errors.ErrUnsupported
 	}
@@ -74,7 +74,7 @@ func (p *Pool) WriteNote(replica receive.Replica, snap receive.Received, name st
 
 // Repair calls [receive.Target.Repair].
 func (p *Pool) Repair(ctx context.Context, replica receive.Replica, correct func(*receive.Draft) error) (receive.Received, error) {
-	r, ok := p.Replicas.(repairer)
+	r, ok := p.direct().Replicas.(repairer)
 	if !ok {
 		return receive.Received{}, errors.ErrUnsupported
 	}

@@ -17,7 +17,7 @@ var _ genealogist = (*btrfs.Pool)(nil)
 
 // Ancestry calls [btrfs.Pool.Ancestry]. In a pool without that method, no subvolumes are related.
 func (p *Pool) Ancestry(ctx context.Context) (btrfs.Ancestry, error) {
-	g, ok := p.Shares.(genealogist)
+	g, ok := p.direct().Shares.(genealogist)
 	if !ok {
 		return btrfs.Ancestry{}, nil
 	}
@@ -26,7 +26,7 @@ func (p *Pool) Ancestry(ctx context.Context) (btrfs.Ancestry, error) {
 
 // CanBeParent calls [btrfs.Pool.CanBeParent].
 func (p *Pool) CanBeParent(ctx context.Context, snapshot, relative btrfs.UUID, forked uint64) (bool, error) {
-	g, ok := p.Shares.(genealogist)
+	g, ok := p.direct().Shares.(genealogist)
 	if !ok {
 		return false, errors.ErrUnsupported
 	}

@@ -18,18 +18,18 @@ var _ finder = (*btrfs.Pool)(nil)
 
 // Subvolume calls [btrfs.Pool.Subvolume].
 func (p *Pool) Subvolume(uuid btrfs.UUID) (btrfs.Subvolume, error) {
-	f, ok := p.Shares.(finder)
+	f, ok := p.direct().Shares.(finder)
 	if !ok {
 		return btrfs.Subvolume{}, errors.ErrUnsupported
 	}
-	return f.Subvolume(uuid)
+	return Read(p, func() (btrfs.Subvolume, error) { return f.Subvolume(uuid) })
 }
 
 // ShareByUUID calls [btrfs.Pool.ShareByUUID].
 func (p *Pool) ShareByUUID(ctx context.Context, uuid btrfs.UUID) (btrfs.Share, error) {
-	f, ok := p.Shares.(finder)
+	f, ok := p.direct().Shares.(finder)
 	if !ok {
 		return btrfs.Share{}, errors.ErrUnsupported
 	}
-	return f.ShareByUUID(ctx, uuid)
+	return Read(p, func() (btrfs.Share, error) { return f.ShareByUUID(ctx, uuid) })
 }

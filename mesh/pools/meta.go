@@ -19,16 +19,16 @@ var _ bookkeeper = (*btrfs.Pool)(nil)
 
 // ReadMeta calls [btrfs.Pool.ReadMeta].
 func (p *Pool) ReadMeta(name string) ([]byte, error) {
-	b, ok := p.Shares.(bookkeeper)
+	b, ok := p.direct().Shares.(bookkeeper)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
-	return b.ReadMeta(name)
+	return Read(p, func() ([]byte, error) { return b.ReadMeta(name) })
 }
 
 // WriteMeta calls [btrfs.Pool.WriteMeta].
 func (p *Pool) WriteMeta(name string, content []byte) error {
-	b, ok := p.Shares.(bookkeeper)
+	b, ok := p.direct().Shares.(bookkeeper)
 	if !ok {
 		return errors.ErrUnsupported
 	}
@@ -37,7 +37,7 @@ func (p *Pool) WriteMeta(name string, content []byte) error {
 
 // MountedSubvolumes calls [btrfs.Pool.MountedSubvolumes].
 func (p *Pool) MountedSubvolumes() (map[uint64]bool, error) {
-	b, ok := p.Shares.(bookkeeper)
+	b, ok := p.direct().Shares.(bookkeeper)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
@@ -46,9 +46,9 @@ func (p *Pool) MountedSubvolumes() (map[uint64]bool, error) {
 
 // Estimate calls [btrfs.Pool.Estimate].
 func (p *Pool) Estimate(ctx context.Context, share btrfs.Share, parent btrfs.UUID) (int64, error) {
-	b, ok := p.Shares.(bookkeeper)
+	b, ok := p.direct().Shares.(bookkeeper)
 	if !ok {
 		return 0, errors.ErrUnsupported
 	}
-	return b.Estimate(ctx, share, parent)
+	return Read(p, func() (int64, error) { return b.Estimate(ctx, share, parent) })
 }

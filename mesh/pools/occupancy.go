@@ -10,11 +10,11 @@ import (
 
 // Occupancy calls [btrfs.Pool.Occupancy].
 func (p *Pool) Occupancy(ctx context.Context, budget time.Duration) (btrfs.Occupancy, error) {
-	pool, ok := p.Shares.(interface {
+	pool, ok := p.direct().Shares.(interface {
 		Occupancy(context.Context, time.Duration) (btrfs.Occupancy, error)
 	})
 	if !ok {
 		return btrfs.Occupancy{}, errors.ErrUnsupported
 	}
-	return pool.Occupancy(ctx, budget)
+	return Read(p, func() (btrfs.Occupancy, error) { return pool.Occupancy(ctx, budget) })
 }

@@ -11,7 +11,7 @@ import (
 
 // SnapshotAll calls [btrfs.Pool.SnapshotAll].
 func (p *Pool) SnapshotAll(ctx context.Context, jobs []*btrfs.SnapshotJob, at time.Time) error {
-	taker, ok := p.Shares.(interface {
+	taker, ok := p.direct().Shares.(interface {
 		SnapshotAll(context.Context, []*btrfs.SnapshotJob, time.Time)
 	})
 	if !ok {
@@ -23,7 +23,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*btrfs.SnapshotJob, at ti
 
 // Reassign calls [receive.Target.Reassign].
 func (p *Pool) Reassign(ctx context.Context, replica receive.Replica, source string) error {
-	target, ok := p.Replicas.(interface {
+	target, ok := p.direct().Replicas.(interface {
 		Reassign(context.Context, receive.Replica, string) error
 	})
 	if !ok {
@@ -34,7 +34,7 @@ func (p *Pool) Reassign(ctx context.Context, replica receive.Replica, source str
 
 // InodeFlags calls [btrfs.Pool.InodeFlags].
 func (p *Pool) InodeFlags(ctx context.Context, s btrfs.Snapshot, since uint64) (btrfs.InodeFlags, error) {
-	reader, ok := p.Shares.(interface {
+	reader, ok := p.direct().Shares.(interface {
 		InodeFlags(context.Context, btrfs.Snapshot, uint64) (btrfs.InodeFlags, error)
 	})
 	if !ok {
@@ -52,7 +52,7 @@ type reverter interface {
 
 // PlanRevert calls [btrfs.Pool.PlanRevert].
 func (p *Pool) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
-	pool, ok := p.Shares.(reverter)
+	pool, ok := p.direct().Shares.(reverter)
 	if !ok {
 		return btrfs.Reversion{}, errors.ErrUnsupported
 	}
@@ -61,7 +61,7 @@ func (p *Pool) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Rev
 
 // Revert calls [btrfs.Pool.Revert].
 func (p *Pool) Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
-	pool, ok := p.Shares.(reverter)
+	pool, ok := p.direct().Shares.(reverter)
 	if !ok {
 		return btrfs.Reversion{}, errors.ErrUnsupported
 	}
@@ -70,7 +70,7 @@ func (p *Pool) Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversi
 
 // CheckIdle calls [btrfs.Pool.CheckIdle].
 func (p *Pool) CheckIdle(ctx context.Context, share btrfs.Share) error {
-	pool, ok := p.Shares.(reverter)
+	pool, ok := p.direct().Shares.(reverter)
 	if !ok {
 		return errors.ErrUnsupported
 	}
@@ -90,7 +90,7 @@ func (p *Pool) CheckFolderIdle(ctx context.Context, share btrfs.Share, folder st
 
 // RenameShare calls [btrfs.Pool.RenameShare].
 func (p *Pool) RenameShare(name, to string) error {
-	pool, ok := p.Shares.(interface{ RenameShare(name, to string) error })
+	pool, ok := p.direct().Shares.(interface{ RenameShare(name, to string) error })
 	if !ok {
 		return errors.ErrUnsupported
 	}

@@ -21,6 +21,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
 )
@@ -44,6 +45,8 @@ type Set struct {
 	StateDir string // directory of the appliance's key
 	Vaults   Vaults // may be nil
 
+	Mounts *stall.Mounts // notices file systems that hang, including those of vaults
+
 	indexes indexes
 
 	mu      sync.Mutex
@@ -57,24 +60,13 @@ type Set struct {
 // mounts.
 func New(want []Place, log *slog.Logger) *Set {
 	set := &Set{
-		Log: log, Want: want, See: listMounts, Watch: btrfs.WatchMounts, Fstab: Fstab,
+		Log: log, Want: want, Mounts: stall.NewMounts(btrfs.AwaitResponse), Watch: btrfs.WatchMounts, Fstab: Fstab,
 		Meant: func() []Meant { return nil }, Ready: func(context.Context, *Pool) {}, Moved: func() {},
 		usages: map[btrfs.UUID]*poolUsage{},
 	}
+	set.See = set.listMounts
 	set.Open = func(at Place) (*Pool, error) { return openPool(at, &set.indexes, log) }
 	return set
-}
-
-// listMounts returns the mounts at the paths in want, or all btrfs mounts if want is empty.
-func listMounts(want []Place) ([]btrfs.Mount, error) {
-	if len(want) == 0 {
-		return btrfs.Mounts()
-	}
-	var mounts []btrfs.Mount
-	for _, at := range want {
-		mounts = append(mounts, btrfs.MountAt(at.Path))
-	}
-	return mounts, nil
 }
 
 func openPool(at Place, known *indexes, log *slog.Logger) (*Pool, error) {
@@ -107,6 +99,7 @@ func (p *Set) Decide() {
 	now := Decide(Facts{
 		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: meant, before: before, Fstab: p.Fstab(),
 	})
+	p.markSilent(now)
 	p.mu.Lock()
 	newest := turn > p.decided
 	if newest {
@@ -162,15 +155,10 @@ func (p *Set) Scan(ctx context.Context) {
 		if v.State != control.PoolOpen || v.There.Owner != p.Me {
 			continue // never write to a pool before a task or grant refers to it
 		}
-		if _, leave, err := p.Use(ctx, v, func(error) {}); err == nil {
+		if _, leave, err := p.Use(stall.Hurry(ctx), v, func(error) {}); err == nil {
 			leave()
 		}
 	}
-}
-
-// KeepWatched calls Scan after every mount or unmount until ctx is done.
-func (p *Set) KeepWatched(ctx context.Context) error {
-	return p.Watch(ctx, func() { p.Scan(ctx) })
 }
 
 // List returns the views of all pools, including unavailable ones, sorted by name. It does no I/O.

@@ -26,6 +26,7 @@ type View struct {
 	There btrfs.Mount // the mount at Path, which may be a different file system
 
 	Evidence VaultEvidence // zero for a btrfs pool
+	Stall    error         // not nil if the pool is unusable only because it does not answer
 }
 
 // Usable reports whether the pool can be opened, for writing if write is set.
@@ -36,10 +37,10 @@ func (v View) Usable(write bool) bool {
 // IsUnplugged reports whether neither the pool nor another btrfs file system is mounted in its place.
 func (v View) IsUnplugged() bool { return v.State == control.PoolAbsent && v.There.UUID.IsZero() }
 
-// Obstacle returns the problem if the pool must be mounted or remounted before sending, and ""
+// Obstacle returns the problem if the pool must be mounted, be remounted or answer again before sending, and ""
 // otherwise. Other problems may be transient, so a run is still attempted.
 func (v View) Obstacle() string {
-	if v.State == control.PoolAbsent || v.State == control.PoolReadOnly {
+	if v.State == control.PoolAbsent || v.State == control.PoolReadOnly || v.IsSilent() {
 		return v.Problem
 	}
 	return ""
@@ -49,6 +50,9 @@ func (v View) Obstacle() string {
 type Error struct{ View }
 
 func (e *Error) Error() string { return e.Problem }
+
+// Unwrap returns e.Stall.
+func (e *Error) Unwrap() error { return e.Stall }
 
 // As lets errors.As convert e to a *control.Error for the operator.
 func (e *Error) As(target any) bool {

@@ -34,7 +34,7 @@ func QuotaHints(path string) (rescan, lasting string) {
 // QuotaWarnings returns a warning with its fix if the pool's quotas are inconsistent, and another if
 // snapshots of share will invalidate them.
 func (p *Pool) QuotaWarnings(share btrfs.Share) (warnings []string, err error) {
-	inspector, ok := p.Shares.(quotaInspector)
+	inspector, ok := p.direct().Shares.(quotaInspector)
 	if !ok {
 		return nil, nil
 	}

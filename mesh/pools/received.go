@@ -34,7 +34,7 @@ func Any(receive.Received) bool { return true }
 
 // ForeignOf lists the snapshots of a share that other tools keep on its pool, newest first.
 func (p *Pool) ForeignOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapshot, error) {
-	if direct, ok := p.Snapshots.(subsets); ok {
+	if direct, ok := p.direct().Snapshots.(subsets); ok {
 		return direct.ForeignOf(ctx, share)
 	}
 	return p.Foreign(ctx, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == share })

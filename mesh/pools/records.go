@@ -19,25 +19,25 @@ var _ recorder = (*btrfs.Pool)(nil)
 
 // RecordNames calls [btrfs.Pool.RecordNames].
 func (p *Pool) RecordNames() ([]string, error) {
-	r, ok := p.Shares.(recorder)
+	r, ok := p.direct().Shares.(recorder)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
-	return r.RecordNames()
+	return Read(p, func() ([]string, error) { return r.RecordNames() })
 }
 
 // ReadRecord calls [btrfs.Pool.ReadRecord].
 func (p *Pool) ReadRecord(name string) ([]byte, error) {
-	r, ok := p.Shares.(recorder)
+	r, ok := p.direct().Shares.(recorder)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
-	return r.ReadRecord(name)
+	return Read(p, func() ([]byte, error) { return r.ReadRecord(name) })
 }
 
 // WriteRecord calls [btrfs.Pool.WriteRecord].
 func (p *Pool) WriteRecord(name string, content []byte, durable bool) error {
-	r, ok := p.Shares.(recorder)
+	r, ok := p.direct().Shares.(recorder)
 	if !ok {
 		return errors.ErrUnsupported
 	}
@@ -46,7 +46,7 @@ func (p *Pool) WriteRecord(name string, content []byte, durable bool) error {
 
 // RemoveRecord calls [btrfs.Pool.RemoveRecord].
 func (p *Pool) RemoveRecord(name string, durable bool) error {
-	r, ok := p.Shares.(recorder)
+	r, ok := p.direct().Shares.(recorder)
 	if !ok {
 		return errors.ErrUnsupported
 	}
@@ -55,7 +55,7 @@ func (p *Pool) RemoveRecord(name string, durable bool) error {
 
 // RemoveMeta calls [btrfs.Pool.RemoveMeta].
 func (p *Pool) RemoveMeta(name string) error {
-	r, ok := p.Shares.(recorder)
+	r, ok := p.direct().Shares.(recorder)
 	if !ok {
 		return errors.ErrUnsupported
 	}

@@ -16,7 +16,7 @@ type eraser interface {
 
 // PrivateData calls [btrfs.Pool.PrivateData].
 func (p *Pool) PrivateData(ctx context.Context) (btrfs.PrivateData, error) {
-	pool, ok := p.Shares.(eraser)
+	pool, ok := p.direct().Shares.(eraser)
 	if !ok {
 		return btrfs.PrivateData{}, errors.ErrUnsupported
 	}
@@ -25,7 +25,7 @@ func (p *Pool) PrivateData(ctx context.Context) (btrfs.PrivateData, error) {
 
 // ErasePrivateData calls [btrfs.Pool.ErasePrivateData].
 func (p *Pool) ErasePrivateData(ctx context.Context) error {
-	pool, ok := p.Shares.(eraser)
+	pool, ok := p.direct().Shares.(eraser)
 	if !ok {
 		return errors.ErrUnsupported
 	}

@@ -17,7 +17,7 @@ var _ sourceOpener = (*btrfs.Pool)(nil)
 
 // OpenSource calls [btrfs.Pool.OpenSource].
 func (p *Pool) OpenSource(ctx context.Context, snapshot, parent btrfs.UUID) (inodes.Source, error) {
-	opener, ok := p.Shares.(sourceOpener)
+	opener, ok := p.direct().Shares.(sourceOpener)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}

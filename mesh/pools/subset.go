@@ -19,8 +19,8 @@ var _ subsets = (*btrfs.Pool)(nil)
 
 // SnapshotsOf lists the source snapshots of one share, without their holders.
 func (p *Pool) SnapshotsOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapshot, error) {
-	if direct, ok := p.Snapshots.(subsets); ok {
-		return direct.SnapshotsOf(ctx, share)
+	if direct, ok := p.direct().Snapshots.(subsets); ok {
+		return Read(p, func() ([]btrfs.Snapshot, error) { return direct.SnapshotsOf(ctx, share) })
 	}
 	all, err := p.Snapshots.Snapshots(ctx)
 	return btrfs.OfShare(all, share), err
@@ -28,8 +28,8 @@ func (p *Pool) SnapshotsOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snaps
 
 // SnapshotsHeldBy lists the source snapshots that any of the tasks holds, without their other holders.
 func (p *Pool) SnapshotsHeldBy(ctx context.Context, tasks ...string) ([]btrfs.Snapshot, error) {
-	if direct, ok := p.Snapshots.(subsets); ok {
-		return direct.SnapshotsHeldBy(ctx, tasks...)
+	if direct, ok := p.direct().Snapshots.(subsets); ok {
+		return Read(p, func() ([]btrfs.Snapshot, error) { return direct.SnapshotsHeldBy(ctx, tasks...) })
 	}
 	all, err := p.Snapshots.Snapshots(ctx)
 	return btrfs.OfTasks(all, tasks...), err
@@ -37,7 +37,7 @@ func (p *Pool) SnapshotsHeldBy(ctx context.Context, tasks ...string) ([]btrfs.Sn
 
 // MayHaveReceived reports false if neither btrmesh nor another tool has received one of the origins here.
 func (p *Pool) MayHaveReceived(origins []btrfs.UUID) (bool, error) {
-	if direct, ok := p.Snapshots.(subsets); ok {
+	if direct, ok := p.direct().Snapshots.(subsets); ok {
 		return direct.HasReceived(origins)
 	}
 	return true, nil
@@ -45,7 +45,7 @@ func (p *Pool) MayHaveReceived(origins []btrfs.UUID) (bool, error) {
 
 // MayHaveRelatives reports false if a share has no ancestor, and no descendants but its own read-only snapshots.
 func (p *Pool) MayHaveRelatives(ctx context.Context, share btrfs.UUID) (bool, error) {
-	direct, ok := p.Snapshots.(subsets)
+	direct, ok := p.direct().Snapshots.(subsets)
 	if !ok {
 		return true, nil
 	}
@@ -62,10 +62,10 @@ var _ versioned = (*btrfs.Pool)(nil)
 
 // Version calls [btrfs.Pool.Version]. It returns false for a pool without that method.
 func (p *Pool) Version() (_ btrfs.Version, isVersioned bool, _ error) {
-	v, ok := p.Shares.(versioned)
+	v, ok := p.direct().Shares.(versioned)
 	if !ok {
 		return btrfs.Version{}, false, nil
 	}
-	version, err := v.Version()
+	version, err := Read(p, v.Version)
 	return version, true, err
 }

@@ -1,15 +1,18 @@
 package pools
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 )
 
@@ -17,6 +20,8 @@ import (
 // it is unmounted. The pool is open only while in use, because an open file prevents unmounting.
 // Its lock is held for the same time, so that a second daemon cannot sweep away work in progress.
 type poolUsage struct {
+	preparing chan struct{} // held by a writer that claims or sweeps the pool; taken before turn
+
 	turn  chan struct{} // lock held to open or close the pool; guards the fields below
 	open  *opened       // nil while unused
 	swept bool          // cleaned up since the pool last became writable
@@ -42,7 +47,11 @@ func (p *Set) IsBusy(ctx context.Context, v View) bool {
 	if v.IsVault() {
 		return p.Vaults.IsBusy(v)
 	}
-	l := p.poolUsage(v.UUID)
+	isBusy, isKnown := stall.Try(p.Mounts.At(v.Path), func() bool { return p.poolUsage(v.UUID).isBusy(ctx) })
+	return isBusy || !isKnown
+}
+
+func (l *poolUsage) isBusy(ctx context.Context) bool {
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
@@ -67,7 +76,7 @@ func (p *Set) poolUsage(id btrfs.UUID) *poolUsage {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.usages[id] == nil {
-		p.usages[id] = &poolUsage{turn: make(chan struct{}, 1)}
+		p.usages[id] = &poolUsage{preparing: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
 	}
 	return p.usages[id]
 }
@@ -82,7 +91,7 @@ func (p *Set) Use(ctx context.Context, v View, gone context.CancelCauseFunc) (po
 	return p.enter(ctx, v, gone, true)
 }
 
-// Look is like Use, but for read-only access.
+// Look is like Use, but for read-only access. The listings of the pool fail if its disk hangs; see package stall.
 func (p *Set) Look(ctx context.Context, v View) (pool *Pool, leave func(), err error) {
 	return p.enter(ctx, v, func(error) {}, false)
 }
@@ -107,7 +116,7 @@ func (p *Set) Claim(ctx context.Context, v View, dry bool) (View, error) {
 	return v, pool.Claim(p.Me)
 }
 
-// enter opens the pool and registers a user. It refreshes v once if v is out of date.
+// enter opens the pool for one user, unless its disk hangs.
 func (p *Set) enter(ctx context.Context, v View, gone context.CancelCauseFunc, write bool) (*Pool, func(), error) {
 	if v.IsVault() {
 		return p.openVault(ctx, v, write)
@@ -115,33 +124,77 @@ func (p *Set) enter(ctx context.Context, v View, gone context.CancelCauseFunc, w
 	if !v.Usable(write) {
 		return nil, nil, &Error{v}
 	}
+	mount := p.Mounts.At(v.Path)
+	if err := mount.Check(ctx); err != nil {
+		return nil, nil, &Error{v.stalled(err)}
+	}
 	l := p.poolUsage(v.UUID)
+	var open *opened
+	var failure error
+	opening := mount.Start(func() { open, failure = p.admit(stall.Patient(ctx), l, v, &gone, write) })
+	if err := opening.Wait(ctx); err != nil {
+		mount.Start(func() {
+			<-opening.Done
+			if failure == nil {
+				p.leave(l, open, &gone)
+			}
+		})
+		return nil, nil, cmp.Or[error](context.Cause(ctx), &Error{v.stalled(err)})
+	}
+	if failure != nil {
+		return nil, nil, failure
+	}
+	pool := open.Pool
+	if !write {
+		pool = pool.forReading(ctx, mount)
+	}
+	release := mount.Hold()
+	return pool, sync.OnceFunc(func() {
+		defer release()
+		mount.Start(func() {
+			if !write {
+				pool.reader.awaitAbandoned()
+			}
+			p.leave(l, open, &gone)
+		}).WaitWhileResponsive()
+	}), nil
+}
+
+// admit registers a user, and prepares the pool for one that writes.
+func (p *Set) admit(ctx context.Context, l *poolUsage, v View, user *context.CancelCauseFunc, write bool) (*opened, error) {
+	open, v, err := p.register(ctx, l, v, user, write)
+	if err != nil || !write {
+		return open, err
+	}
+	if err := p.prepare(ctx, l, open, v); err != nil {
+		p.leave(l, open, user)
+		return nil, cmp.Or[error](context.Cause(ctx), &Error{v.Failed(err.Error())})
+	}
+	return open, nil
+}
+
+// register opens the pool and adds a user. It refreshes v once if v is out of date.
+func (p *Set) register(ctx context.Context, l *poolUsage, v View, user *context.CancelCauseFunc, write bool) (*opened, View, error) {
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
 	case <-ctx.Done():
-		return nil, nil, context.Cause(ctx)
+		return nil, v, context.Cause(ctx)
 	}
 	defer func() { p.closeIdle(l, l.open) }()
 	for again := false; !p.ensureOpen(l, v); again = true {
 		if again {
-			return nil, nil, &Error{v.Absent(unmounted, v.Mount)}
+			return nil, v, &Error{v.Absent(unmounted, v.Mount)}
 		}
 		p.Decide()
 		v = p.Of(v.UUID, v.Name)
 		p.dropIfUnmounted(l, v)
 		if !v.Usable(write) {
-			return nil, nil, &Error{v}
+			return nil, v, &Error{v}
 		}
 	}
-	if write {
-		if err := p.prepare(ctx, l, v); err != nil {
-			return nil, nil, &Error{v.Failed(err.Error())}
-		}
-	}
-	pool := l.open
-	pool.users[&gone] = use{since: time.Now(), writes: write}
-	return pool.Pool, func() { p.leave(l, pool, &gone) }, nil
+	l.open.users[user] = use{since: time.Now(), writes: write}
+	return l.open, v, nil
 }
 
 // ensureOpen opens the pool unless it is already open, and reports whether it still matches v.
@@ -159,34 +212,49 @@ func (p *Set) ensureOpen(l *poolUsage, v View) bool {
 
 // prepare locks a pool that this appliance owns and cleans it up if it has just become writable. It
 // skips unclaimed pools, which no run has written to.
-func (p *Set) prepare(ctx context.Context, l *poolUsage, v View) error {
-	claimed := v.There.Owner == p.Me || l.swept // the view can be older than the claim
+// Readers do not wait for it, because a frozen file system can still be read.
+func (p *Set) prepare(ctx context.Context, l *poolUsage, open *opened, v View) error {
+	select {
+	case l.preparing <- struct{}{}:
+		defer func() { <-l.preparing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	l.turn <- struct{}{}
+	swept := l.swept
+	<-l.turn
+	claimed := v.There.Owner == p.Me || swept // the view can be older than the claim
 	if !claimed && !isReferenced(v.UUID, p.Meant()) {
 		return nil
 	}
-	if err := l.open.Claim(p.Me); err != nil || l.swept {
+	if err := open.Claim(p.Me); err != nil || swept {
 		return err
 	}
-	sweep(ctx, l.open.Pool, p.Log)
-	p.Ready(ctx, l.open.Pool)
-	l.swept = ctx.Err() == nil // if cancelled, the next user sweeps again
+	sweep(ctx, open.Pool, p.Log)
+	p.Ready(ctx, open.Pool)
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	l.swept = l.open == open && ctx.Err() == nil // otherwise the next user sweeps again
 	return nil
 }
 
 // unmounted is the reason given to runs whose pool disappears.
 const unmounted = "it was unmounted"
 
-// release calls dropIfUnmounted with the pool's lock held.
+// release calls dropIfUnmounted with the pool's lock held. It skips a pool that hangs, whose runs will continue.
 func (p *Set) release(v View) {
 	l := p.poolUsage(v.UUID)
-	l.turn <- struct{}{}
-	defer func() { <-l.turn }()
-	p.dropIfUnmounted(l, v)
+	stall.Try(p.Mounts.At(v.Path), func() bool {
+		l.turn <- struct{}{}
+		defer func() { <-l.turn }()
+		p.dropIfUnmounted(l, v)
+		return true
+	})
 }
 
 // dropIfUnmounted cancels the pool's users if its mount is gone. The last user to leave closes the pool.
 func (p *Set) dropIfUnmounted(l *poolUsage, v View) {
-	l.swept = l.swept && v.State == control.PoolOpen
+	l.swept = l.swept && (v.State == control.PoolOpen || v.IsSilent())
 	if l.open == nil || l.open.is(v.There) {
 		return
 	}

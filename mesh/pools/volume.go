@@ -81,5 +81,6 @@ type Pool struct {
 	Checkpoints
 	Opened
 
+	reader    *reader       // nil unless it comes from Look
 	spaceLock chan struct{} // held during a space check; a run that fails the check holds it until it ends
 }

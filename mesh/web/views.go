@@ -2,10 +2,12 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 )
 
@@ -82,7 +84,12 @@ func (s *Server) show(w http.ResponseWriter, r *http.Request, v view) {
 		s.act(w, r, v, action)
 		return
 	}
-	data, err := v.data(s, r)
+	var data any
+	err := stall.Attempt(ctx, func(ctx context.Context) (err error) {
+		ctx, silences = control.WithSilences(ctx)
+		data, err = v.data(s, r.WithContext(ctx))
+		return err
+	})
 	p := page{Tab: v.tab, Data: data}
 	if v.live {
 		p.Live = r.URL.RequestURI()

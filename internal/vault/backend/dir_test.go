@@ -45,7 +45,7 @@ func TestDir_UnmountedDiskIsUnavailable(t *testing.T) {
 		dir := backend.NewDir(path)
 		config := backend.Handle{Kind: backend.Config}
 		_, sizeErr := dir.Size(ctx, config)
-		_, _, spaceErr := dir.Space()
+		_, _, spaceErr := dir.Space(t.Context())
 		for i, err := range []error{
 			sizeErr, spaceErr, dir.Save(ctx, config, []byte("x")), dir.Load(ctx, config, 0, make([]byte, 1)), dir.Remove(ctx, config),
 			dir.List(ctx, backend.Pack, nil), dir.Reserve(ctx, 1), dir.Release(ctx), dir.Sweep(ctx),

@@ -14,7 +14,7 @@ import (
 const reserveName = "btrmesh-reserve"
 
 // Space implements Disk.
-func (d *Dir) Space() (free, total int64, err error) {
+func (d *Dir) Space(context.Context) (free, total int64, err error) {
 	root, err := d.open()
 	if err != nil {
 		return 0, 0, err

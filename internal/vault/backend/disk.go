@@ -7,7 +7,7 @@ import "context"
 type Disk interface {
 	Backend
 	// Space returns the available and the total size, in bytes.
-	Space() (free, total int64, err error)
+	Space(ctx context.Context) (free, total int64, err error)
 	// Reserve grows the reserve to size bytes. After ErrFull the reserve keeps the space that it could get.
 	Reserve(ctx context.Context, size int64) error
 	// Release gives up the reserve.

@@ -31,7 +31,7 @@ func (r *Repository) growReserve(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	free, total, err := disk.Space()
+	free, total, err := disk.Space(ctx)
 	if err != nil {
 		return fmt.Errorf("measure free space: %w", err)
 	}
@@ -56,7 +56,7 @@ func (r *Repository) shrinkReserve(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	_, total, err := disk.Space()
+	_, total, err := disk.Space(ctx)
 	if err != nil {
 		return fmt.Errorf("measure free space: %w", err)
 	}

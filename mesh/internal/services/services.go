@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
@@ -142,9 +143,10 @@ func New(a Appliance) *Set {
 	s.Guard = guard.New(guard.Deps{
 		Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
 	})
+	mountAt := func(path string) *stall.Mount { return a.Pools.Mounts.At(path) }
 	s.Vaults = vaultpool.New(vaultpool.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
-		Dial: a.DialBucket, DialHost: a.Net.DialHost,
+		Dial: a.DialBucket, DialHost: a.Net.DialHost, MountAt: mountAt,
 	})
 	s.VaultJobs = vaultjobs.New(vaultjobs.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,
@@ -156,7 +158,7 @@ func New(a Appliance) *Set {
 	})
 	s.Hosting = hosting.New(hosting.Deps{
 		Me: a.Me, Store: a.Store, Log: a.Log, Now: a.Now, Clock: s.Clock.Read, CheckDirectory: s.VaultJobs.CheckGuestDirectory,
-		Changed: a.Gateways.Refresh,
+		Changed: a.Gateways.Refresh, MountAt: mountAt,
 	})
 	s.Source = source.New(source.Deps{
 		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,

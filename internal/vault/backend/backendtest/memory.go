@@ -260,7 +260,7 @@ func (m *Memory) Remove(ctx context.Context, h backend.Handle) error {
 }
 
 // Space implements backend.Disk.
-func (m *Memory) Space() (free, total int64, err error) {
+func (m *Memory) Space(context.Context) (free, total int64, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.fault(false); err != nil {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/browse"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -62,6 +63,17 @@ func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Browse calls use with a browser for the shares and replicas of this appliance.
 func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error) error {
+	return svc.browse(stall.Patient(ctx), use)
+}
+
+// BrowsePromptly is like Browse for one request, which waits for a slow place only if it needs that place. It may call use twice.
+func (svc *Service) BrowsePromptly(ctx context.Context, use func(context.Context, *browse.Browser) error) error {
+	return stall.Attempt(ctx, func(ctx context.Context) error {
+		return svc.browse(ctx, func(b *browse.Browser) error { return use(ctx, b) })
+	})
+}
+
+func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error) error {
 	c := &shareIndex{Service: svc}
 	defer c.close()
 	if err := c.load(ctx); err != nil {

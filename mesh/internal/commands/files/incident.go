@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/internal/browse"
 	"btrmesh/internal/model"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/guard"
 )
@@ -24,7 +25,7 @@ func (svc *Service) Casualties(ctx context.Context) (found []Casualty, err error
 	}
 	err = svc.Browse(ctx, func(b *browse.Browser) error {
 		for _, t := range incident.Unalarmed {
-			losses, err := b.Losses(ctx, control.EscapePath(t.PoolName+":"+t.ShareName), incident.Start())
+			losses, err := b.Losses(stall.Patient(ctx), control.EscapePath(t.PoolName+":"+t.ShareName), incident.Start())
 			if loss, isHit := incident.SmallLoss(losses); isHit || err != nil {
 				found = append(found, Casualty{Pool: t.PoolName, Share: t.ShareName, Loss: loss, Err: err})
 			}

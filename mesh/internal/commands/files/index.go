@@ -272,7 +272,7 @@ func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store
 		}
 		store.Add(described, e.Local)
 	}
-	return store, nil
+	return inPool(pool, store), pool.Abandoned()
 }
 
 // locationOf returns the location of a replica, here or on a member.
@@ -325,7 +325,7 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 	for _, e := range entries {
 		store.AddReceived(e.Received, e.Snapshot)
 	}
-	return store, nil
+	return inPool(pool, store), pool.Abandoned()
 }
 
 // vaultStore returns the snapshots of a replica in a vault. Retention spares them until the request ends.
@@ -337,5 +337,5 @@ func (c *shareIndex) vaultStore(pool string, entries []catalog.Entry) (browse.St
 	for _, e := range entries {
 		c.leave = append(c.leave, c.Catalog.InUse.Acquire(e.Local))
 	}
-	return v.Files(catalog.Snapshots(entries)), nil
+	return inVault(v, v.Files(catalog.Snapshots(entries))), nil
 }

@@ -44,7 +44,7 @@ func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef, task str
 		location.Extent.Empty = true // it will never be searched again
 		return location
 	}
-	location.Store = &remoteStore{
+	store := &remoteStore{
 		replica: replica, limits: svc.Limits.Between(holder, task),
 		reach: func(ctx context.Context) error {
 			_, err := svc.Contact.Ping(ctx, peer)
@@ -54,6 +54,7 @@ func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef, task str
 			return svc.Net.ReadFiles(ctx, holder, request, read)
 		},
 	}
+	location.Store = onMember(holder, store)
 	return location
 }
 

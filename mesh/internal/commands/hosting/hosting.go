@@ -14,6 +14,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/host"
 	"btrmesh/state"
 )
@@ -25,6 +26,8 @@ type Deps struct {
 	Log   *slog.Logger
 	Now   func() time.Time // the wall clock
 	Clock func() model.Clock
+
+	MountAt func(path string) *stall.Mount
 	// CheckDirectory refuses a directory that cannot hold a vault, or that the user may not give away.
 	CheckDirectory func(dir string, byRoot bool) error
 	// Changed is called when the result of Keys has changed. It must not block.
@@ -46,6 +49,7 @@ type Service struct {
 type guest struct {
 	record  state.Guest
 	store   *host.Store
+	mount   *stall.Mount
 	conns   map[*connection]bool
 	seen    time.Time // its last request since the daemon started
 	address string
@@ -74,7 +78,7 @@ func (svc *Service) put(record state.Guest) {
 	defer svc.mu.Unlock()
 	g := svc.guests[record.Name]
 	if g == nil {
-		g = &guest{store: host.NewStore(record.Directory, svc.Now), conns: map[*connection]bool{}}
+		g = &guest{store: host.NewStore(record.Directory, svc.Now), mount: svc.MountAt(record.Directory), conns: map[*connection]bool{}}
 		svc.guests[record.Name] = g
 	}
 	g.record = record
@@ -85,7 +89,7 @@ func (svc *Service) snapshot() (all []guest) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for g := range maps.Values(svc.guests) {
-		all = append(all, guest{record: g.record, store: g.store, seen: g.seen, address: g.address, expired: g.expired})
+		all = append(all, guest{record: g.record, store: g.store, mount: g.mount, seen: g.seen, address: g.address, expired: g.expired})
 	}
 	slices.SortFunc(all, func(a, b guest) int { return strings.Compare(a.record.Name, b.record.Name) })
 	return all
@@ -125,16 +129,19 @@ type Guest struct {
 // Guests lists the guests by name.
 func (svc *Service) Guests(ctx context.Context) (list []Guest) {
 	for _, g := range svc.snapshot() {
-		list = append(list, g.describe(ctx))
+		list = append(list, g.describe(stall.Hurry(ctx)))
 	}
 	return list
 }
 
 func (g guest) describe(ctx context.Context) Guest {
 	described := Guest{Guest: g.record, SeenAt: g.seen, Address: g.address}
-	if _, described.Problem = g.store.View(ctx, time.Time{}); described.Problem == nil {
-		described.Usage, described.Problem = g.store.Usage(ctx)
-	}
+	described.Usage, described.Problem = stall.Do(ctx, g.mount, func() (host.Usage, error) {
+		if _, err := g.store.View(ctx, time.Time{}); err != nil {
+			return host.Usage{}, err
+		}
+		return g.store.Usage(ctx)
+	})
 	return described
 }
 
@@ -151,7 +158,7 @@ func (svc *Service) Expire(ctx context.Context) error {
 			continue
 		}
 		svc.update(g.record.Name, func(g *guest) { g.expired = time.Now() })
-		if err := svc.expire(ctx, g); err != nil {
+		if err := g.mount.Run(ctx, func() error { return svc.expire(ctx, g) }); err != nil {
 			failures = append(failures, fmt.Errorf("expire the deleted files of guest %s: %w", g.record.Name, err))
 		}
 	}

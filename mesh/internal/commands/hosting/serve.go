@@ -105,6 +105,7 @@ func (c *connection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		host.Refuse(w, http.StatusServiceUnavailable, "the host's clock is wrong")
 		return
 	}
+	defer c.svc.MountAt(record.Directory).Hold()() // so that a shutdown notices if the request is stuck
 	failed := func(err error) { c.svc.Log.Warn("request of a guest failed", "guest", record.Name, "err", err) }
 	host.Handler{
 		Store: store, Quota: record.QuotaBytes, MinKeep: record.MinKeep, ReservePercent: pools.ReservePercent, Failed: failed,

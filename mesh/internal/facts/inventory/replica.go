@@ -71,12 +71,17 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 		view := svc.Pools.Of(p.UUID, p.Name)
 		describe, pinsErr := svc.Catalog.In(p).Describer()
 		found, unreadable := p.Replicas.Replicas(ctx) // the others are still listed
+		before := len(list)
 		for _, onDisk := range found {
 			if IsFromVisit(onDisk) {
 				continue
 			}
 			r := svc.replicaOf(svc.Catalog.In(p), p, view, onDisk, describe, func(id ReplicaID) state.Replica { return records[id] })
 			list = append(list, r)
+		}
+		if err := p.Abandoned(); err != nil { // unread marks would pass for damage
+			list = list[:before]
+			return err
 		}
 		return errors.Join(unreadable, pinsErr)
 	})
@@ -132,6 +137,10 @@ func (svc *Service) Find(ctx context.Context, route Route) (model.Listing[Replic
 		onDisk, found, err := p.Replicas.Find(ctx, route.Source.String(), string(route.Key))
 		if found {
 			list = append(list, svc.replicaOf(svc.Catalog.In(p), p, svc.Pools.Of(p.UUID, p.Name), onDisk, describe, recordOf))
+		}
+		if err := p.Abandoned(); err != nil {
+			list = nil
+			return err
 		}
 		return errors.Join(err, pinsErr)
 	})

@@ -82,6 +82,7 @@ type Pool struct {
 
 	Unplugged bool `json:"unplugged,omitempty"` // earlier releases do not report it
 	Busy      bool `json:"busy,omitempty"`      // the daemon works on it
+	Silent    bool `json:"silent,omitempty"`    // its file system hangs
 }
 
 // CopyState is the condition of the newest snapshot of a replica.

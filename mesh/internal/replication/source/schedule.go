@@ -163,6 +163,7 @@ func (svc *Service) view(tasks *roster) (plan.View, error) {
 		t.PeerName, t.PeerRemoved, t.PeerBack, t.PoolProblem = r.peerName, r.peerRemoved, r.peerBack, r.obstacle
 		t.PeerOffline = r.peerOffline
 		t.Away = r.away
+		t.Stuck = r.obstacle != "" || r.away || r.silent
 		runState, isRunning := running[t.Name]
 		t.Running, t.Sending = isRunning, isRunning && runState != state.Planned
 		key := runs.FreshKey{Task: t.Name}
@@ -186,6 +187,7 @@ type routeState struct {
 	peerOffline bool
 	obstacle    string // why a pool cannot be used; empty if all can
 	away        bool   // the target is a rotating disk that is unplugged
+	silent      bool   // another appliance reports that the target pool hangs
 }
 
 func (svc *Service) inspectRoute(r route) routeState {
@@ -210,6 +212,7 @@ func (svc *Service) inspectRoute(r route) routeState {
 		s.peerOffline = s.peerBack.IsZero()
 		disk, _ := svc.Inventory.ReportOf(r.target).Pool(r.targetPool)
 		s.away = r.mayBeAway && disk.Unplugged
+		s.silent = disk.Silent
 	}
 	return s
 }

@@ -42,8 +42,14 @@ func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	if disk, isOnPool := svc.poolUnder(v.State().Location); isOnPool && disk.UUID == t.Pool {
-		return nil, fail.VaultOnSource(string(v.State().Location), disk.Name)
+	err = v.InDirectory(ctx, func(path string) error {
+		if disk, isOnPool := svc.poolUnder(vaultpool.Location(path)); isOnPool && disk.UUID == t.Pool {
+			return fail.VaultOnSource(path, disk.Name)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	s := &Session{svc: svc, vault: v, task: t}
 	if replica, exists := v.Replica(t.Replica()); exists {

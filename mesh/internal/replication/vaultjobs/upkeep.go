@@ -97,7 +97,11 @@ func (svc *Service) lookAfter(ctx context.Context, v *vaultpool.Vault) {
 // ProbeDirectories finds out which of the vaults in directories are there now.
 func (svc *Service) ProbeDirectories(ctx context.Context) {
 	for _, v := range svc.Vaults.All() {
-		if v.State().Location.IsDirectory() {
+		switch {
+		case !v.State().Location.IsDirectory():
+		case v.View().IsOpen():
+			v.ProbeBriefly(ctx)
+		default: // its disk may just have been mounted
 			v.Probe(ctx)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"
@@ -136,7 +137,7 @@ func (s *Set) complete(req Request) (Request, error) {
 
 func hasRepository(ctx context.Context, at Location, storage backend.Backend) (bool, error) {
 	_, err := storage.Size(ctx, backend.Handle{Kind: backend.Config})
-	isEmptyDirectory := at.IsDirectory() && errors.Is(err, backend.ErrUnavailable)
+	isEmptyDirectory := at.IsDirectory() && errors.Is(err, backend.ErrUnavailable) && !errors.Is(err, stall.ErrSilent)
 	if errors.Is(err, fs.ErrNotExist) || isEmptyDirectory {
 		return false, nil
 	}
@@ -323,6 +324,7 @@ func (s *Set) deactivate(ctx context.Context, name string) error {
 	if err := v.awaitIdle(ctx); err != nil {
 		return err
 	}
+	v.stopProbe()
 	done, err := await(ctx, v.probing)
 	if err != nil {
 		return err

@@ -199,7 +199,9 @@ func (v *Vault) Prune(ctx context.Context, dry bool) (result repo.PruneResult, e
 	if err != nil || dry {
 		return result, err
 	}
-	v.measureSpace()
+	if err := v.measureSpace(ctx); err != nil {
+		return result, err
+	}
 	return result, v.Update(func(s *State) {
 		s.PrunedAt = v.set.Now()
 		s.NeedsPrune = false

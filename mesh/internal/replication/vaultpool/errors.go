@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/rest"
@@ -39,6 +40,9 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 			[]string{"to take it back: " + addAgain + " --take-over"}
 	case isOtherVault(err):
 		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), []string{"btrmesh vault list"}
+	case errors.Is(err, stall.ErrSilent):
+		return fmt.Sprintf("vault %s cannot be used: the file system at %s does not answer", v.name, location),
+			[]string{"sudo dmesg | tail", "once its disk or server works again: " + check}
 	case isMissing && state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
 	case isOutage(err) && state.Location.Kind() == AtFriend:

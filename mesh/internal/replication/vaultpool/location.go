@@ -96,7 +96,7 @@ func (s *Set) open(a access) (backend.Backend, error) {
 	case kind == AtFriend:
 		return s.openFriend(a)
 	}
-	return backend.NewDir(string(a.location)), nil
+	return backend.Watched{Disk: backend.NewDir(string(a.location)), Mount: s.MountAt(string(a.location))}, nil
 }
 
 func (s *Set) openBucket(a access) (backend.Backend, error) {

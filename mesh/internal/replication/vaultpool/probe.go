@@ -1,12 +1,15 @@
 package vaultpool
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
@@ -40,13 +43,11 @@ func (v *Vault) Probe(ctx context.Context) {
 }
 
 func (v *Vault) probe(ctx context.Context) error {
-	keyFiles, err := v.listKeyFiles(ctx)
+	keyFiles, err := v.contact(ctx)
 	if err != nil {
 		return err
 	}
-	v.measureSpace()
-	inMemory := v.isInMemory()
-	v.changeStatus(func(s *Status) { s.InMemory = inMemory })
+
 	v.mu.Lock()
 	isSame := keyFiles == v.keyFiles && !v.status.ProbedAt.IsZero() && !v.state.Inherited.IsUnread
 	problem := v.status.Problem
@@ -68,40 +69,46 @@ func (v *Vault) probe(ctx context.Context) error {
 	return err
 }
 
-func (v *Vault) listKeyFiles(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+// contact returns the names of the key files, and measures the storage.
+func (v *Vault) contact(ctx context.Context) (string, error) {
+	v.changeStatus(func(s *Status) { s.AskedAt = time.Now() })
+	defer v.changeStatus(func(s *Status) { s.AskedAt = time.Time{} })
+	ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, fmt.Errorf("%w: it did not answer within a minute", backend.ErrUnavailable))
 	defer cancel()
 	var names []string
 	err := impatient(v.storage).List(ctx, backend.Key, func(file backend.Info) error {
 		names = append(names, file.Name)
 		return nil
 	})
-	slices.Sort(names)
-	return strings.Join(names, " "), err
-}
-
-func (v *Vault) isInMemory() bool {
-	if at := v.State().Location; at.IsDirectory() {
-		return backend.IsInMemory(string(at))
-	}
-	terms, _ := v.Terms()
-	return terms.InMemory
-}
-
-func (v *Vault) measureSpace() {
-	if terms, isAtFriend := v.Terms(); isAtFriend {
-		v.changeStatus(func(s *Status) { s.Space = Space{Free: max(terms.Quota-terms.Used, 0), Total: terms.Quota} })
-		return
-	}
-	dir, isDir := v.storage.(*backend.Dir)
-	if !isDir {
-		return
-	}
-	free, total, err := dir.Space()
 	if err != nil {
-		v.set.Log.Debug("space not measured", "vault", v.name, "err", err)
+		return "", cmp.Or(context.Cause(ctx), err)
 	}
-	v.changeStatus(func(s *Status) { s.Space = Space{Free: free, Total: total} })
+	slices.Sort(names)
+	return strings.Join(names, " "), v.measureSpace(ctx)
+}
+
+// measureSpace updates Status.Space and Status.InMemory. It fails only if the storage hangs.
+func (v *Vault) measureSpace(ctx context.Context) error {
+	terms, _ := v.Terms() // zero unless the vault is at a friend's
+	space := Space{Free: max(terms.Quota-terms.Used, 0), Total: terms.Quota}
+	inMemory := terms.InMemory
+	err := v.InDirectory(ctx, func(path string) error {
+		free, total, err := backend.NewDir(path).Space(ctx)
+		if err != nil {
+			v.set.Log.Debug("space not measured", "vault", v.name, "err", err)
+		}
+		space = Space{Free: free, Total: total}
+		inMemory = backend.IsInMemory(path)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	v.changeStatus(func(s *Status) {
+		s.Space = space
+		s.InMemory = inMemory
+	})
+	return nil
 }
 
 // setProblem records why the vault cannot be used, or that it can.
@@ -140,6 +147,9 @@ func (v *Vault) View() pools.View {
 	switch {
 	case problem != nil:
 		view.State = control.PoolAbsent
+		if errors.Is(problem, stall.ErrSilent) {
+			view.Stall = stall.ErrSilent
+		}
 	case state.TakenOverBy != "":
 		view.State = control.PoolReadOnly
 		problem = errTakenOver

@@ -27,6 +27,8 @@ func impatient(storage backend.Backend) backend.Backend {
 // prepare readies storage for a new repository. It changes nothing in an existing one.
 func prepare(ctx context.Context, storage backend.Backend) error {
 	switch place := storage.(type) {
+	case backend.Watched:
+		return place.Run(ctx, func() error { return prepare(ctx, place.Disk) })
 	case *backend.Dir:
 		return place.Prepare()
 	case *rest.Client:

@@ -41,7 +41,8 @@ type Vault struct {
 	repository *repo.Repository // nil until it has been opened
 	state      State
 	status     Status
-	keyFiles   string // the names that the last probe listed
+	keyFiles   string           // the names that the last probe listed
+	background *backgroundProbe // nil unless one is running
 	snapshots  map[btrfs.UUID]snapshot
 	replicas   replicaList
 	records    map[string][]byte
@@ -51,8 +52,9 @@ type Vault struct {
 // Status is the condition of a vault's storage, as far as this process has seen it.
 type Status struct {
 	ProbedAt    time.Time
-	Problem     error // why it cannot be used; nil if it can
-	Sessions    int   // that are in progress
+	AskedAt     time.Time // since when a probe waits for the first answer; zero if none does
+	Problem     error     // why it cannot be used; nil if it can
+	Sessions    int       // that are in progress
 	StoredBytes int64
 	Space       Space
 	InMemory    bool // a restart of the appliance that stores it would erase it
@@ -184,6 +186,7 @@ func (v *Vault) whileOpen(write func() error) error {
 }
 
 func (v *Vault) close() error {
+	v.stopProbe()
 	done := v.takeTurn()
 	v.isClosed = true
 	done()
@@ -198,6 +201,7 @@ func (v *Vault) close() error {
 func (v *Vault) use(ctx context.Context, do func(*repo.Repository) error) error {
 	v.changeStatus(func(s *Status) { s.Sessions++ })
 	defer v.changeStatus(func(s *Status) { s.Sessions-- })
+	defer every(doubtAfter, func() { v.startProbe(ctx) })() // a session retries for minutes before it reports an outage
 	r, err := v.open(ctx)
 	if err == nil {
 		err = do(r)
@@ -210,6 +214,8 @@ func (v *Vault) use(ctx context.Context, do func(*repo.Repository) error) error 
 		v.Probe(ctx)
 	case isOutage(err):
 		v.setProblem(err)
+	case err == nil && v.Status().Problem != nil: // the session has outlasted the outage
+		v.startProbe(ctx)
 	}
 	return v.explain(err)
 }

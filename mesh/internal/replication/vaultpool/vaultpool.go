@@ -30,6 +30,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/pools"
 )
@@ -42,6 +43,8 @@ type Deps struct {
 	Dir   string // holds one directory for each vault
 	Log   *slog.Logger
 	Now   func() time.Time // the wall clock
+
+	MountAt func(path string) *stall.Mount
 	// Changed is called when a vault has become available or unavailable. It must not block.
 	Changed func()
 	Dial    s3.Dialer // opens the connections to buckets and REST servers; nil outside simulations
@@ -181,9 +184,15 @@ func (s *Set) Open(ctx context.Context, view pools.View, write bool) (*pools.Poo
 	}
 	status := v.Status()
 	state := v.State()
-	mayWait := state.Location.IsDirectory() || state.Inherited.IsUnread // otherwise a listing does not wait for a bucket
-	if (status.ProbedAt.IsZero() && mayWait) || (write && status.Problem != nil) {
+	isUnknown := status.ProbedAt.IsZero()
+	switch {
+	case isUnknown && state.Inherited.IsUnread, write && status.Problem != nil:
 		v.Probe(ctx)
+	case !isUnknown || !state.Location.IsDirectory(): // a listing does not wait for a bucket
+	case write:
+		v.Probe(ctx)
+	default:
+		v.ProbeBriefly(ctx)
 	}
 	if view = v.View(); !view.Usable(write) {
 		return nil, &pools.Error{View: view}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
@@ -31,6 +32,12 @@ func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (lis
 func vaultFindings(ctx context.Context, v *vaultpool.Vault) []control.Condition {
 	finding := func(level, format string, args ...any) control.Condition {
 		return view.Condition(codeVaultExposed, v.PoolName(), level, nil, "vault %s %s.", v.Name(), fmt.Sprintf(format, args...))
+	}
+	if v.State().Location.Kind() == vaultpool.InBucket {
+		v.ProbeBriefly(ctx)
+		if v.IsSlow() {
+			return []control.Condition{finding(control.Degraded, "cannot be examined: %v", stall.ErrLate)}
+		}
 	}
 	protection, isBucket, err := v.Protection(ctx)
 	if !isBucket {

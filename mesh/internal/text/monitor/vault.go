@@ -46,9 +46,12 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	add := func(code, hint, format string, args ...any) {
 		list = append(list, view.Condition(code, pool.Name, control.Degraded, []string{hint}, format, args...))
 	}
-	isExcused := pool.IsUnplugged() && svc.mayBeAway(pool)
+	isExcused := pool.IsUnplugged() && !pool.IsSilent() && svc.mayBeAway(pool)
 	if pool.Problem != "" && !isExcused {
 		list = append(list, view.Condition(codePoolGone, pool.Name, control.Degraded, pool.Hints, "%s.", pool.Problem))
+	}
+	if v.IsSlow() {
+		list = append(list, view.Condition("vault.slow", pool.Name, control.Note, nil, "vault %s has not answered yet.", v.Name()))
 	}
 	if pool.IsOpen() && pool.Evidence.InMemory {
 		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
