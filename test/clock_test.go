@@ -46,7 +46,8 @@ var systemClockUsers = map[string][]string{
 	"internal/replication/target/admission.go":      {"awaitMembership"},
 	"internal/replication/target/shortage.go":       {"Awaited", "noteShortage"},
 	"internal/replication/vaultpool/add.go":         {"awaitIdle"},
-	"internal/replication/vaultpool/probe.go":       {"Probe"},
+	"internal/replication/vaultpool/probe.go":       {"Probe", "contact"},
+	"internal/replication/vaultpool/silence.go":     {"startProbe", "ProbeBriefly", "Refresh", "IsSlow"},
 	"internal/commands/verify/schedule.go":          {"StartDue"},
 	"internal/text/view/run.go":                     {"Run"},
 	"member/machines.go":                            {"Watch", "Duplicates"},
@@ -57,7 +58,7 @@ var systemClockUsers = map[string][]string{
 	"peers/query.go":                                {"refreshInfo", "answered"},
 	"pools/retire.go":                               {"Retire"},
 	"pools/room.go":                                 {"Receive", "Read"},
-	"pools/usage.go":                                {"IsBusy", "enter"},
+	"pools/usage.go":                                {"isBusy", "register"},
 	"start.go":                                      {"Run"}, // supplies the clock of the node
 	"web/access.go":                                 {"countOthers"},
 	"web/live.go":                                   {"events"},

@@ -254,6 +254,11 @@ func (m *Member) Start() {
 		return mounts, nil
 	}
 	found.Fstab = func() []string { return nil }
+	found.Mounts.Probe = func(path string) {
+		if v := volumes[path]; v != nil {
+			v.awaitResponse()
+		}
+	}
 	found.Watch = pollMounts
 	cfg := mesh.Config{
 		Name: m.Name, Listen: cmp.Or(m.Listen, m.Addr()), Version: "test", Log: log, StateDir: m.StateDir,

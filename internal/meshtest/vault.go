@@ -16,8 +16,7 @@ import (
 func WithBucket(t *testing.T, options s3test.Options, test func(a, spare *Member, server *s3test.Fake, add control.AddVault)) {
 	t.Helper()
 	WithUncheckedCluster(t, 2, func(f *Cluster) {
-		server := s3test.StartInMemory(f.T, options)
-		f.bucket.Store(server)
+		server := f.StartBucket(options)
 		a := f.Nodes[0]
 		a.NewShare("photos", map[string]string{"one": "good"})
 		add := control.AddVault{Name: "cloud", Location: server.Location.String(), Credentials: server.Credentials, Key: recoverykey.New().Text()}

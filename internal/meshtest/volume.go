@@ -32,6 +32,7 @@ type Volume struct {
 	FailsOnRot bool
 
 	mu         sync.Mutex
+	hung       chan struct{} // see Hang
 	absent     error         // why the pool is not mounted; nil if it is
 	pace       int           // bytes per second of streams sent and received; 0: no limit
 	deletion   time.Duration // time to delete one snapshot
@@ -210,6 +211,7 @@ func (v *Volume) end() {
 
 // wait sleeps for the transfer time of n bytes.
 func (v *Volume) wait(ctx context.Context, n int) error {
+	v.awaitResponse()
 	v.mu.Lock()
 	pace := v.pace
 	v.mu.Unlock()

@@ -100,11 +100,11 @@ func (s *Store) reserve(kind backend.Kind, size, quota int64) (release func(), e
 
 // checkFreeSpace fails if the uploads in progress would reach into the disk's reserve. As with the quota, locks are
 // exempt and packs leave some headroom.
-func (s *Store) checkFreeSpace(kind backend.Kind, reservePercent int64) error {
+func (s *Store) checkFreeSpace(ctx context.Context, kind backend.Kind, reservePercent int64) error {
 	if kind == backend.Lock {
 		return nil
 	}
-	free, total, err := s.files.Space()
+	free, total, err := s.files.Space(ctx)
 	if err != nil {
 		return err
 	}

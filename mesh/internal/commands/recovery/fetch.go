@@ -71,6 +71,9 @@ func (x fetcher) obtain(ctx context.Context, copies []storedCopy, how transfer, 
 			failure = err
 		}
 	}
+	if len(copies) > 0 && x.finder.awaitLate() {
+		return x.obtain(ctx, x.finder.intactCopiesOf(copies[0].Snapshot), how, use)
+	}
 	return cmp.Or(failure, errNoIntactCopy)
 }
 

@@ -31,6 +31,8 @@ type finder struct {
 
 	reported func() *inventory.Inventory
 	list     func(*shelf) model.Listing[places.Snapshot]
+	askLate  func() bool // see awaitLate; may be nil
+
 	// isOnHolder means that the other places of the share are not searched.
 	isOnHolder     bool
 	hasAskedRelays bool

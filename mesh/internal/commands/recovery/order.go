@@ -84,6 +84,9 @@ func (o *order) history() []model.Snapshot {
 // they were relayed to.
 func (o *order) choose(ctx context.Context) (choice, error) {
 	c, err := o.chooseAmongKnown()
+	if (err != nil || !o.finder.isAnsweredHere(c)) && o.finder.awaitLate() {
+		c, err = o.chooseAmongKnown()
+	}
 	isFlawed := err == nil && (c.passed != "" || o.finder.check(c, o.subject, Tolerance{}) != nil)
 	if isFlawed && o.replica != nil && !o.finder.hasAskedRelays {
 		o.askRelayTargets(ctx, o.finder, *o.replica)

@@ -186,6 +186,9 @@ func (r *rollingBack) findSnapshots(ctx context.Context, pool *pools.Pool, tasks
 	if err != nil {
 		return nil, err
 	}
+	if r.req.BeforeAlarm { // any place may have the deciding pin
+		f.awaitLate()
+	}
 	f.wanted = r.req.To.Text
 	return f, nil
 }

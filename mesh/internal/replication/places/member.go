@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -28,7 +29,20 @@ func gapOf[T any](m member, pool string, err error) model.Listing[T] {
 	return model.Listing[T]{Gaps: []model.Gap{{Appliance: m.peer.Name, Pool: pool, Reason: strings.TrimSuffix(explained.Msg, ".")}}}
 }
 
+// askMember returns a listing, or a gap if the request is in a hurry and the member is slow.
+func askMember[T any](ctx context.Context, m member, pool string, list func(context.Context) model.Listing[T]) model.Listing[T] {
+	listing, err := stall.Ask(ctx, m.peer.ID.String(), func(ctx context.Context) (model.Listing[T], error) { return list(ctx), nil })
+	if err != nil {
+		return model.Listing[T]{Gaps: []model.Gap{{Appliance: m.peer.Name, Pool: pool, Reason: err.Error()}}}
+	}
+	return listing
+}
+
 func (m member) Replicas(ctx context.Context) model.Listing[Replica] {
+	return askMember(ctx, m, "", m.replicas)
+}
+
+func (m member) replicas(ctx context.Context) model.Listing[Replica] {
 	if _, err := m.Contact.Ping(ctx, m.peer); err != nil { // fails sooner than a query
 		return gapOf[Replica](m, "", err)
 	}
@@ -76,6 +90,10 @@ func (m member) replicasFromStatus(ctx context.Context) (model.Listing[Replica],
 }
 
 func (m member) Snapshots(ctx context.Context, r Replica) model.Listing[Snapshot] {
+	return askMember(ctx, m, r.Copy.PoolName, func(ctx context.Context) model.Listing[Snapshot] { return m.snapshots(ctx, r) })
+}
+
+func (m member) snapshots(ctx context.Context, r Replica) model.Listing[Snapshot] {
 	if r.Unlisted {
 		gap := model.Gap{Appliance: m.peer.Name, Pool: r.Copy.PoolName, Reason: "its version cannot list snapshots"}
 		return model.Listing[Snapshot]{Gaps: []model.Gap{gap}}

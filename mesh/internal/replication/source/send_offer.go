@@ -3,7 +3,9 @@ package source
 import (
 	"cmp"
 	"context"
+	"time"
 
+	"btrmesh/internal/stall"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -41,8 +43,28 @@ func (s toPool) ask(ctx context.Context, open []state.Run) (have wire.Have, err 
 		offer.Ends = wire.Promotion{Share: record.TookOver.Subvolume, Snapshot: record.TookOver.Snapshot}
 	}
 	// The conversation outlives ctx, so that the target can be told about a cancellation.
-	s.out, have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
+	conversation, answered := outliveOnceAnswered(ctx)
+	defer answered()
+	s.out, have, s.leave, err = s.svc.Offer(conversation, s.task.Target, offer)
 	return have, err
+}
+
+// outliveOnceAnswered returns a context that ends shortly after ctx, unless answered has been called by then. A target
+// whose disk hangs never answers.
+func outliveOnceAnswered(ctx context.Context) (_ context.Context, answered func()) {
+	outliving, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	answer := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		select {
+		case <-answer:
+		case <-time.After(stall.Brief):
+			cancel(context.Cause(ctx))
+		}
+	})
+	return outliving, func() {
+		stop()
+		close(answer)
+	}
 }
 
 // hangUp ends the conversation. It sends err to the target, so that both histories record the
