@@ -47,7 +47,7 @@ var systemClockUsers = map[string][]string{
 	"internal/replication/target/shortage.go":       {"Awaited", "noteShortage"},
 	"internal/replication/vaultpool/add.go":         {"awaitIdle"},
 	"internal/replication/vaultpool/probe.go":       {"Probe", "contact"},
-	"internal/replication/vaultpool/silence.go":     {"startProbe", "ProbeBriefly", "Refresh", "IsSlow"},
+	"internal/replication/vaultpool/silence.go":     {"startProbe", "ProbeBriefly", "Refresh", "IsSlow", "Ask"},
 	"internal/commands/verify/schedule.go":          {"StartDue"},
 	"internal/text/view/run.go":                     {"Run"},
 	"member/machines.go":                            {"Watch", "Duplicates"},

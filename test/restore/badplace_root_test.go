@@ -103,6 +103,8 @@ func TestHungMount_CommandsCompleteWhileItHangs(t *testing.T) {
 				}
 			}
 			restores(file+".1", "restore", file, "--to", file+".1")
+			lab.MustRun(t, "rm", file)
+			restores(file, "restore", filepath.Dir(file))
 			a.Must("task", "run", task.Name)
 			restores(a.Pool.Path()+"/copy/file", "task", "restore", task.Name, "--as", "copy")
 			lab.WriteRandom(t, file, 1<<10)

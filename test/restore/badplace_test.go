@@ -237,6 +237,7 @@ func TestSlowPlace_IsAwaitedIfItHasTheOnlyCopy(t *testing.T) {
 		if gaps := p.wantRestored("docs/one", "", "good"); len(gaps) > 0 {
 			p.T.Errorf("the restore has the gaps %+v", gaps)
 		}
+		time.Sleep(time.Minute)
 		time.AfterFunc(delay, bad.spoil(p))
 		p.Check(p.RestoreFromTask(control.RestoreTask{Task: task.Name, As: "copy"}))
 		p.WantFile("copy", "one", "good")
@@ -244,15 +245,24 @@ func TestSlowPlace_IsAwaitedIfItHasTheOnlyCopy(t *testing.T) {
 }
 
 //test:full
-func TestBadPlace_AllowsRollbackToATimeBetweenLocalSnapshots(t *testing.T) {
+func TestBadPlace_AllowsRollbackToATimeAfterTheLastRun(t *testing.T) {
 	withBadPlaces(t, allFour, func(p *fourPlaces, bad badPlace) {
 		time.Sleep(10 * time.Second)
 		before := time.Now().UTC().Format(time.RFC3339)
 		time.Sleep(10 * time.Second)
 		p.Write("docs", map[string]string{"one": "bad"})
-		p.WantSynced()
 		defer bad.spoil(p)()
 		p.within(promptly, "the rollback", func() { p.RollBack("docs", before) })
 		p.WantFile("docs", "one", "good")
+	})
+}
+
+//test:full
+func TestSlowPlace_StandsInForAnUnreadableLocalSnapshot(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		p := newFourPlaces(f, []string{"nas-a:usb"})
+		p.Volume.Scratch = filepath.Join(p.T.TempDir(), "missing") // no local snapshot can be opened
+		time.AfterFunc(20*time.Second, p.USB.Hang())
+		p.wantRestored("docs/one", "", "good")
 	})
 }

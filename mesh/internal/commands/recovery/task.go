@@ -208,7 +208,7 @@ func (o *order) checkSearch(history []model.Snapshot, chosen model.Snapshot, fou
 		e := control.Errorf(control.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",
 			describeWanted(o.Snapshot), t.Share)
 		return withGaps(e, gaps).Hint(listHint)
-	case len(gaps) > 0 && !o.Snapshot.Before.IsZero() && !followsBases(history, chosen, f.siblingsOf(t)) && !hasSuccessor(history, chosen):
+	case len(gaps) > 0 && !o.Snapshot.Before.IsZero() && !followsBases(history, chosen, f.siblingsOf(t)):
 		e := control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", gaps[0].Appliance)
 		return e.Hint(listHint)
 	case found:
@@ -245,14 +245,6 @@ func newestNames(history []model.Snapshot) []string {
 		}
 	}
 	return names
-}
-
-// hasSuccessor reports whether a history has the snapshot that was taken right after s, so that no place has one in between.
-func hasSuccessor(history []model.Snapshot, s model.Snapshot) bool {
-	return s.Provenance.Sequence != 0 && !s.Provenance.Inexact && slices.ContainsFunc(history, func(next model.Snapshot) bool {
-		isNext := next.Share == s.Share && next.Provenance.Sequence == s.Provenance.Sequence+1
-		return isNext && next.IsUnmodified() && !next.Provenance.Unfinished && next.Taken.After(s.Taken)
-	})
 }
 
 // followsBases reports whether no target has acknowledged a snapshot after s.

@@ -105,13 +105,14 @@ func every(interval time.Duration, do func()) (stop func()) {
 	}
 }
 
-// Ask runs a query for which a user waits. Unlike a transfer, it does not ride out an outage.
+// Ask runs a query for which a user waits. Unlike a transfer, it rides out only a short outage.
 func Ask[T any](ctx context.Context, v *Vault, query func(context.Context) (T, error)) (T, error) {
 	answer, err := stall.Ask(ctx, v.PoolName(), func(ctx context.Context) (T, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
+		began := time.Now()
 		defer every(time.Second, func() {
-			if problem := v.Status().Problem; problem != nil {
+			if problem := v.Status().Problem; problem != nil && time.Since(began) >= stall.Limit {
 				cancel(v.explain(problem))
 			}
 		})()
