@@ -57,6 +57,7 @@ func (svc *Service) planVanishedIn(ctx context.Context, p *recoveryPlan, v pools
 			if p.ofTasks[t.Pool], err = svc.findCopiesOf(ctx, pool, tasks...); err != nil {
 				return err
 			}
+			p.ofTasks[t.Pool].awaitLate() // any place may have taken the share over
 		}
 		s.pool = v
 		s.outer = p.restorerOf(s)
