@@ -35,7 +35,7 @@ type Registry struct {
 
 	changing sync.Mutex // serialises updates of now
 
-	decided  chan struct{} // signals a local admission, removal or change of address
+	decided  chan struct{} // signals a local admission, removal or change of address, or the addresses of a new member
 	machines machines
 }
 
@@ -133,7 +133,10 @@ func (r *Registry) change(from certs.ID, edit func(*state.Tx, *Snapshot) error) 
 	after.compute()
 	r.now.Store(after)
 	hasMoved := !slices.Equal(before.Members[r.me].Description.Addresses, after.Members[r.me].Description.Addresses)
-	if from == r.me && (hasMoved || slices.ContainsFunc(fresh, changesMembership)) {
+	isOwnNews := from == r.me && (hasMoved || slices.ContainsFunc(fresh, changesMembership))
+// A new member may reach only its inviter, and the others cannot dial it without its addresses.
+isIntroduction := before.Has(from) && !before.Members[from].HasDescription && after.Members[from].HasDescription
+if isOwnNews || isIntroduction {
 		select {
 		case r.decided <- struct{}{}:
 		default: // a signal is already pending
