@@ -59,7 +59,8 @@ var systemClockUsers = map[string][]string{
 	"pools/retire.go":                               {"Retire"},
 	"pools/room.go":                                 {"Receive", "Read"},
 	"pools/usage.go":                                {"isBusy", "register"},
-	"start.go":                                      {"Run"}, // supplies the clock of the node
+	"readvault.go":                                  {"ReadVault"}, // runs without a node
+	"start.go":                                      {"Run"},       // supplies the clock of the node
 	"web/access.go":                                 {"countOthers"},
 	"web/live.go":                                   {"events"},
 	"web/login.go":                                  {"Link", "useLink", "checkPassword"},

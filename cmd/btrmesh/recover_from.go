@@ -93,6 +93,12 @@ func (s *session) openVault(location string, scope *control.RecoveryScope) (goOn
 	if err != nil {
 		return false, err
 	}
+	if len(scope.Shares) > 0 && !s.dry.DryRun { // a mistyped name must not take the vault over
+		preview := control.Recover{Pool: s.text(flagPool), Scope: &control.RecoveryScope{Shares: scope.Shares, Vault: &req}}
+		if _, err := call(s, control.RouteRecoveryPreview, preview); err != nil {
+			return false, err
+		}
+	}
 	found := a.Value
 	if found.Known && found.PreviousOwner == "" && req.AsOf == "" && s.dry.DryRun {
 		return true, nil

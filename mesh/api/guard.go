@@ -75,6 +75,11 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	if err != nil {
 		return control.Acknowledged{}, err
 	}
+	if req.NewerWork && len(subjects) == 0 {
+		if err := a.checkNoneAway(inv, isWanted); err != nil {
+			return control.Acknowledged{}, err
+		}
+	}
 	done := control.Acknowledged{Changes: []control.SnapshotChange{}}
 	var names []string
 	for _, subject := range subjects {
@@ -102,6 +107,16 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 		done.Plan = req.Would("acknowledge the %s of %s", what, strings.Join(done.Shares, ", "))
 	}
 	return done, nil
+}
+
+// checkNoneAway fails if a local disk that is unplugged has a requested alarm about newer work.
+func (a *API) checkNoneAway(inv *inventory.Inventory, isWanted func(source certs.ID, share string) bool) error {
+	for _, c := range inv.Copies() {
+		if c.ID.Holder == a.Me && c.Offline && hasAlarm(c.Alarms, model.AbandonedBranch) && isWanted(c.ID.Source, string(c.ID.Key)) {
+			return control.Errorf(control.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", a.svc.View.Place(c))
+		}
+	}
+	return nil
 }
 
 // shareOfSubject returns one name for a share and all of its replicas.

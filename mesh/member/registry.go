@@ -134,9 +134,9 @@ func (r *Registry) change(from certs.ID, edit func(*state.Tx, *Snapshot) error) 
 	r.now.Store(after)
 	hasMoved := !slices.Equal(before.Members[r.me].Description.Addresses, after.Members[r.me].Description.Addresses)
 	isOwnNews := from == r.me && (hasMoved || slices.ContainsFunc(fresh, changesMembership))
-// A new member may reach only its inviter, and the others cannot dial it without its addresses.
-isIntroduction := before.Has(from) && !before.Members[from].HasDescription && after.Members[from].HasDescription
-if isOwnNews || isIntroduction {
+	// A new member may reach only its inviter, and the others cannot dial it without its addresses.
+	isIntroduction := before.Has(from) && !before.Members[from].HasDescription && after.Members[from].HasDescription
+	if isOwnNews || isIntroduction {
 		select {
 		case r.decided <- struct{}{}:
 		default: // a signal is already pending

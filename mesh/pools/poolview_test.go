@@ -106,7 +106,8 @@ func TestDecide_ConfiguredPool(t *testing.T) {
 		"another disk is there": {there: mounted("bb x /mnt2/tank top"), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
   pool tank is not mounted: another file system is at /mnt2/tank (expected aa…, found bb…)
   sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank
-  to use the mounted disk instead: sudo btrmesh pool adopt tank`},
+  to use the mounted disk instead: sudo btrmesh pool adopt tank
+  if the old disk had your shares, this also restores them: sudo btrmesh recover`},
 		"a share of it is there": {there: mounted("aa x /mnt2/tank"), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
   pool tank is not mounted: a different subvolume is mounted at /mnt2/tank, or .btrmesh was deleted there
   mount the original subvolume, such as the top level: sudo umount /mnt2/tank && sudo mount -o subvolid=5 UUID=aa… /mnt2/tank
@@ -115,6 +116,7 @@ func TestDecide_ConfiguredPool(t *testing.T) {
   pool tank cannot be used: it was last used by another appliance, so nothing is written to it
   if the disk that holds /var/lib/btrmesh is not mounted: sudo mount -a && sudo systemctl restart btrmesh
   if this is a new appliance, or the pool came from another one: sudo btrmesh pool adopt tank
+  if it is the backup disk of a lost appliance: sudo btrmesh recover --from /mnt2/tank
   to only read it: sudo btrmesh replica list --from-disk /mnt2/tank`},
 		"it cannot be read": {there: empty("/mnt2/tank", syscall.EIO), want: `tank failed /mnt2/tank
   pool tank cannot be used: input/output error
@@ -183,12 +185,14 @@ func TestDecide_Discovery(t *testing.T) {
   sudo mount UUID=bb… DIRECTORY
   if that fails because a disk is missing: sudo mount -o degraded UUID=bb… DIRECTORY
   to use a replacement disk, mount it with the label data, then: sudo btrmesh pool adopt data
+  if the old disk had your shares, this also restores them: sudo btrmesh recover
 data-aa000000 open /a`},
 		"it was unmounted": {meant: meaning("data=bb"), before: []View{{Place: Place{"data", "/b"}, UUID: disk("bb")}}, want: `data absent /b
   pool data is not mounted: its file system, bb…, was not found
   sudo mount UUID=bb… /b
   if that fails because a disk is missing: sudo mount -o degraded UUID=bb… /b
-  to use a replacement disk, mount it with the label data, then: sudo btrmesh pool adopt data`},
+  to use a replacement disk, mount it with the label data, then: sudo btrmesh pool adopt data
+  if the old disk had your shares, this also restores them: sudo btrmesh recover`},
 	} {
 		f := Facts{meant: c.meant, before: c.before}
 		for _, line := range c.mounts {

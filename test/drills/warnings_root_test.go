@@ -4,6 +4,7 @@ package drills
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -52,6 +53,11 @@ func (d *drill) pasteStatusHint() bool {
 	for _, a := range append([]*appliance{d.live}, d.running()...) {
 		for _, w := range a.warnings() {
 			d.note("%s warns: %s %q", a.name, w.Text, w.Hints)
+			for _, p := range d.placesOf(usbPool, usbVault) {
+				if slices.Contains(w.Hints, "first plug in "+p.String()) {
+					d.attach(p)
+				}
+			}
 			if _, found := d.pasteFirst(a, w.Hints); found {
 				return true
 			}

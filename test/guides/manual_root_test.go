@@ -92,6 +92,7 @@ func TestManual_Restoring(t *testing.T) {
 	r := lab.NewReader(t)
 	r.Write(r.A, "overwritten")
 	r.Follow("restoring.md", "Restore a share")
+	r.Follow("restoring.md", "The plan")
 	r.Follow("restoring.md", "Replace the original")
 	wantTree(r, r.A, "photos", "first")
 	wantTree(r, r.A, "photos-old", "overwritten")

@@ -278,3 +278,29 @@ func TestRecoveryTest_JudgesEachPlaceAlone(t *testing.T) {
 		a.WantCondition("recovery.test_failed", false)
 	})
 }
+
+func TestRecover_FillsAnEmptyShareThatWasProtectedFirst(t *testing.T) {
+	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
+		a.Halt()
+		c.NewShare("photos", nil)
+		b.Grant(c)
+		c.MustProtect(meshtest.HourlyTo("nas-b"))
+		b.Replace("nas-a", c)
+		time.Sleep(2 * time.Hour)
+		c.MustRecover(everything)
+		c.WantTree("photos", "1")
+		wantIncremental(c, b, "photos-nas-b")
+		c.WantShare("photos", "safe", 1)
+	})
+}
+
+func TestRecover_KeepsFilesThatAreSavedInAnEmptyShareMeanwhile(t *testing.T) {
+	withSuccessor(t, func(_, c *meshtest.Member, _ meshtest.Vault) {
+		c.NewShare("photos", nil)
+		c.Volume.SlowCommits(20 * time.Second)
+		saved := map[string]string{"draft": "new"}
+		time.AfterFunc(10*time.Second, func() { c.Write("photos", saved) })
+		meshtest.WantError(c.T, c.TryRecover(only("photos")).Error, control.CodeRunFailed, "files were saved")
+		c.WantExactly("photos", saved)
+	})
+}

@@ -51,13 +51,13 @@ func hasParentFor(at *shelf, local []catalog.Entry) bool {
 	})
 }
 
-// continueReplicas prepares the next runs of a lost share that was restored under its own name. The restore
+// continueReplicas prepares the next runs of a lost share that is about to get its own name again. The restore
 // fetched one snapshot, which the other targets may lack.
 //
-// The share is complete by now, so a failure is only logged. The task's next run then asks for a full send.
-func (x fetcher) continueReplicas(ctx context.Context, result built) []Notice {
+// The share matters more, so a failure is only logged. The task's next run then asks for a full send.
+func (x fetcher) continueReplicas(ctx context.Context, subvolumes []placed) []Notice {
 	var notices []Notice
-	for _, one := range result.placed {
+	for _, one := range subvolumes {
 		if one.madeFrom.IsZero() { // see NotAnAncestor
 			continue
 		}

@@ -287,7 +287,6 @@ func (r *recovering) carryOutOrder(ctx context.Context, o *order, members []*los
 		if err != nil {
 			return built{}, err
 		}
-		result.notices = append(result.notices, o.continueReplicas(ctx, result)...)
 		return result, r.bind(members, result.placed)
 	}
 	if err := makeParents(o.pool, o.As); err != nil {

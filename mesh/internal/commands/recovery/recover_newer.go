@@ -73,6 +73,12 @@ func (svc *Service) noteNewerWork(p *recoveryPlan, s *lostShare) {
 		held := t.shelf.Copy
 		note := func(snapshot string) {
 			place := svc.Peers.NameOf(held.ID.Holder) + ":" + held.PoolName
+			comesWithOuter := func(n Notice) bool {
+				return n.Kind == NewerWorkFound && n.Snapshot == snapshot && nesting.Contains(n.Share, s.name)
+			}
+			if slices.ContainsFunc(p.notices, comesWithOuter) {
+				return
+			}
 			p.note(Notice{Kind: NewerWorkFound, Share: s.name, Task: t.Name, Snapshot: snapshot, Appliance: place})
 		}
 		for _, alarm := range held.Alarms {

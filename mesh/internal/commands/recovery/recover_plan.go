@@ -209,7 +209,8 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 	inferPolicies(p.finder.shelves)
 	for _, s := range p.groupByShare(known) {
 		known = svc.planTasks(s, known)
-		if !svc.needsRecovery(p, s, known) {
+		isUsurped := slices.ContainsFunc(s.tasks, recoveredTask.isUsurped) && svc.locate(ctx, p, s) == nil && s.vacant
+		if !isUsurped && !svc.needsRecovery(p, s, known) {
 			svc.noteNewerWork(p, s)
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 )
 
@@ -29,7 +30,7 @@ func (svc *Service) awaitsContent(ctx context.Context, pool *pools.Pool, s *lost
 	if err != nil {
 		return false, err
 	}
-	isBound := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering && t.ShareUUID == named.UUID })
+	isBound := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return (t.Recovering || t.isUsurped()) && t.ShareUUID == named.UUID })
 	isOriginal := slices.ContainsFunc(s.history, func(snap model.Snapshot) bool { return snap.Share == named.UUID })
 	if !isBound || isOriginal {
 		return false, nil
@@ -101,6 +102,14 @@ func (o *order) fill(ctx context.Context) (built, error) {
 	if err := s.stage(ctx, p); err != nil {
 		return built{}, err
 	}
+	var filled []placed
+	for _, step := range seq.Filter(p.steps, (*revertStep).changes) {
+		filled = append(filled, placed{path: step.path, snapshot: step.snapshot, madeFrom: step.to})
+	}
+	p.notices = append(p.notices, o.continueReplicas(ctx, filled)...)
+	if err := p.checkStillVacant(ctx); err != nil {
+		return built{}, err
+	}
 	begun, err := o.begin(ctx, p)
 	if err != nil {
 		return built{}, err
@@ -108,29 +117,48 @@ func (o *order) fill(ctx context.Context) (built, error) {
 	if err := o.finish(ctx, &begun, o.progress); err != nil {
 		return built{}, err
 	}
-	result := built{planned: planned{choice: chosen.choice, plan: p.inPlace(), notices: append(p.notices, begun.notices()...)}}
-	if files := p.describe().Files; files.Replaced+files.Removed > 0 { // they were saved during the transfer
-		result.notices = append(result.notices, Notice{Kind: WritesPinned, Names: []string{begun.saved[0].Name}})
-	}
-	for _, step := range seq.Filter(p.steps, (*revertStep).changes) {
-		live, err := o.pool.Share(ctx, path.Join(o.As, step.path))
+	for i, one := range filled {
+		live, err := o.pool.Share(ctx, path.Join(o.As, one.path))
 		if err != nil {
 			return built{}, fmt.Errorf("find the recovered share: %w", err)
 		}
-		result.placed = append(result.placed, placed{path: step.path, snapshot: step.snapshot, madeFrom: step.to, uuid: live.UUID})
+		filled[i].uuid = live.UUID
 	}
-	return result, nil
+	chosen.plan = p.inPlace()
+	chosen.notices = slices.Concat(p.notices, begun.notices())
+	if p.replaces != nil {
+		chosen.notices = append(chosen.notices, Notice{Kind: InterimPins, Names: []string{begun.saved[0].Name}, Snapshot: begun.Saved})
+	}
+	return built{planned: chosen, placed: filled}, nil
+}
+
+// checkStillVacant fails if clients have saved files during the transfer, because the reversion would remove them.
+func (p *revertPlan) checkStillVacant(ctx context.Context) error {
+	if p.replaces != nil { // it has begun, and pins what it finds
+		return nil
+	}
+	share := p.root().live.Share
+	empty, err := isEmpty(ctx, p.pool, share)
+	if err != nil || empty {
+		return err
+	}
+	return fmt.Errorf("files were saved in %s meanwhile; stop its clients and move those files away. The fetched data is kept", share.Path)
+}
+
+// isUsurped reports whether t was added for another share of the same name, before its replica was passed to this appliance.
+func (t recoveredTask) isUsurped() bool {
+	return !t.Recovering && t.shelf != nil && t.shelf.Copy.Inherited && shares.Lineage(t.Task) != t.shelf.Lineage
 }
 
 func (o *order) planFilling(ctx context.Context, chosen planned) (*revertPlan, error) {
-	shares, err := o.boundShares(ctx, o.pool)
+	bound, err := o.boundShares(ctx, o.pool)
 	if err != nil {
 		return nil, err
 	}
-	live, exists := shares[o.As]
+	live, exists := bound[o.As]
 	if !exists {
 		return nil, fail.ShareGone(o.As, o.Name())
 	}
 	p := &revertPlan{fetcher: o.fetcher, kind: model.RolledBack, isVacant: true}
-	return p, o.planRevert(ctx, p, shares, live, chosen)
+	return p, o.planRevert(ctx, p, bound, live, chosen)
 }

@@ -194,6 +194,7 @@ func (r *rehearsing) testPlace(ctx context.Context, at place, senders []state.Ta
 	}
 	gaps := sortGaps(r.survey.finder.gapsAt(at.holder, at.pool))
 	test.Plan.add(Plan{Gaps: gaps})
+	test.hasFaultyCopy = test.hasFaultyCopy && len(gaps) == 0
 	for _, gap := range gaps {
 		test.Failures = append(test.Failures, "it was not searched: "+gap.Reason)
 	}

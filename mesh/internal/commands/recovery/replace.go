@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/state"
@@ -40,8 +41,10 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 	for _, r := range replicas {
 		renamed := r.ID
 		renamed.Source = successor.ID
-		if slices.ContainsFunc(all.Items, func(other inventory.Replica) bool { return other.ID == renamed }) {
-			return nil, control.Usage("%s already has its own replica called %s in pool %s.", successor.Name, r.Share, r.Pool.Name)
+		if i := slices.IndexFunc(all.Items, func(other inventory.Replica) bool { return other.ID == renamed }); i >= 0 {
+			if err := svc.deleteIfEmpty(ctx, all.Items[i], dryRun); err != nil {
+				return nil, err
+			}
 		}
 	}
 	for _, r := range slices.Concat(replicas, relayed) {
@@ -70,6 +73,35 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 		}
 	}
 	return names, svc.Tasks.PassStandIns(ctx, lost.ID, successor)
+}
+
+// deleteIfEmpty makes way for an inherited replica, if the successor has only copied an empty share of that name.
+func (svc *Service) deleteIfEmpty(ctx context.Context, r inventory.Replica, dry bool) error {
+	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	for _, e := range r.Entries {
+		empty, err := isEmpty(ctx, pool, btrfs.Share{UUID: e.Local, Name: r.Address})
+		if err != nil {
+			return err
+		}
+		if !empty {
+			return control.Usage("%s already has its own replica called %s in pool %s.", r.From, r.Share, r.Pool.Name).
+				Fact("move the files of that share elsewhere, disable its task and delete the replica; then repeat the command").
+				Hint(shell.Command("on %s: sudo btrmesh task disable %s", r.From, r.Newest().Task))
+		}
+	}
+	snapshots := svc.Catalog.In(pool)
+	deletion, err := snapshots.PlanReplicaDeletion(ctx, r.Replica, func(btrfs.UUID) bool { return true })
+	if err != nil || dry {
+		return err
+	}
+	if err := snapshots.DeleteReplica(ctx, deletion); err != nil {
+		return catalog.Explain(r.Address, err)
+	}
+	return nil
 }
 
 // checkLost fails for a member that still runs.

@@ -117,8 +117,12 @@ func (p *revertPlan) positionAfter(step *revertStep, left model.Provenance) (mod
 		To: to.Origin, Share: to.Share, Sequence: to.Provenance.Sequence, Left: left.Sequence, BeforeAlarm: p.beforeAlarm,
 	}
 	switch {
-	case !step.isLive() || p.isVacant:
+	case !step.isLive():
 		return rollback, model.ForksOfRestore(to, step.declined)
+	case p.isVacant: // only its empty state is given up, and no later work of the lost share
+		rollback.Share = step.live.UUID
+		rollback.Sequence = 0
+		return rollback, model.ForksOfRestore(to, nil)
 	case !p.kind.IsTakeover():
 		return rollback, left.Forks
 	}

@@ -117,12 +117,14 @@ func (p planned) outcome() Outcome {
 
 // createForTask is like create for the share of a task. If that gets its own name again, its next runs are prepared.
 func (o *order) createForTask(ctx context.Context, p planned) (built, error) {
-	result, err := o.create(ctx, p)
+	result, err := o.assemble(ctx, p, func(a *assembling) error {
+		if o.As == o.task.Share { // first, because no command would do it for a share that exists
+			a.notices = append(a.notices, o.continueReplicas(ctx, a.placed)...)
+		}
+		return a.publish(ctx)
+	})
 	if err != nil {
 		return built{}, err
-	}
-	if o.As == o.task.Share {
-		result.notices = append(result.notices, o.continueReplicas(ctx, result)...)
 	}
 	for _, one := range result.placed {
 		if tasks := o.finder.tasksOf(one.snapshot); len(tasks) > 0 && one.madeFrom.IsZero() {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/state"
@@ -226,14 +227,16 @@ func (svc *Service) describe(r inventory.Replica, report inventory.Report) Repli
 func (r *Replica) complete(report inventory.Report) {
 	for _, t := range report.Tasks {
 		writes := t.Target == r.Copy.ID.Holder && t.TargetPool == r.Copy.PoolName && t.Key == r.Copy.ID.Key
-		switch {
-		case writes && (r.Guessed || t.Phase != task.Archived):
+		if writes && (r.Guessed || t.Phase != task.Archived) {
 			r.Task = t
 			r.Guessed = false
-		case t.Share.Subvolume == r.Copy.Share && t.Phase.Runs():
-			r.Siblings = append(r.Siblings, t)
 		}
 	}
+	r.Siblings = seq.Filter(report.Tasks, func(t inventory.Task) bool {
+		// After a restore, the report and the replica may name different subvolumes of the share.
+		isSameShare := t.Share.Subvolume == r.Copy.Share || (!t.ID.IsZero() && t.ID == r.Copy.ShareID && t.Share == r.Task.Share)
+		return isSameShare && t.Phase.Runs() && (r.Guessed || t.Name != r.Task.Name)
+	})
 	if i := slices.IndexFunc(report.Policies, func(p state.Policy) bool { return p.Name == r.Task.Policy }); i >= 0 {
 		r.Policy = &report.Policies[i]
 	}

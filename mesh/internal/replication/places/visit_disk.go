@@ -40,7 +40,11 @@ func copyFromDisk(ctx context.Context, disk *pools.Pool, r inventory.Replica, or
 	if i < 0 {
 		return errors.Join(fail.SnapshotNotFound(order.Replica.Task.Name, order.Name, nil), ErrNoSnapshot)
 	}
-	plan, err := disk.Plan(ctx, btrfs.SendRequest{Snapshot: r.Entries[i].Local, Version: 2, Compressed: true, Nested: true})
+	stored, err := disk.Subvolume(r.Entries[i].Local)
+	if err != nil {
+		return fmt.Errorf("find snapshot %s in %s: %w", order.Name, disk.Path, err)
+	}
+	plan, err := disk.Plan(ctx, btrfs.SendRequest{Snapshot: stored.UUID, Version: 2, Compressed: true, Nested: true})
 	if err != nil {
 		return fmt.Errorf("read snapshot %s from %s: %w", order.Name, disk.Path, err)
 	}
@@ -48,6 +52,7 @@ func copyFromDisk(ctx context.Context, disk *pools.Pool, r inventory.Replica, or
 	spec := temporarySpec(r.Entries[i].Received, order)
 	spec.Source = inventory.VisitSource + disk.UUID.String()
 	spec.SourceName = "disk"
+	spec.CTransID = stored.CTransID // a stream has that of the subvolume that it is read from
 	spec.NoCheckpoints = true
 
 	reader, writer := io.Pipe()

@@ -125,6 +125,7 @@ type alarmPlace struct {
 	share           string
 	pool            string       // of the share
 	holder, replica string       // replica is empty for a local share
+	unplugged       string       // the place, if its disk is away
 	others          []alarmPlace // all that have alarms
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
@@ -161,6 +162,9 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
 			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
 			c.Scope.CommonHints = []string{at.outermostWith(a).restore(a.Snapshot), acknowledgeAll + "  # once you have restored it"}
+			if at.unplugged != "" {
+				c.Scope.CommonHints = slices.Insert(c.Scope.CommonHints, 0, "first plug in "+at.unplugged)
+			}
 		}
 		if a.Reversed && at.acknowledgeAll != "" {
 			c.Scope.CommonHints = []string{at.acknowledgeAll}
@@ -240,6 +244,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 		},
 	}
 	if c.Offline {
+		at.unplugged = at.place
 		at.place += " (offline)"
 	}
 	if isBetweenNewReleases := c.ListsParts; isBetweenNewReleases && hasWriter && writer.Kind.OfShare() {
