@@ -6,11 +6,12 @@ import (
 	"os"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/pools"
 	"btrmesh/stream"
 )
 
@@ -31,7 +32,7 @@ func ReadVault(ctx context.Context, location, credentials string, askKey func() 
 	}
 	vaults := vaultpool.New(vaultpool.Deps{
 		Name: func() string { return "" }, Dir: os.TempDir(), Log: slog.New(slog.DiscardHandler), Now: time.Now, DialHost: stream.DialHost,
-		MountAt: pools.New(nil, slog.New(slog.DiscardHandler)).Mounts.At,
+		MountAt: stall.NewMounts(btrfs.AwaitResponse).At,
 	})
 	visit, err := vaults.Visit(ctx, vaultpool.Request{Location: at, Credentials: []byte(credentials), Key: key})
 	if err != nil {

@@ -20,9 +20,13 @@ func (f *Fake) Subvolume(uuid btrfs.UUID) (btrfs.Subvolume, error) {
 }
 
 func (v *volume) describe() btrfs.Subvolume {
+	changed := v.generation
+	if !v.received.IsZero() && v.readOnly { // as in its send stream
+		changed = v.ctransid
+	}
 	return btrfs.Subvolume{
 		ID: v.id, UUID: v.uuid, ParentUUID: v.parent, ReceivedUUID: v.received,
-		Generation: v.generation, CTransID: v.generation, ReadOnly: v.readOnly || v.frozen,
+		Generation: v.generation, CTransID: changed, ReadOnly: v.readOnly || v.frozen,
 	}
 }
 

@@ -39,14 +39,16 @@ func TestJourney_LostAppliance(t *testing.T) {
 	source.stop(t)
 
 	successor := start(t, "nas-a")
-	there.click("Places", "nas-a is lost", "Replace")
+	there.click("Places")
+	there.waitForText("It is lost")
+	there.click("nas-a is lost", "Replace")
 	there.submit("Confirm")
 	invitation := there.text("#invitation")
 	page = there.newTab(successor)
 	page.click("Recover from another appliance…")
 	page.set("Invitation", invitation)
 	page.submit("Pair and show the plan")
-	for i, want := range []string{`photos\s.*nas-b.*3(\.0)?\sMiB\s+Create`, `photos/raw\s.*nas-b.*1(\.0)?\sMiB\s+Create`} {
+	for i, want := range []string{`photos\s.*nas-b.*4\.2 MB\s+Create`, `photos/raw\s.*nas-b.*2\.1 MB\s+Create`} {
 		row := page.text(fmt.Sprintf(`table[aria-label="Plan"] tbody tr:nth-child(%d)`, i+1))
 		if !regexp.MustCompile("(?s)" + want).MatchString(row) {
 			t.Errorf("row %d of the plan is %q", i+1, row)

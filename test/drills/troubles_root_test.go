@@ -116,7 +116,6 @@ func (d *drill) replaceDisk(a *appliance, k *disk) {
 	k.replace()
 	d.writeOffLosses()
 	d.switchOn(a)
-
 }
 
 func (d *drill) replaceVault(p *place) {
@@ -183,7 +182,6 @@ func (d *drill) replaceSource() {
 	}
 	for _, p := range d.placesOf(usbPool) {
 		d.attach(p)
-
 	}
 	for _, p := range d.placesOf(targetPool) {
 		d.pair(p.host, d.source)

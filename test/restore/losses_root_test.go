@@ -16,6 +16,9 @@ func TestRecover_FromADiskThatIsNoPoolIntoAMountedShare(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b", "nas-c")
 	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
+	for _, node := range l.Nodes {
+		node.Start()
+	}
 	lab.Pair(a, b)
 	a.InPool(`btrfs subvolume create home; btrfs subvolume create home/mail; btrfs subvolume create docs
 		for share in home home/mail docs; do head -c 1M /dev/urandom >$share/file; done`)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -295,12 +296,67 @@ func TestRecover_FillsAnEmptyShareThatWasProtectedFirst(t *testing.T) {
 }
 
 func TestRecover_KeepsFilesThatAreSavedInAnEmptyShareMeanwhile(t *testing.T) {
-	withSuccessor(t, func(_, c *meshtest.Member, _ meshtest.Vault) {
+	withSuccessor(t, func(b, c *meshtest.Member, _ meshtest.Vault) {
 		c.NewShare("photos", nil)
-		c.Volume.SlowCommits(20 * time.Second)
+		b.Volume.Slow(20)
 		saved := map[string]string{"draft": "new"}
-		time.AfterFunc(10*time.Second, func() { c.Write("photos", saved) })
+		time.AfterFunc(3*time.Second, func() { c.Write("photos", saved) })
 		meshtest.WantError(c.T, c.TryRecover(only("photos")).Error, control.CodeRunFailed, "files were saved")
 		c.WantExactly("photos", saved)
+	})
+}
+
+func TestRecover_FillsThePlaceholderThatAFailbackLeftForAnExcludedPart(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		a.NewShare("photos", map[string]string{"one": "good"})
+		a.NewShare("photos/raw", map[string]string{"two": "only in the vault"})
+		v := a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		partial := meshtest.HourlyTo("nas-b")
+		partial.Name = "partial"
+		partial.All = true
+		partial.Exclude = []string{"photos/raw"}
+		_, err := a.AddPolicy(a.Ctx(), partial)
+		a.Check(err)
+		time.Sleep(2 * time.Minute)
+		a.Halt()
+		time.Sleep(time.Minute)
+		b.Succeeds(b.TryFailover(a))
+		b.Admit(c)
+		b.Replace("nas-a", c)
+		b.HandOverAll(c)
+		c.Succeeds(c.TryFailback(b))
+		time.Sleep(10 * time.Minute)
+		c.WantCondition("place.former", true)
+		_, err = c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+		c.Check(err)
+		c.MustRecover(everything)
+		c.WantSynced()
+		time.Sleep(10 * time.Minute)
+		c.WantFile("photos/raw", "two", "only in the vault")
+		c.WantShare("photos/raw", "safe", 1)
+	})
+}
+
+func TestRecoveryTest_OutlastsTheRetentionOfAPart(t *testing.T) {
+	meshtest.WithHandMadeTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Write("photos", map[string]string{"large": meshtest.Blob(1, 1<<20)})
+		a.WantSynced()
+		a.Set("photos-raw-nas-b", `{"every_seconds":60,"keep_target":"1"}`)
+		b.Volume.Slow(4 << 10)
+		var client sync.WaitGroup
+		client.Go(func() {
+			for i := range 3 {
+				a.Write("photos/raw", map[string]string{"one": fmt.Sprint("edit ", i)})
+				time.Sleep(time.Minute)
+			}
+		})
+		test := a.TryRecoveryTest(everything)
+		client.Wait()
+		if test.Error != nil {
+			a.T.Errorf("the test ended with %+v", test.Places)
+		}
 	})
 }

@@ -314,7 +314,8 @@ func (c restoringCommand) checkPlan(t *testing.T, result planResult, want planFi
 	plan := result.plan
 	if plan == nil { // a refusal has to name the finding instead
 		text := cmp.Or(result.err, &control.Error{}).Text()
-		if !(want.missing && strings.Contains(text, "raw")) && !(want.noRoom && strings.Contains(text, "tank")) {
+		isNamed := (want.missing && strings.Contains(text, "raw")) || (want.noRoom && strings.Contains(text, "tank"))
+		if !isNamed {
 			t.Fatalf("no plan: %s", text)
 		}
 		return

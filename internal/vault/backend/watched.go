@@ -78,11 +78,13 @@ func (w Watched) Size(ctx context.Context, h Handle) (int64, error) {
 // List implements Backend.
 func (w Watched) List(ctx context.Context, kind Kind, visit func(Info) error) error {
 	var files []Info
-	collect := func(file Info) error {
-		files = append(files, file)
-		return nil
-	}
-	if err := w.Run(ctx, func() error { return w.Disk.List(ctx, kind, collect) }); err != nil {
+	err := w.Run(ctx, func() error {
+		return w.Disk.List(ctx, kind, func(file Info) error {
+			files = append(files, file)
+			return nil
+		})
+	})
+	if err != nil {
 		return err
 	}
 	for _, file := range files {

@@ -163,6 +163,9 @@ func (a *assembling) addFound(ctx context.Context, p nesting.Part) error {
 	if err != nil {
 		return err
 	}
+	if isFree && a.purpose == forTest {
+		return a.add(ctx, a.finder.stillKept(p.Snapshot), p.Path)
+	}
 	if isFree {
 		return a.add(ctx, p.Snapshot, p.Path)
 	}

@@ -171,8 +171,8 @@ func (r *recovering) flagsFor(failed []*lostShare) string {
 		return slices.ContainsFunc(failed, func(s *lostShare) bool { return control.AsError(s.problem).Code == code })
 	}
 	flags := ""
-	for _, name := range r.plan.options.Shares {
-		flags += " " + shell.Operand(name)
+	if names := r.plan.options.Shares; len(names) > 0 {
+		flags = " " + shell.Words(names)
 	}
 	if disk := r.plan.options.Disk; disk != "" {
 		flags += shell.Command(" --from %s", disk)

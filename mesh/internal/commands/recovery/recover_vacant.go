@@ -126,7 +126,11 @@ func (o *order) fill(ctx context.Context) (built, error) {
 	}
 	chosen.plan = p.inPlace()
 	chosen.notices = slices.Concat(p.notices, begun.notices())
-	if p.replaces != nil {
+	hadFiles := func(saved btrfs.Snapshot) bool {
+		empty, err := isEmpty(ctx, o.pool, btrfs.Share{UUID: saved.UUID})
+		return err != nil || !empty
+	}
+	if slices.ContainsFunc(begun.saved, hadFiles) {
 		chosen.notices = append(chosen.notices, Notice{Kind: InterimPins, Names: []string{begun.saved[0].Name}, Snapshot: begun.Saved})
 	}
 	return built{planned: chosen, placed: filled}, nil

@@ -71,6 +71,11 @@ func (r *rehearsing) run(ctx context.Context) error {
 	if err := r.findCopies(ctx); err != nil {
 		return err
 	}
+	for _, s := range r.survey.finder.shelves {
+		if s.stored != nil { // its turn may come after many runs
+			defer r.Catalog.InUse.Acquire(s.stored.Newest().UUID)()
+		}
+	}
 	selected, err := r.selectPlaces()
 	if err != nil {
 		return err

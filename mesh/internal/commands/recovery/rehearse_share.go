@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -27,6 +29,19 @@ func (o *order) rehearse(ctx context.Context) (built, error) {
 		return built{planned: p}, err
 	}
 	return result, nil
+}
+
+// stillKept returns s, or its newest successor if retention has deleted it. The source keeps sending during a test,
+// and the share around s may have taken hours.
+func (f *finder) stillKept(s model.Snapshot) model.Snapshot {
+	for _, at := range f.shelves {
+		at.loaded = at.loaded && (at.stored != nil || !at.HasShare(s.Share))
+	}
+	newest, _, found := nesting.Newest(f.history(s.Share, nil), true)
+	if found && len(f.copiesOf(s.Origin)) == 0 {
+		return newest
+	}
+	return s
 }
 
 // ReplicaTest is the result of TestReplica.
