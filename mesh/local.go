@@ -21,6 +21,9 @@ func (n *Node) offer(ctx context.Context, target certs.ID, o wire.Offer) (*strea
 		out, have, err := n.net.Offer(ctx, target, o)
 		return out, have, func(context.Context) {}, err
 	}
+	if err := n.services.Recovery.InheritReplica(ctx, o.Pool, o.Share); err != nil {
+		return nil, wire.Have{}, nil, err
+	}
 	received := make(chan struct{})
 	from, cleanup, err := n.loopback(ctx, localTarget{Node: n, done: sync.OnceFunc(func() { close(received) })})
 	if err != nil {

@@ -20,7 +20,7 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 	if !rec.State.Final() {
 		return
 	}
-	if rec.Side == state.Receive && rec.Kind == state.Full && rec.State == state.Done {
+	if rec.Side == state.Receive && rec.State == state.Done {
 		defer n.services.Inventory.LearnTask(ctx, rec.Peer, rec.Task)
 	}
 	if rec.Side == state.Receive && rec.Peer == n.services.Recovery.Me && !strings.HasPrefix(rec.Task, contact.RestoreTaskPrefix) {

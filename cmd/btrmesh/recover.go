@@ -95,6 +95,9 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if err != nil || s.json {
 		return err
 	}
+	if len(a.Value.Shares) == 0 {
+		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)
+	}
 	warnings := say.NewerSnapshots(a.Value)
 	if done.Warning != "" {
 		warnings = append([]string{done.Warning}, warnings...)

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/internal/filetree"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 )
 
@@ -68,6 +69,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 		parts = h.parts(snapshots, true, nesting.Options{AcceptDamage: true})
 		parts = append(slices.Clone(r.parts), parts...) // a part can have snapshots that are newer than the share's
 	}
+	deleted := seq.Filter(parts, func(p *part) bool { return p.State == nesting.Found && req.To == "" && !h.hasEntryFor(p) })
 	for _, rejected := range []bool{false, true} {
 		if err := f.visitAll(ctx, h, ".", f.filter(h, snapshots, rejected)); err != nil {
 			return err
@@ -77,6 +79,9 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 				return err
 			}
 		}
+	}
+	for _, p := range seq.Filter(deleted, h.hasEntryFor) {
+		f.warn(h.becameDirectory(p))
 	}
 	if req.At == "" {
 		h.needAll()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/filetree"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -77,6 +79,18 @@ func (p *part) use(origin btrfs.UUID, age int) {
 // omission is the warning for a part without a snapshot of the requested time.
 func (p *part) omission() string {
 	return "the nested subvolume " + control.EscapePath(p.Path) + " is left out, because it has no snapshot of the same time"
+}
+
+// hasEntryFor reports whether the live share has anything at the path of a part.
+func (h *history) hasEntryFor(p *part) bool {
+	_, err := os.Lstat(path.Join(h.share.Dir, p.Path))
+	return h.share.Dir != "" && err == nil
+}
+
+// becameDirectory is the warning for a deleted subvolume whose files were restored in its place.
+func (h *history) becameDirectory(p *part) string {
+	return "the nested subvolume " + control.EscapePath(p.Path) + " came back as a plain directory, so its own tasks fail. " +
+		shell.Command("For the subvolume, move that directory away and run: sudo btrmesh recover %s", path.Join(h.share.Path, p.Path))
 }
 
 // leftEmpty is the warning for a nested subvolume that becomes an empty directory.

@@ -99,7 +99,8 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.Postponed:
 		return "this leaves " + btrfs.Some(n.Names) + " for later. To recover the rest: sudo btrmesh recover"
 	case recovery.NoRoom:
-		return "the pool has no room for " + btrfs.Some(n.Names) + ", which will come last and probably fail; name the shares to recover, or add space"
+		return "the pool has no room for " + btrfs.Some(n.Names) + ", which will come last and probably fail; " +
+			"name the shares to recover, or add space"
 	case recovery.DiskOnlyRead:
 		return "the disk at " + n.Names[0] + " is only read, because it is read-only or not one of this appliance's pools. " +
 			"To continue its copies, make it the writable pool " + n.Pool + ", and repeat the command"
@@ -118,10 +119,13 @@ func describeNotice(n recovery.Notice) string {
 			"afterwards, status shows how to restore the earlier one", subject, n.Snapshot)
 	case recovery.StaysDisabled:
 		return shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", n.Task)
+	case recovery.PolicyKept:
+		return shell.Command("policy %s stays as it is here, although it had other places or copies before. Check it: btrmesh policy show %[1]s",
+			n.Names[0])
 	case recovery.SettingsGuessed:
 		return "the settings of " + subject + " are only partly known; check its tasks afterwards, and add any policy again"
 	case recovery.OtherHolder:
-		return shell.Command("%s has copies too. To use and continue them, run there: sudo btrmesh appliance replace %s %s",
+		return shell.Command("%s has copies too. They may be newer. To use and continue them, run there: sudo btrmesh appliance replace %s %s",
 			n.Appliance, n.Lost, n.Successor)
 	case recovery.RelayOfMember:
 		return shell.Command("%s has a relayed copy of %s, which belongs to %s. If that is lost, run there: "+

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -42,7 +43,9 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	if err != nil {
 		return err
 	}
-	selected := seq.Filter(all, func(t state.Task) bool { return t.Phase != task.Archived && scope.hasTask(t) })
+	selected := seq.Filter(all, func(t state.Task) bool {
+		return t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore && scope.hasTask(t)
+	})
 	slices.SortStableFunc(selected, func(x, y state.Task) int { return cmp.Compare(x.Share, y.Share) })
 	enabled := seq.Filter(selected, func(t state.Task) bool { return t.Enabled })
 	if len(all) == 0 && len(scope) == 0 && len(planned) == 0 && a.awaitsRecovery() {

@@ -42,3 +42,21 @@ func TestRecover_FromADiskThatIsNoPoolIntoAMountedShare(t *testing.T) {
 		t.Errorf("the disk has changed:\n%s", diff)
 	}
 }
+
+//test:full
+func TestRestore_NamesASubvolumeThatCameBackAsADirectory(t *testing.T) {
+	t.Parallel()
+	l := lab.NewMesh(t, 2)
+	a := l.Nodes[0]
+	a.InPool(`btrfs subvolume create docs; btrfs subvolume create docs/db; echo rows >docs/db/table`)
+	a.Must("protect", "--to", "nas-b")
+	a.Must("sync")
+	a.InPool(`btrfs subvolume delete docs/db`)
+	if stdout, stderr, code := a.Run("restore", "docs"); code != 0 || !strings.Contains(stdout+stderr, "recover docs/db") {
+		t.Fatalf("restore exits with %d:\n%s%s", code, stdout, stderr)
+	}
+	a.InPool(`mv docs/db docs/db.files`)
+	a.Must("recover", "docs/db")
+	a.InPool(`btrfs subvolume show docs/db; test $(cat docs/db/table) = rows`)
+	a.Must("sync")
+}

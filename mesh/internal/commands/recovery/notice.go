@@ -39,6 +39,7 @@ const (
 	PlannedAfterMassChange // Snapshot
 	StaysDisabled          // Task
 	SettingsGuessed
+	PolicyKept     // the policy Names[0] of the lost appliance had other places
 	OtherHolder    // Appliance has copies of the appliance Lost, which Successor replaces
 	OtherVault     // the lost appliance also wrote to the vault Pool
 	DiskAway       // Pool of Appliance was not searched, because it is unplugged

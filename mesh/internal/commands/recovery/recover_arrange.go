@@ -27,7 +27,7 @@ func (p *recoveryPlan) arrange(tasks []state.Task) error {
 	}
 	if len(names) > 0 {
 		p.postponed = seq.Filter(p.shares, func(s *lostShare) bool { return rank(s) < 0 })
-		p.shares = seq.Filter(p.shares, func(s *lostShare) bool { return rank(s) >= 0 })
+		p.shares = seq.Filter(p.shares, p.isNamed)
 		slices.SortStableFunc(p.shares, func(a, b *lostShare) int { return cmp.Compare(rank(a), rank(b)) })
 	}
 	var fitting, oversized []*lostShare
@@ -53,6 +53,11 @@ func (p *recoveryPlan) arrange(tasks []state.Task) error {
 		p.note(Notice{Kind: Postponed, Names: outerNames(p.postponed)})
 	}
 	return nil
+}
+
+// isNamed reports whether the owner has named s or the share around it.
+func (p *recoveryPlan) isNamed(s *lostShare) bool {
+	return slices.ContainsFunc(p.options.Shares, func(name string) bool { return nesting.Contains(name, s.name) })
 }
 
 func (s *lostShare) liesIn(outer *lostShare) bool { return strings.HasPrefix(s.name, outer.name+"/") }

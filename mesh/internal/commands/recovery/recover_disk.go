@@ -5,67 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
-
-// SaveSetups keeps the tasks and policies of this appliance on its btrfs backup disks, for its successor.
-// It touches a disk only after they have changed.
-func (svc *Service) SaveSetups(ctx context.Context) error {
-	var failures []error
-	tasks := svc.Inventory.ReportOf(svc.Me).Tasks
-	for _, v := range svc.Pools.List() {
-		sendsThere := func(t inventory.Task) bool { return t.Target == svc.Me && t.TargetPool == v.Name && t.Kind.OfShare() }
-		if v.IsOpen() && slices.ContainsFunc(tasks, sendsThere) {
-			failures = append(failures, svc.SaveSetup(ctx, v.Name))
-		}
-	}
-	return errors.Join(failures...)
-}
-
-// SaveSetup is like SaveSetups for one pool. It does nothing for a vault, whose runs save the setup.
-func (svc *Service) SaveSetup(ctx context.Context, pool string) error {
-	v, isPool := svc.Pools.Named(pool)
-	if !isPool {
-		return nil
-	}
-	done, err := svc.saving.Take(ctx, v.UUID)
-	if err != nil {
-		return err
-	}
-	defer done()
-	setup, err := svc.VaultJobs.Setup(pool)
-	if err != nil {
-		return err
-	}
-	text, err := places.EncodeSetup(setup, pool)
-	if err != nil {
-		return fmt.Errorf("encode the setup: %w", err)
-	}
-	if saved, _ := svc.setups.Load(v.UUID); saved == string(text) {
-		return nil
-	}
-	disk, leave, err := svc.Pools.Writable(ctx, v.UUID, v.Name)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	if err := svc.Catalog.In(disk).NoteSetup(svc.Me, text); err != nil {
-		return fmt.Errorf("save the setup in pool %s: %w", pool, err)
-	}
-	svc.setups.Store(v.UUID, string(text))
-	return nil
-}
 
 // backupDisk is an open btrfs file system with the replicas of a lost appliance.
 type backupDisk struct {
@@ -129,7 +80,9 @@ func (svc *Service) lostReplicas(ctx context.Context, d backupDisk) ([]inventory
 	}
 	lost := seq.Filter(all, isPredecessor)
 	if len(lost) == 0 {
-		lost = seq.Filter(all, func(r inventory.Replica) bool { return !r.ID.Source.IsZero() && !svc.Members.Has(r.ID.Source) })
+		lost = seq.Filter(all, func(r inventory.Replica) bool {
+			return !r.ID.Source.IsZero() && r.ID.Source != svc.Me && !svc.Members.Has(r.ID.Source)
+		})
 	}
 	if len(lost)+len(own) == 0 {
 		return nil, control.Errorf(control.CodeReplicaNotFound, "the disk at %s has no copies of a lost appliance.", d.Path).
@@ -146,6 +99,11 @@ func (svc *Service) lostReplicas(ctx context.Context, d backupDisk) ([]inventory
 // takeOverDisk makes the disk at dir a pool of this appliance, with the replicas of the lost one as its own. It reports
 // false for a disk that can only be read. Repeating it completes an interrupted call.
 func (svc *Service) takeOverDisk(ctx context.Context, dir string) (bool, error) {
+	done, err := svc.replacing.Take(ctx, btrfs.UUID{})
+	if err != nil {
+		return false, err
+	}
+	defer done()
 	d, err := svc.openDisk(ctx, dir)
 	if err != nil {
 		return false, err
@@ -171,15 +129,31 @@ func (svc *Service) takeOverDisk(ctx context.Context, dir string) (bool, error) 
 	return true, nil
 }
 
-// inheritSetup learns the tasks and policies of the appliance that sent a replica to its own disk.
-func (svc *Service) inheritSetup(disk *pools.Pool, r inventory.Replica) error {
-	sender, err := certs.ParseID(r.Newest().Source)
+// InheritReplica precedes a run into a local pool. If that is a disk of the appliance that this one has recovered, it takes
+// over the replica with the given key. Otherwise the run would start a second one beside it.
+func (svc *Service) InheritReplica(ctx context.Context, pool, key string) error {
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err != nil {
-		sender = r.ID.Source
+		return fmt.Errorf("read appliance: %w", err)
 	}
-	setup := svc.Holders.InheritedSetup(disk, sender)
-	if len(setup.Tasks) == 0 || sender == svc.Me {
+	i := slices.IndexFunc(me.FormerPlaces, func(p state.FormerPlace) bool { return p.Holder == svc.Me && p.Pool == pool })
+	if i < 0 || svc.Members.Has(me.FormerPlaces[i].Lost) {
 		return nil
 	}
-	return svc.Inventory.Inherit(sender, setup.Tasks, setup.Policies)
+	done, err := svc.replacing.Take(ctx, btrfs.UUID{})
+	if err != nil {
+		return err
+	}
+	defer done()
+	route := inventory.Route{Source: me.FormerPlaces[i].Lost, Target: svc.Me, Pool: pool, Key: inventory.ReplicaKey(key)}
+	found, err := svc.Inventory.Find(ctx, route)
+	if err != nil {
+		return fmt.Errorf("find replica %s: %w", key, err)
+	}
+	for _, r := range seq.Filter(found.Items, func(r inventory.Replica) bool { return r.Route() == route && r.Pool.IsOpen() }) {
+		if err := svc.reassign(ctx, r, svc.Me); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	}
+	return nil
 }

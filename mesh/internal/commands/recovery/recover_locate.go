@@ -38,7 +38,7 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare) e
 		return !slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Pool == v.UUID })
 	})
 	names := []string{s.shelves[0].Task.PoolName, fallback}
-	if s.shelves[0].IsRelayed() || len(p.options.Shares) > 0 { // the task of a relayed copy names the pool of the relay
+	if s.shelves[0].IsRelayed() { // its task names the pool of the relay
 		slices.Reverse(names)
 	}
 	for _, t := range s.tasks { // a recovery that has begun stays in its pool
@@ -47,11 +47,17 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare) e
 	if len(candidates) == 1 && fallback == "" {
 		names = append(names, candidates[0].Name)
 	}
-	for _, name := range names {
-		if i := slices.IndexFunc(candidates, func(v pools.View) bool { return v.Name == name }); i >= 0 {
-			s.pool = candidates[i]
-			return svc.findPresent(ctx, s)
+	indexOf := func(name string) int {
+		return slices.IndexFunc(candidates, func(v pools.View) bool { return v.Name == name })
+	}
+	for _, name := range seq.Filter(names, func(name string) bool { return indexOf(name) >= 0 }) {
+		s.pool = candidates[indexOf(name)]
+		err := svc.findPresent(ctx, s)
+		isRedirected := name != fallback && fallback != "" && p.isNamed(s) && s.present.IsZero()
+		if !isRedirected {
+			return err
 		}
+		s.vacant = false
 	}
 	if fallback != "" {
 		return control.Usage("pool %s holds its replica; choose another pool with --pool", fallback)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/replication/places"
@@ -26,6 +27,12 @@ func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 		s.notices = append(s.notices, Notice{Kind: NoTask, Share: s.name})
 	case best.Guessed:
 		s.notices = append(s.notices, Notice{Kind: SettingsGuessed, Share: s.name})
+	}
+	isOwnNamesake := func(own state.Policy) bool { return own.Name == best.Task.Policy && !own.Recovered }
+	if i := slices.IndexFunc(p.policies, isOwnNamesake); i >= 0 && best.Policy != nil {
+		if own := p.policies[i]; own.Copies != best.Policy.Copies || len(own.Targets) != len(best.Policy.Targets) {
+			p.note(Notice{Kind: PolicyKept, Names: []string{own.Name}})
+		}
 	}
 	for _, t := range best.Siblings {
 		if vault, isVault := model.VaultOf(t.TargetPool); isVault {
@@ -54,7 +61,14 @@ func (svc *Service) rememberPlaces(tx *state.Tx, recovered []*lostShare) error {
 	var senders []inventory.Task
 	for _, s := range recovered {
 		for _, at := range s.shelves {
-			senders = append(senders, at.Siblings...)
+			// A former holder may be the successor. The pool of a share is no place for its copies.
+			isElsewhere := func(t inventory.Task) bool { return t.Target != svc.Me || t.TargetPool != s.pool.Name }
+			senders = append(senders, seq.Filter(at.Siblings, isElsewhere)...)
+			if _, isOnlyRead := at.holder.(*places.Visit); isOnlyRead {
+				senders = append(senders, inventory.Task{
+					Name: at.Task.Name, Kind: at.Task.Kind, Share: inventory.ShareID{Appliance: at.Sender}, Target: svc.Me, TargetPool: at.Copy.PoolName,
+				})
+			}
 		}
 	}
 	return tx.ChangeAppliance(func(me *state.Appliance) {
@@ -63,7 +77,9 @@ func (svc *Service) rememberPlaces(tx *state.Tx, recovered []*lostShare) error {
 			if place.Holder == place.Lost {
 				place.Holder = svc.Me
 			}
-			isKnown := slices.ContainsFunc(me.FormerPlaces, func(p state.FormerPlace) bool { return p.Holder == place.Holder && p.Pool == place.Pool })
+			isKnown := slices.ContainsFunc(me.FormerPlaces, func(p state.FormerPlace) bool {
+				return p.Holder == place.Holder && p.Pool == place.Pool
+			})
 			if t.Kind == lifecycle.Replicate && place.Lost != svc.Me && !isKnown {
 				me.FormerPlaces = append(me.FormerPlaces, place)
 			}
