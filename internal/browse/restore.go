@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
-	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
@@ -289,100 +287,6 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 		Entries: r.status.Entries, Bytes: r.status.DoneBytes, ClonedBytes: r.status.ClonedBytes, ResumedBytes: r.status.ResumedBytes,
 	}
 	return result.holders, nil
-}
-
-// opener opens the destination for a path of the share.
-type opener func(name string) (*filetree.Destination, error)
-
-func (r *restoring) openLive(name string) (*filetree.Destination, error) {
-	rel, _ := filetree.Rel(r.history.path, name)
-	dest, err := r.browser.openDestination(path.Join(control.UnescapePath(r.dest.name), rel))
-	if err != nil {
-		return nil, err
-	}
-	if dest.OtherMount && !r.browser.Root {
-		dest.Close()
-		return nil, fail.OutsidePool(dest.name)
-	}
-	return dest.Destination, nil
-}
-
-// restoreParts fills the placeholders of the restored tree. Those without a snapshot become empty directories.
-func (r *restoring) restoreParts(ctx context.Context, open opener) error {
-	for _, p := range r.parts {
-		if p.Tentative && !r.stubs[p.Path] {
-			if !r.knowsStubs {
-				r.warn(p.omission())
-			}
-			continue // it did not exist at the time
-		}
-		if p.State != nesting.Found && p.HasExactPath() {
-			r.stubs[p.Path] = true
-		}
-		switch {
-		case p.Tentative && r.lacks(p, r.accept):
-			return r.checkParts(r.accept, func(other *part) bool { return other == p })
-		case p.State == nesting.Missing:
-			r.warn(leftEmpty(p.Path))
-		case p.State == nesting.Found:
-			if err := r.restorePart(ctx, p, open); err != nil {
-				return err
-			}
-		}
-	}
-	for _, stub := range slices.Sorted(maps.Keys(r.stubs)) {
-		dest, err := open(stub)
-		if err != nil {
-			return err
-		}
-		err = dest.MakeDir()
-		dest.Close()
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err error) {
-	if err := r.makeParentsOf(p, open); err != nil {
-		return err
-	}
-	dest, err := open(p.Path)
-	if err != nil {
-		return err
-	}
-	defer dest.Close()
-	if dest.MissingParents > 0 || dest.Exists != dest.IsDir {
-		return fmt.Errorf("%s: %w", p.Path, filetree.ErrConflict)
-	}
-	dest.Subvolume = r.browser.Subvolumes
-	w, err := filetree.NewWriter(dest)
-	if err != nil {
-		return err
-	}
-	w.SavedAt = r.savedAt
-	kept := r.kept
-	if r.dest.Exists { // it goes straight into the live tree
-		kept = filetree.NewKept(dest, ctx.Err)
-		defer func() { err = r.settleKept(ctx, kept, err) }()
-	}
-	defer func() { err = errors.Join(err, w.Close()) }()
-	delete(r.stubs, p.Path)
-	if _, err := r.stage(ctx, r.contents[p], w, kept); err != nil {
-		return err
-	}
-	for _, warning := range p.warnings() {
-		r.warn(warning)
-	}
-	if !r.dest.Exists {
-		return w.Commit()
-	}
-	if err := commit(w, kept); err != nil {
-		return err
-	}
-	r.noteLeft(p.Path, w.Left)
-	return nil
 }
 
 func (r *restoring) report(t filetree.Totals) error {
