@@ -2,6 +2,7 @@ package restore
 
 import (
 	"io/fs"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -85,5 +86,29 @@ func TestRecover_MovesANamedShareToAnotherPoolAfterAFailure(t *testing.T) {
 			c.T.Fatalf("the pool has %q after %v", files, last.Error.Text())
 		}
 		c.WantSynced("photos")
+	})
+}
+
+func TestRecover_FromAVaultDoesNotAskForAGrantOfTheFormerDisk(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		plugInto(a, meshtest.NewVolume(f.NewFake("usb")))
+		a.NewTree()
+		a.MustProtect(meshtest.HourlyTo("nas-a:usb"))
+		v := a.MustAddVault("cloud")
+		a.MustProtect(meshtest.HourlyTo("cloud"))
+		time.Sleep(10 * time.Minute)
+		a.Halt()
+		_, err := b.AddVault(b.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+		b.Check(err)
+		b.MustRecover(everything)
+		time.Sleep(10 * time.Minute)
+		b.WantCondition("place.former", true)
+		b.WantCondition("share.too_few_copies", true)
+		for _, c := range b.ConditionsOf("share.too_few_copies") {
+			if !strings.Contains(c.Text, "disk usb is not available") || strings.Contains(strings.Join(c.Hints, "\n"), "pool allow") {
+				b.T.Errorf("status says %q with the hints %q", c.Text, c.Hints)
+			}
+		}
 	})
 }

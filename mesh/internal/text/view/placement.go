@@ -53,6 +53,10 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 		}
 		return holder + " is offline", shell.Command("btrmesh ping %s", holder)
 	case placement.NotGranted:
+		if s.Holder == svc.Me { // which needs no grant
+			return "the backup disk" + say.Prefixed(" ", s.Pool) + " is not available",
+				shell.Command("btrmesh pool list  # mount the disk; if it is lost, disable policy %s", g.Policy)
+		}
 		return holder + " has not granted a usable pool", allow
 	case placement.ShareRefused:
 		return holder + " does not accept this share", allow + shell.Command(" --add-share %s", g.Share.Name)
