@@ -189,13 +189,7 @@ func (r *restoring) makeParentsOf(p *part, open opener) error {
 		if nesting.Contains(dir, r.history.path) {
 			continue
 		}
-		dest, err := open(dir)
-		if err != nil {
-			return err
-		}
-		err = dest.MakeDir()
-		dest.Close()
-		if err != nil {
+		if err := open.makeDir(dir); err != nil {
 			return err
 		}
 	}

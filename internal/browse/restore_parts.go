@@ -17,6 +17,15 @@ import (
 // opener opens the destination for a path of the share.
 type opener func(name string) (*filetree.Destination, error)
 
+func (open opener) makeDir(name string) error {
+	dest, err := open(name)
+	if err != nil {
+		return err
+	}
+	defer dest.Close()
+	return dest.MakeDir()
+}
+
 func (r *restoring) openLive(name string) (*filetree.Destination, error) {
 	rel, _ := filetree.Rel(r.history.path, name)
 	dest, err := r.browser.openDestination(path.Join(control.UnescapePath(r.dest.name), rel))
@@ -54,13 +63,7 @@ func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 		}
 	}
 	for _, stub := range slices.Sorted(maps.Keys(r.stubs)) {
-		dest, err := open(stub)
-		if err != nil {
-			return err
-		}
-		err = dest.MakeDir()
-		dest.Close()
-		if err != nil {
+		if err := open.makeDir(stub); err != nil {
 			return err
 		}
 	}
