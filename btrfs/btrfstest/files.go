@@ -108,13 +108,14 @@ func without(list, other []string) []string {
 
 // draft is a tree that a stream is being applied to.
 type draft struct {
+	base    files
 	done    files             // files whose content the stream has not changed
 	written map[string][]byte // files that the stream created or changed
 	bytes   int64             // bytes that the stream added
 }
 
 func newDraft(base files) *draft {
-	return &draft{done: maps.Clone(base), written: map[string][]byte{}}
+	return &draft{base: base, done: maps.Clone(base), written: map[string][]byte{}}
 }
 
 // files returns the resulting tree.
@@ -128,7 +129,7 @@ func (d *draft) files() files {
 }
 
 // apply executes c. It ignores owners, modes, times and extended attributes, which a Fake does not
-// store. It rejects special files, links and clones.
+// store. It rejects special files and links, and takes every clone from the base.
 func (d *draft) apply(c *sendstream.Command) error {
 	name := string(c.Path)
 	switch c.Type {
@@ -141,6 +142,8 @@ func (d *draft) apply(c *sendstream.Command) error {
 	case sendstream.CmdWrite:
 		end := c.FileOffset + uint64(len(c.Data))
 		return d.edit(name, end, func(b []byte) []byte { return writeAt(b, c.Data, c.FileOffset) })
+	case sendstream.CmdClone:
+		return d.clone(c)
 	case sendstream.CmdTruncate:
 		return d.edit(name, c.Length, func(b []byte) []byte { return resize(b, c.Length) })
 	case sendstream.CmdMkdir, sendstream.CmdRmdir, sendstream.CmdChmod, sendstream.CmdChown, sendstream.CmdUtimes,
@@ -149,6 +152,15 @@ func (d *draft) apply(c *sendstream.Command) error {
 		return fmt.Errorf("%s %q: not possible in a fake pool", c.Type, name)
 	}
 	return nil
+}
+
+func (d *draft) clone(c *sendstream.Command) error {
+	source, found := d.base[string(c.ClonePath)]
+	if !found || c.CloneOffset+c.CloneLen > uint64(len(source)) {
+		return noSuchFile(string(c.ClonePath))
+	}
+	data := []byte(source[c.CloneOffset:][:c.CloneLen])
+	return d.edit(string(c.Path), c.FileOffset+c.CloneLen, func(b []byte) []byte { return writeAt(b, data, c.FileOffset) })
 }
 
 func (d *draft) unlink(name string) error {

@@ -49,7 +49,7 @@ type Backend interface {
 	// Save stores a file atomically and durably. It replaces a file of the same name, which may be damaged.
 	Save(ctx context.Context, h Handle, content []byte) error
 	// Load fills buf with the bytes from offset on, bypassing any cache that could hide damage. The error wraps
-	// io.ErrUnexpectedEOF if the file is too short.
+	// io.ErrUnexpectedEOF if the file is too short. It must not touch buf after it has returned.
 	Load(ctx context.Context, h Handle, offset int64, buf []byte) error
 	// Size returns the length of a file.
 	Size(ctx context.Context, h Handle) (int64, error)

@@ -44,6 +44,7 @@ func (f Findings) IsClean() bool {
 func (r *Repository) Check(ctx context.Context, options CheckOptions) (Findings, error) {
 	var findings Findings
 	r.index.retryUnreadable()
+	r.EndRound(ctx)
 	err := r.Read(ctx, func(ctx context.Context, s *Reader) (err error) {
 		s.LimitReads(options.Wait)
 		findings, err = s.check(ctx, options)

@@ -28,7 +28,7 @@ func newEditor(s *Reader) *editor { return &editor{session: s, store: spendingRe
 
 func (e *editor) remove(ctx context.Context, kind backend.Kind, id format.ID) error {
 	r := e.session.repo
-	if err := r.locker.refreshIfDue(ctx, e.session.lease); err != nil {
+	if err := r.locker.refreshIfDue(ctx, e.session.round.lease); err != nil {
 		return err
 	}
 	if kind == backend.Index {
@@ -38,7 +38,7 @@ func (e *editor) remove(ctx context.Context, kind backend.Kind, id format.ID) er
 }
 
 func (e *editor) confirmLock(ctx context.Context) error {
-	return e.session.repo.locker.confirm(ctx, e.session.lease)
+	return e.session.repo.locker.confirm(ctx, e.session.round.lease)
 }
 
 func (e *editor) saveIndex(ctx context.Context, packs []format.Pack) error {

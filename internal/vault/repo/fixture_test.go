@@ -217,7 +217,7 @@ func restoreTree(ctx context.Context, s *Reader, id format.ID, into *[]byte) err
 			return err
 		}
 	}
-	return s.LoadEach(ctx, slices.Values(refs.Content), func(data []byte) error {
+	return s.LoadEach(ctx, refs.Content, func(data []byte) error {
 		*into = append(*into, data...)
 		return nil
 	})

@@ -19,7 +19,7 @@ const (
 	// Each segment outweighs the next by this factor, so a lookup visits few and a small addition rewrites little.
 	segmentRatio = 3
 
-	parallelLoads     = 8
+	parallelLoads     = 12
 	parallelLoadBytes = 8 << 20
 )
 
@@ -193,11 +193,12 @@ func (x *index) download(ctx context.Context, codec *format.Codec, files listing
 // loadSome loads the first few of ids concurrently. The content of a damaged or missing file is nil.
 func loadSome(ctx context.Context, store backend.Backend, kind backend.Kind, ids []format.ID, sizes listing) ([][]byte, error) {
 	count := 0
-	for bytes := int64(0); count < min(len(ids), parallelLoads) && bytes < parallelLoadBytes; count++ {
+	for bytes := int64(0); count < len(ids) && bytes < parallelLoadBytes; count++ {
 		bytes += min(max(sizes[ids[count]], 0), parallelLoadBytes)
 	}
 	contents := make([][]byte, count)
 	loads, ctx := errgroup.WithContext(ctx)
+	loads.SetLimit(parallelLoads)
 	for i, id := range ids[:count] {
 		loads.Go(func() (err error) {
 			contents[i], err = loadFile(ctx, store, handle(kind, id), sizes[id])

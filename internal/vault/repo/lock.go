@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"sync"
 	"time"
 
 	"btrmesh/internal/vault/backend"
@@ -126,6 +127,27 @@ func (l *locker) release(ctx context.Context, held *lease) {
 		l.current = nil
 	}
 	l.discard(ctx, held.file)
+}
+
+// isAlone reports whether a lease has a file, and the last listing showed no other.
+func (l *locker) isAlone(held *lease) bool {
+	l.turn.wait()
+	defer l.turn.end()
+	return !held.file.IsZero() && len(l.ledger) == 1
+}
+
+// keepDuring refreshes a lease while work runs. If the lease is lost, it cancels work and returns ErrLockLost.
+func (l *locker) keepDuring(ctx context.Context, held *lease, work func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var keeper sync.WaitGroup
+	defer keeper.Wait()
+	defer cancel(nil)
+	keeper.Go(func() { cancel(l.keep(ctx, held)) })
+	err := work(ctx)
+	if errors.Is(context.Cause(ctx), ErrLockLost) {
+		return ErrLockLost
+	}
+	return err
 }
 
 // keep refreshes a lease until ctx ends or the lease is lost. It retries other failures: the lock holds for as long

@@ -18,7 +18,7 @@ const (
 	watchFor     = 2 * refreshEvery
 )
 
-// access is the purpose of a session.
+// access is the purpose of a session. The lock for a shared purpose also serves those that are listed before it.
 type access int
 
 const (

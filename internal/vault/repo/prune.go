@@ -135,7 +135,7 @@ func (p *pruner) makeRoom(ctx context.Context, e *editor, v *view, u *usage) err
 		return err
 	}
 	for _, file := range unneededFiles(v, u.plan(p.options.MaxUnusedPercent).remove) {
-		locked, err := r.locker.retry(ctx, e.session.lease)
+		locked, err := r.locker.retry(ctx, e.session.round.lease)
 		if locked || err != nil {
 			return err
 		}

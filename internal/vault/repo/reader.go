@@ -20,15 +20,16 @@ const (
 type Reader struct {
 	repo         *Repository
 	codec        *format.Codec
-	lease        *lease
+	round        *round
 	cancel       context.CancelCauseFunc
 	done         <-chan struct{} // of the session's context
 	rebuildIndex func(damaged *view) error
 	unindexed    *unindexed // nil unless the session writes
 
-	failed    atomic.Pointer[error]
-	readPace  pace
-	treeLoads atomic.Int64
+	failed       atomic.Pointer[error]
+	readPace     pace
+	treeLoads    atomic.Int64
+	savesTraffic atomic.Bool
 }
 
 // pace holds the function that delays transfers. The zero value does not delay.
@@ -47,6 +48,9 @@ func (p *pace) admit(ctx context.Context, bytes int) error {
 func (s *Reader) LimitReads(wait func(ctx context.Context, bytes int) error) {
 	s.readPace.wait.Store(&wait)
 }
+
+// SaveTraffic makes LoadEach download at most a fifth more than it needs, however many requests that takes.
+func (s *Reader) SaveTraffic() { s.savesTraffic.Store(true) }
 
 // NeedsCheck reports whether the index has lost files other than by our own Prune, or a read has found damage.
 // It stays set until a Check has finished, also across restarts.
@@ -93,7 +97,7 @@ func (s *Reader) Load(ctx context.Context, blob format.Blob) ([]byte, error) {
 		return nil, err
 	}
 	plaintext, err := s.loadAny(ctx, blob, copies)
-	if s.repo.isVisitor && isDamage(err) {
+	if s.repo.options.Visitor && isDamage(err) {
 		return s.loadMoved(ctx, blob, copies)
 	}
 	return plaintext, err

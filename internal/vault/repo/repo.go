@@ -1,8 +1,8 @@
 // Package repo reads, writes, prunes, checks and repairs a repository in restic's format.
 //
-// Work happens in sessions. Each confirms the identity of the storage, takes a lock that restic honours, and brings
-// the cached index up to date. Every change keeps two rules, so that the process may die at any point: an index file
-// names only packs that exist, and a snapshot needs only blobs that an index file names.
+// Work happens in sessions. Those that begin together form a round, which confirms the identity of the storage, takes a
+// lock that restic honours, and brings the cached index up to date. Every change keeps two rules, so that the process may
+// die at any point: an index file names only packs that exist, and a snapshot needs only blobs that an index file names.
 package repo
 
 import (
@@ -25,7 +25,12 @@ type Options struct {
 	Now func() time.Time
 	// Visitor makes the Repository change nothing in the storage. It neither takes nor honours locks, and only Read works.
 	Visitor bool
+	// ExpectsSession, if it is set and reports true, keeps the lock of a round after its last session. Its owner must
+	// call EndRound when the answer has become false. It must not block.
+	ExpectsSession func() bool
 }
+
+func (o Options) expectsSession() bool { return o.ExpectsSession != nil && o.ExpectsSession() }
 
 func (o Options) now() time.Time {
 	if o.Now == nil {
@@ -34,7 +39,7 @@ func (o Options) now() time.Time {
 	return o.Now().Round(0)
 }
 
-// Repository is an open repository. It is safe for concurrent use. Between sessions it has no goroutine and no lock.
+// Repository is an open repository. It is safe for concurrent use. Between rounds it has no goroutine and no lock.
 type Repository struct {
 	store     backend.Backend
 	identity  identity
@@ -46,7 +51,8 @@ type Repository struct {
 	health    *health
 	index     *index
 	snapshots snapshotMemo
-	isVisitor bool
+	options   Options
+	rounds    rounds
 }
 
 func newRepository(store backend.Backend, id identity, key *format.Key, config format.Config, options Options) *Repository {
@@ -69,7 +75,8 @@ func newRepository(store backend.Backend, id identity, key *format.Key, config f
 		health:   health,
 		index:    loadIndex(store, local, health),
 
-		isVisitor: options.Visitor,
+		options: options,
+		rounds:  rounds{beginning: newTurn()},
 	}
 }
 

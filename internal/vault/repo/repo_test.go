@@ -236,7 +236,7 @@ func TestLoadEach_Errors(t *testing.T) {
 		f.read(func(ctx context.Context, s *Reader) error {
 			for _, bad := range []int{4, 8} {
 				visits := 0
-				err := s.LoadEach(ctx, slices.Values([]format.ID{dataBlob(2).ID, dataBlob(bad).ID, dataBlob(6).ID}), func([]byte) error {
+				err := s.LoadEach(ctx, []format.ID{dataBlob(2).ID, dataBlob(bad).ID, dataBlob(6).ID}, func([]byte) error {
 					visits++
 					return nil
 				})
@@ -244,34 +244,11 @@ func TestLoadEach_Errors(t *testing.T) {
 					t.Errorf("got %v after %d blobs", err, visits)
 				}
 			}
-			endless := func(yield func(format.ID) bool) {
-				for id := dataBlob(2).ID; yield(id); {
-					continue
-				}
-			}
-			expectError(t, s.LoadEach(ctx, endless, func([]byte) error { return fs.ErrClosed }), fs.ErrClosed)
+			many := slices.Repeat([]format.ID{dataBlob(2).ID}, 10_000)
+			expectError(t, s.LoadEach(ctx, many, func([]byte) error { return fs.ErrClosed }), fs.ErrClosed)
 			f.memory.Unplug()
-			expectError(t, s.LoadEach(ctx, endless, nil), backend.ErrUnavailable)
+			expectError(t, s.LoadEach(ctx, many, nil), backend.ErrUnavailable)
 			return nil
-		})
-	})
-}
-
-func TestLoadEach_ProducerMayWaitForVisits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := inMemory(t)
-		f.backup(1, 2, 3)
-		visited := make(chan struct{})
-		ids := func(yield func(format.ID) bool) {
-			for seed := 1; seed <= 3 && yield(dataBlob(seed).ID); seed++ {
-				<-visited
-			}
-		}
-		f.read(func(ctx context.Context, s *Reader) error {
-			return s.LoadEach(ctx, ids, func([]byte) error {
-				visited <- struct{}{}
-				return nil
-			})
 		})
 	})
 }

@@ -3,7 +3,6 @@ package repo
 import (
 	"context"
 	"errors"
-	"sync"
 
 	"btrmesh/internal/vault/format"
 )
@@ -26,43 +25,28 @@ func (r *Repository) Write(ctx context.Context, work func(context.Context, *Writ
 	})
 }
 
-func (r *Repository) session(ctx context.Context, purpose access, work func(context.Context, *Reader) error) error {
+func (r *Repository) session(ctx context.Context, purpose access, work func(context.Context, *Reader) error) (err error) {
 	if err := r.gate.enter(ctx, purpose.isExclusive()); err != nil {
 		return err
 	}
 	defer r.gate.leave()
-	configIntact, err := r.identity.confirm(ctx, r.store)
+	joined, err := r.joinRound(ctx, purpose)
 	if err != nil {
 		return err
 	}
-	if !configIntact {
-		r.health.alarm()
-	}
-	held, err := r.locker.acquire(ctx, purpose)
-	if err != nil {
-		return err
-	}
-	defer r.locker.release(ctx, held)
+	defer func() { r.leaveRound(ctx, joined, err != nil) }()
 
-	ctx, cancel := context.WithCancelCause(ctx)
-	var keeper sync.WaitGroup
-	defer keeper.Wait()
-	defer cancel(nil)
-	s := &Reader{repo: r, codec: format.NewCodec(r.key), lease: held, cancel: cancel, done: ctx.Done()}
-	s.rebuildIndex = func(damaged *view) error { return r.index.rebuild(ctx, s.codec, damaged) }
-	keeper.Go(func() {
-		if err := r.locker.keep(ctx, held); err != nil {
-			s.fail(err)
+	return r.locker.keepDuring(ctx, joined.lease, func(ctx context.Context) error {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		s := &Reader{repo: r, codec: format.NewCodec(r.key), round: joined, cancel: cancel, done: ctx.Done()}
+		s.rebuildIndex = func(damaged *view) error { return r.index.rebuild(ctx, s.codec, damaged) }
+		err := work(ctx, s)
+		if failure := s.failure(); failure != nil && !errors.Is(err, failure) {
+			return failure
 		}
-	})
-	if err := s.catchUp(ctx); err != nil {
 		return err
-	}
-	err = work(ctx, s)
-	if failure := s.failure(); failure != nil && !errors.Is(err, failure) {
-		return failure
-	}
-	return err
+	})
 }
 
 // fail ends the session with err, whatever its work returns.

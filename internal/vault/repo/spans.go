@@ -2,15 +2,22 @@ package repo
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"btrmesh/internal/vault/format"
 )
 
-const (
-	maxSpanSize  = packSize
-	maxSpanGap   = 64 << 10 // reading this many unwanted bytes is cheaper than another request
-	maxSpanWaste = 4        // a span is at most this many times the size of its blobs
+// spanLimits say how many unwanted bytes a request may read in order to save another request.
+type spanLimits struct {
+	size, gap int64 // bytes
+	percent   int64 // the size of a span in relation to that of its blobs
+}
+
+var (
+	forUpkeep     = spanLimits{size: packSize, gap: 64 << 10, percent: 400}
+	fewRequests   = spanLimits{size: packSize / 2, gap: 1 << 20, percent: math.MaxInt32}
+	littleTraffic = spanLimits{size: packSize / 2, gap: 1 << 20, percent: 120}
 )
 
 // span is a range of a pack that one request reads.
@@ -29,7 +36,7 @@ func (p span) cut(buf []byte, e format.Entry) []byte {
 }
 
 // spansOf divides the entries of a pack, sorted by offset, into requests.
-func spansOf(pack format.Pack) []span {
+func spansOf(pack format.Pack, limits spanLimits) []span {
 	var spans []span
 	for entries := pack.Blobs; len(entries) > 0; {
 		count := 1
@@ -38,7 +45,7 @@ func spansOf(pack format.Pack) []span {
 			gap := int64(next.Offset) - entries[count-1].End()
 			size := next.End() - int64(entries[0].Offset)
 			wanted += int64(next.Length)
-			if gap < 0 || gap > maxSpanGap || size > min(maxSpanSize, maxSpanWaste*wanted) {
+			if gap < 0 || gap > limits.gap || size > min(limits.size, wanted*limits.percent/100) {
 				break
 			}
 		}
@@ -58,7 +65,7 @@ type verifier struct {
 // each visits the entries of pack, which are sorted by offset. sealed is the blob as stored, or nil if it is damaged.
 // It is valid only during the call.
 func (v *verifier) each(ctx context.Context, pack format.Pack, visit func(e format.Entry, sealed []byte) error) error {
-	for _, p := range spansOf(pack) {
+	for _, p := range spansOf(pack, forUpkeep) {
 		if err := v.readSpan(ctx, p, visit); err != nil {
 			return err
 		}

@@ -1,11 +1,14 @@
 package repo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"btrmesh/internal/vault/format"
 )
@@ -22,11 +25,12 @@ const (
 
 // uploader stores the packs of a Writer in the background and indexes them. A failure ends the session.
 type uploader struct {
-	session *Reader
-	pace    pace
-	queue   chan *outgoingPack
-	buffers bufferPool
-	sent    []*outgoingPack // uploads that may be running; guarded by the Writer's turn
+	session  *Reader
+	pace     pace
+	queue    chan *outgoingPack
+	buffers  bufferPool
+	sent     []*outgoingPack // uploads that may be running; guarded by the Writer's turn
+	hasBegun bool            // a pack has been sent; guarded likewise
 
 	turn     turn          // for the fields below
 	uploaded []format.Pack // not indexed yet
@@ -90,6 +94,7 @@ func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
 	case <-u.session.done:
 		return u.stopped()
 	}
+	u.hasBegun = true
 	u.sent = append(slices.DeleteFunc(u.sent, (*outgoingPack).hasEnded), pack)
 	return nil
 }
@@ -160,7 +165,7 @@ func (u *uploader) sample(pack format.Pack) {
 // index writes an index file for the uploaded packs. Without the lock, another program may have pruned them.
 func (u *uploader) index(ctx context.Context) error {
 	r := u.session.repo
-	if err := r.locker.confirm(ctx, u.session.lease); err != nil {
+	if err := r.locker.confirm(ctx, u.session.round.lease); err != nil {
 		return err
 	}
 	if err := r.index.save(ctx, u.session.codec, r.store, u.uploaded); err != nil {
@@ -196,8 +201,8 @@ func (u *uploader) drain(ctx context.Context) error {
 	return u.index(ctx)
 }
 
-// readBack authenticates some blobs that were uploaded since its last call.
-func (u *uploader) readBack(ctx context.Context) error {
+// confirm authenticates some blobs that were uploaded since its last call, and checks that the lock still protects them.
+func (u *uploader) confirm(ctx context.Context) error {
 	if err := u.turn.take(ctx); err != nil {
 		return err
 	}
@@ -205,15 +210,19 @@ func (u *uploader) readBack(ctx context.Context) error {
 	u.samples = nil
 	u.sampled = 0
 	u.turn.end()
+	var checks errgroup.Group
 	for _, where := range samples {
-		_, err := u.session.loadStored(ctx, where)
-		if isDamage(err) {
-			u.session.repo.health.alarm(where.pack)
-			return fmt.Errorf("read back a new pack: %w", &DamageError{Blob: where.Blob()})
-		}
-		if err != nil {
-			return err
-		}
+		checks.Go(func() error { return u.readBack(ctx, where) })
 	}
-	return nil
+	lockErr := u.session.repo.locker.confirm(ctx, u.session.round.lease)
+	return cmp.Or(lockErr, checks.Wait())
+}
+
+func (u *uploader) readBack(ctx context.Context, where location) error {
+	_, err := u.session.loadStored(ctx, where)
+	if isDamage(err) {
+		u.session.repo.health.alarm(where.pack)
+		return fmt.Errorf("read back a new pack: %w", &DamageError{Blob: where.Blob()})
+	}
+	return err
 }

@@ -22,13 +22,13 @@ func (readOnly) Save(context.Context, backend.Handle, []byte) error { return bac
 func (readOnly) Remove(context.Context, backend.Handle) error       { return backend.ErrReadOnly }
 
 // catchUp refreshes the index until no file has disappeared between its listing and its download.
-func (s *Reader) catchUp(ctx context.Context) error {
+func (r *Repository) catchUp(ctx context.Context, codec *format.Codec) error {
 	for range maxCatchUps {
-		before := s.repo.index.unreadableFiles()
-		if err := s.repo.index.refresh(ctx, s.codec); err != nil {
+		before := r.index.unreadableFiles()
+		if err := r.index.refresh(ctx, codec); err != nil {
 			return err
 		}
-		if !s.repo.isVisitor || maps.Equal(before, s.repo.index.unreadableFiles()) {
+		if !r.options.Visitor || maps.Equal(before, r.index.unreadableFiles()) {
 			break
 		}
 	}
@@ -38,7 +38,7 @@ func (s *Reader) catchUp(ctx context.Context) error {
 // loadMoved loads a blob that was not readable at any of the tried locations.
 func (s *Reader) loadMoved(ctx context.Context, blob format.Blob, tried []location) ([]byte, error) {
 	for range maxCatchUps {
-		if err := s.catchUp(ctx); err != nil {
+		if err := s.repo.catchUp(ctx, s.codec); err != nil {
 			return nil, err
 		}
 		copies, err := s.find(blob, true)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -49,7 +48,7 @@ func TestVisitor_FollowsBlobsThatAPruneMoves(t *testing.T) {
 			if f.prune().RepackedBytes == 0 {
 				t.Error("the prune moved nothing")
 			}
-			err := s.LoadEach(ctx, slices.Values(ids), func(data []byte) error {
+			err := s.LoadEach(ctx, ids, func(data []byte) error {
 				got = append(got, data...)
 				return nil
 			})

@@ -34,6 +34,7 @@ type Writer struct {
 	*Reader
 	uploader *uploader
 	scratch  bufferPool
+	onShare  func() // may be nil
 
 	turn turn // for open
 	open [openDataPacks + 1]*outgoingPack
@@ -202,9 +203,7 @@ func (w *Writer) Commit(ctx context.Context, snapshot format.Snapshot) (format.I
 	if err != nil {
 		return format.ID{}, err
 	}
-	if err := w.flush(ctx); err != nil {
-		return format.ID{}, err
-	}
+
 	root := format.Blob{Type: format.TreeBlob, ID: snapshot.Tree}
 	_, hasRoot := w.Size(root)
 	if err := w.status(ctx); err != nil {
@@ -213,13 +212,20 @@ func (w *Writer) Commit(ctx context.Context, snapshot format.Snapshot) (format.I
 	if !hasRoot {
 		return format.ID{}, &DamageError{Blob: root}
 	}
-	if err := w.uploader.readBack(ctx); err != nil {
-		return format.ID{}, err
-	}
-	if err := w.repo.locker.confirm(ctx, w.lease); err != nil {
+	if err := w.makeDurable(ctx); err != nil {
 		return format.ID{}, err
 	}
 	return w.saveSnapshot(ctx, content)
+}
+
+func (w *Writer) makeDurable(ctx context.Context) error {
+	if isStored, err := w.share(ctx); isStored || err != nil {
+		return err
+	}
+	if err := w.flush(ctx); err != nil {
+		return err
+	}
+	return w.uploader.confirm(ctx)
 }
 
 func (w *Writer) saveSnapshot(ctx context.Context, content []byte) (format.ID, error) {

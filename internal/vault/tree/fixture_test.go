@@ -3,7 +3,6 @@ package tree
 import (
 	"bytes"
 	"context"
-	"iter"
 	"maps"
 	"os"
 	"path"
@@ -56,9 +55,9 @@ func (m *memory) Load(_ context.Context, b format.Blob) ([]byte, error) {
 	return data, nil
 }
 
-func (m *memory) LoadEach(ctx context.Context, ids iter.Seq[format.ID], visit func([]byte) error) error {
+func (m *memory) LoadEach(ctx context.Context, ids []format.ID, visit func([]byte) error) error {
 	m.batches++
-	for id := range ids {
+	for _, id := range ids {
 		data, err := m.Load(ctx, format.Blob{Type: format.DataBlob, ID: id})
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"btrmesh/internal/filetree"
 	"btrmesh/internal/vault/format"
@@ -11,7 +12,7 @@ import (
 
 // A queue runs when it has this many steps, or when their nodes take this many bytes.
 const (
-	maxQueuedSteps = 16384
+	maxQueuedSteps = 40_000
 	maxQueuedBytes = 8 << 20
 )
 
@@ -44,19 +45,25 @@ func (q *queue) do(ctx context.Context, at place, n *Node, action func() error) 
 // read queues the data of a regular file from an offset on, without its holes. Damage yields an error that wraps
 // [filetree.ErrUnreadable] and names the file.
 func (q *queue) read(ctx context.Context, at place, n *Node, from int64, deliver func(offset int64, data []byte) error) error {
-	spans, err := n.Layout(q.blobs)
+	spans, err := q.dataSpans(at, n, from)
 	if err != nil {
-		return readError(at, err)
+		return err
 	}
 	for _, span := range spans {
-		if span.IsHole || span.end() <= from || span.Length == 0 {
-			continue
-		}
 		if err := q.add(ctx, step{file: at, span: span, deliver: deliver}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// dataSpans returns the blobs of a file that end after an offset.
+func (q *queue) dataSpans(at place, n *Node, from int64) ([]Span, error) {
+	spans, err := n.Layout(q.blobs)
+	if err != nil {
+		return nil, readError(at, err)
+	}
+	return slices.DeleteFunc(spans, func(s Span) bool { return s.IsHole || s.end() <= from || s.Length == 0 }), nil
 }
 
 func readError(file place, err error) error {
@@ -93,11 +100,10 @@ func (q *queue) run(ctx context.Context) error {
 	if err := b.advance(); err != nil || len(b.rest) == 0 {
 		return err
 	}
-	ids := func(yield func(format.ID) bool) {
-		for _, s := range steps {
-			if s.action == nil && !yield(s.span.Blob) {
-				return
-			}
+	var ids []format.ID
+	for _, s := range steps {
+		if s.action == nil {
+			ids = append(ids, s.span.Blob)
 		}
 	}
 	var stepErr error

@@ -30,17 +30,17 @@ func (t *Tree) continueStream(ctx context.Context, w io.Writer, head StreamHead)
 
 // applied returns how many bytes the receiver has of the file whose creation was queued last.
 func (s *streamer) applied(ctx context.Context, n *Node) (int64, error) {
-	if s.out.metadata > s.from.Meta {
+	if s.out.metadata > s.head.From.Meta {
 		return 0, nil
 	}
 	if err := s.queue.run(ctx); err != nil { // brings the count up to date
 		return 0, err
 	}
 	switch {
-	case s.out.metadata < s.from.Meta:
+	case s.out.metadata < s.head.From.Meta:
 		return n.Size, nil
-	case s.out.metadata == s.from.Meta:
-		return int64(s.from.DataEnd), nil
+	case s.out.metadata == s.head.From.Meta:
+		return int64(s.head.From.DataEnd), nil
 	}
 	return 0, nil
 }

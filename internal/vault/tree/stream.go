@@ -23,7 +23,7 @@ type StreamHead struct {
 	CTransID uint64
 
 	// Base makes the stream incremental if it is not nil. The receiver must then have an unmodified snapshot that
-	// equals Base, and know it as BaseSnapshot. The stream contains each file whose content or names differ, whole.
+	// equals Base, and know it as BaseSnapshot. A file that differs clones the blobs that it has at the same path there.
 	Base         *Tree
 	BaseSnapshot btrfs.UUID
 	BaseCTransID uint64
@@ -49,7 +49,7 @@ func (t *Tree) generateStream(ctx context.Context, w io.Writer, head StreamHead)
 		out:        commandWriter{out: w, encoder: sendstream.NewEncoder(streamVersion)},
 		queue:      queue{blobs: t.blobs},
 		names:      firstNames{},
-		from:       head.From,
+		head:       head,
 	}
 	if err := s.queue.finish(ctx, s.root(ctx, head)); err != nil {
 		return err
@@ -73,7 +73,7 @@ type streamer struct {
 	queue queue
 	names firstNames
 	stubs []string
-	from  sendstream.Position
+	head  StreamHead
 
 	oldLinks, newLinks linkSums // only for an incremental stream
 }
@@ -113,7 +113,7 @@ func (s *streamer) replace(ctx context.Context, at place, old, now *Node) error 
 		}
 	}
 	if now != nil {
-		return s.create(ctx, at, now)
+		return s.create(ctx, at, old, now)
 	}
 	return nil
 }
@@ -145,7 +145,8 @@ func (s *streamer) update(ctx context.Context, at place, old, now *Node) error {
 	return s.queue.do(ctx, at, now, func() error { return s.out.update(at.path, old, now) })
 }
 
-func (s *streamer) create(ctx context.Context, at place, n *Node) error {
+// create makes the entry n. old is its predecessor in the base, or nil.
+func (s *streamer) create(ctx context.Context, at place, old, n *Node) error {
 	if n.IsStub {
 		if len(s.stubs) == maxStubs {
 			return at.wrap(invalid("more than %d nested subvolumes", maxStubs))
@@ -161,21 +162,17 @@ func (s *streamer) create(ctx context.Context, at place, n *Node) error {
 	if err := s.queue.do(ctx, at, n, func() error { return s.out.create(at.path, n) }); err != nil {
 		return err
 	}
-	if err := s.fill(ctx, at, n); err != nil {
+	if err := s.fill(ctx, at, old, n); err != nil {
 		return err
 	}
 	return s.queue.do(ctx, at, n, func() error { return s.out.complete(at.path, n) })
 }
 
-func (s *streamer) fill(ctx context.Context, at place, n *Node) error {
-	if n.IsDir() {
-		return s.children(ctx, at, nil, n)
+func (s *streamer) fill(ctx context.Context, at place, old, now *Node) error {
+	if now.IsDir() {
+		return s.children(ctx, at, nil, now)
 	}
-	from, err := s.applied(ctx, n)
-	if err != nil {
-		return err
-	}
-	return s.queue.read(ctx, at, n, from, func(offset int64, data []byte) error { return s.out.write(at.path, offset, data) })
+	return s.fillFile(ctx, at, old, now)
 }
 
 func (s *streamer) findLinks(ctx context.Context) error {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -164,4 +165,27 @@ func TestWriteStream_NestedSubvolumes(t *testing.T) {
 	second := m.open(t, storeDir(t, m, secondDir))
 	wantCopy(secondDir, receiveStream(t, s.target, second, nthHead(2).from(first, nthHead(1).Snapshot)))
 	wantCopy(firstDir, receiveStream(t, s.target, first, nthHead(3).from(second, snap.Origin), snap))
+}
+
+func TestWriteStream_ClonesTheBlobsOfTheBase(t *testing.T) {
+	s := newSite(t)
+	m := newMemory()
+	a, b, c := strings.Repeat("abc", 7000), strings.Repeat("defgh", 3000), strings.Repeat("ijklmno", 2000)
+	base := m.open(t, m.dir(t, "", m.file("image", a, b, c, "end")))
+	receiveStream(t, s.target, base, nthHead(1))
+	for i, blobs := range [][]string{
+		{a, strings.ToUpper(b), c, "end"},
+		{"inserted", a, b, c, "end"},
+		{a, b, c, "end", "appended"},
+		{c, c, "new", a},
+	} {
+		m.dataLoads = 0
+		changed := m.open(t, m.dir(t, "", m.file("image", blobs...)))
+		got := receiveStream(t, s.target, changed, nthHead(2+i).from(base, nthHead(1).Snapshot))
+		content, err := os.ReadFile(s.dirOf(t, got) + "/image")
+		must(t, err)
+		if string(content) != strings.Join(blobs, "") || m.dataLoads != 1 {
+			t.Errorf("version %d has other bytes, or loaded %d blobs instead of 1", i, m.dataLoads)
+		}
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"iter"
 	"strings"
 
 	"btrmesh/internal/filetree"
@@ -20,7 +19,7 @@ type Blobs interface {
 	Sizer
 	Load(context.Context, format.Blob) ([]byte, error)
 	// LoadEach visits data blobs in order, and stops at the first that it cannot load.
-	LoadEach(ctx context.Context, ids iter.Seq[format.ID], visit func(data []byte) error) error
+	LoadEach(ctx context.Context, ids []format.ID, visit func(data []byte) error) error
 }
 
 // Tree reads one stored snapshot. As in a [filetree.Tree], its root is ".", and only a send stream includes the

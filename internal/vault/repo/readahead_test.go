@@ -1,0 +1,125 @@
+package repo
+
+import (
+	"bytes"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"btrmesh/internal/vault/backend/backendtest"
+	"btrmesh/internal/vault/format"
+)
+
+// loadFiles compares the bytes of some files, and returns the traffic.
+func (f *fixture) loadFiles(files []int, prepare func(*Reader)) (traffic backendtest.Counts) {
+	f.t.Helper()
+	contents := map[int][]byte{}
+	hashes := map[int]format.ID{}
+	var ids []format.ID
+	for _, seed := range files {
+		if contents[seed] == nil {
+			contents[seed] = content(seed)
+			hashes[seed] = format.Hash(contents[seed])
+		}
+		ids = append(ids, hashes[seed])
+	}
+	f.read(func(ctx context.Context, s *Reader) error {
+		prepare(s)
+		f.memory.TakeCounts()
+		err := s.LoadEach(ctx, ids, func(data []byte) error {
+			if !bytes.Equal(data, contents[files[0]]) {
+				f.t.Errorf("file %d has other bytes", files[0])
+			}
+			files = files[1:]
+			return nil
+		})
+		traffic = f.memory.TakeCounts()
+		return err
+	})
+	if len(files) > 0 {
+		f.t.Errorf("%d files were not visited", len(files))
+	}
+	return traffic
+}
+
+func TestLoadEach_ReadsByPack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const runs = 5
+		f := inMemory(t)
+		for run := range runs {
+			f.backup(seeds(2*run, 2000, 2*runs)...)
+		}
+		scattered := seeds(0, 2000, 2*19)
+		if got := f.loadFiles(scattered, func(*Reader) {}); got.Loads != runs {
+			t.Errorf("took %d requests for %d packs", got.Loads, runs)
+		}
+		var needed int64
+		for _, seed := range scattered {
+			needed += int64(f.where(dataBlob(seed)).Length)
+		}
+		if got := f.loadFiles(scattered, (*Reader).SaveTraffic); got.LoadedBytes > needed*6/5 {
+			t.Errorf("downloaded %d bytes for blobs of %d", got.LoadedBytes, needed)
+		}
+	})
+}
+
+//test:full
+func TestLoadEach_ReusesItsRing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
+		files := []int{1 << 20, 2, 1<<20 + 2, 3}
+		f.backup(files...)
+		f.backup(maxReadAheadBlob + 1)
+		// A slot that was overwritten would fail its authentication, and cost another request.
+		got := f.loadFiles(append(slices.Repeat(files, 50), maxReadAheadBlob+1), func(*Reader) {})
+		if got.Loads != 3 {
+			t.Errorf("took %d requests, want one for each horizon and one for the oversize blob", got.Loads)
+		}
+	})
+}
+
+func TestPlanDownloads_FitsTheRing(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		slots := make([]slot, 2000)
+		var position int64
+		for i := range slots {
+			e := format.Entry{ID: format.ID{byte(i), byte(i >> 8)}, Offset: random.Uint32N(packSize), Length: 1 + random.Uint32N(maxReadAheadBlob>>(i%12))}
+			slots[i] = slot{location: location{Entry: e, pack: format.ID{1, byte(random.IntN(30))}}, position: position}
+			position += int64(e.Length)
+		}
+		planned := 0
+		for _, d := range planDownloads(slots, fewRequests) {
+			for _, one := range d.slots {
+				planned++
+				reach := one.position + int64(one.Length) - (d.due - readAheadLead)
+				if one.position < d.due || reach > ringSize || d.size() > maxBytesInFlight {
+					t.Fatalf("seed %d: a request of %d bytes that is due at %d has a slot at %d", seed, d.size(), d.due, one.position)
+				}
+			}
+		}
+		if planned != len(slots) {
+			t.Errorf("seed %d: planned %d of %d slots", seed, planned, len(slots))
+		}
+	}
+}
+
+func TestCacheTrees_FetchesEachPackOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		writer := inMemory(t)
+		root := writer.rootOf(writer.backup(1, 2))
+		f := writer.client(writer.memory, t.TempDir())
+		f.read(func(ctx context.Context, s *Reader) error {
+			f.memory.TakeCounts()
+			f.must(s.CacheTrees(ctx, root.ID))
+			var got []byte
+			f.must(restoreTree(ctx, s, root.ID, &got))
+			if requests := f.memory.TakeCounts().Requests(); requests != 2 || !bytes.Equal(got, slices.Concat(content(1), content(2))) {
+				t.Errorf("restored %d bytes with %d requests, want one for the trees and one for the data", len(got), requests)
+			}
+			return nil
+		})
+	})
+}
