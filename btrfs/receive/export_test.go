@@ -149,7 +149,7 @@ func ApplyPlain(ctx context.Context, dir *os.File, rd *sendstream.Reader, o Opti
 const MaxDirs = maxDirs
 
 // SetPace sets the minimum stream bytes and time between checkpoints.
-func (t *Target) SetPace(bytes int64, every time.Duration) { t.pace = pace{bytes, every} }
+func (t *Target) SetPace(bytes int64, every time.Duration) { t.pace = pace{bytes: bytes, every: every} }
 
 // SweepAt sweeps incoming/ as if the current time were now.
 func (t *Target) SweepAt(ctx context.Context, now time.Time) (did []string, err error) {

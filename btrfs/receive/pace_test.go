@@ -6,7 +6,7 @@ import (
 )
 
 func TestPace_BoundsOverhead(t *testing.T) {
-	p := pace{checkpointBytes, checkpointEvery}
+	p := pace{bytes: checkpointBytes, every: checkpointEvery}
 	for took, want := range map[time.Duration]time.Duration{
 		0: 5 * time.Second, 150 * time.Millisecond: 5 * time.Second, time.Second: 33 * time.Second,
 	} {

@@ -232,6 +232,7 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 		Base: r.base, From: r.spec.From, Checkpoint: r.checkpoint, pace: r.target.pace,
 		ReadClones: r.spec.Delta,
 	}
+	options.pace.maxBytes = r.spec.MaxUnsaved
 	if r.spec.NoCheckpoints {
 		options.Checkpoint = nil
 	}

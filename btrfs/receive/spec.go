@@ -89,6 +89,8 @@ type Spec struct {
 
 	// NoCheckpoints makes an interrupted receive keep nothing.
 	NoCheckpoints bool
+	// MaxUnsaved, unless it is zero, forces a checkpoint after so many bytes however fast they arrive.
+	MaxUnsaved int64
 
 	// MaxSpace limits the disk space that the stream may use after From, counted in bytes of
 	// commands that create entries or write content. Removals and renames do not count. Exceeding

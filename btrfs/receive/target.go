@@ -26,7 +26,7 @@ type Target struct {
 func NewTarget(p *btrfs.Pool, log *slog.Logger) *Target {
 	return &Target{
 		pool: p, index: &Index{}, log: log.With("pool", p.Path()),
-		sem: make(chan struct{}, 1), pace: pace{checkpointBytes, checkpointEvery},
+		sem: make(chan struct{}, 1), pace: pace{bytes: checkpointBytes, every: checkpointEvery},
 	}
 }
 

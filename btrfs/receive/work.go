@@ -119,7 +119,7 @@ func (w *work) save(c *sendstream.Command) error {
 	}
 	unsaved := w.rd.Offset() - w.last.Bytes + w.a.cloned
 	due := w.o.Checkpoint != nil && c.Type != sendstream.CmdEnd && unsaved >= w.o.pace.bytes
-	if due && time.Since(w.ended) >= w.o.pace.pause(w.took) {
+	if due && (w.o.pace.isOverdue(unsaved) || time.Since(w.ended) >= w.o.pace.pause(w.took)) {
 		return w.checkpoint()
 	}
 	return nil
@@ -180,9 +180,12 @@ const (
 
 // pace says how often checkpoints are taken.
 type pace struct {
-	bytes int64 // minimum stream bytes between checkpoints
-	every time.Duration
+	bytes    int64 // minimum stream bytes between checkpoints
+	every    time.Duration
+	maxBytes int64 // see Spec.MaxUnsaved
 }
+
+func (p pace) isOverdue(unsaved int64) bool { return p.maxBytes > 0 && unsaved >= p.maxBytes }
 
 // pause returns the minimum interval after a checkpoint of duration took.
 func (p pace) pause(took time.Duration) time.Duration {

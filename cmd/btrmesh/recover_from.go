@@ -89,6 +89,10 @@ func (s *session) openVault(location string, scope *control.RecoveryScope) (goOn
 	if err != nil {
 		return false, err
 	}
+	mayAsk := s.interactive() && !s.has(flagYes)
+	if !mayAsk && !s.dry.DryRun && len(scope.Shares) == 0 {
+		return true, s.takeOverVault(req)
+	}
 	a, err := call(s, control.RouteVaultAdd, req)
 	if err != nil {
 		return false, err
@@ -110,14 +114,19 @@ func (s *session) openVault(location string, scope *control.RecoveryScope) (goOn
 	case s.dry.DryRun:
 		scope.Vault = &req
 		return true, s.block(append([]string{"Would " + found.Plan.Would + ", and recover from it (nothing changed):"}, facts...)...)
-	case s.interactive() && !s.has(flagYes) && (found.PreviousOwner != "" || req.AsOf != ""):
+	case mayAsk && (found.PreviousOwner != "" || req.AsOf != ""):
 		if err := s.confirm("vault", found.Vault.Name, append([]string{"This will " + found.Plan.Would + "."}, facts...)...); err != nil {
 			return false, err
 		}
 	}
+	return true, s.takeOverVault(req)
+}
+
+func (s *session) takeOverVault(req control.AddVault) error {
 	req.DryRun = false
-	if a, err = call(s, control.RouteVaultAdd, req); err != nil {
-		return false, err
+	a, err := call(s, control.RouteVaultAdd, req)
+	if err != nil {
+		return err
 	}
-	return true, s.note(s.addedVaultLines(a.Value)...)
+	return s.note(s.addedVaultLines(a.Value)...)
 }

@@ -46,7 +46,7 @@ type Task struct {
 	Sending               bool     // the target has accepted the run in progress
 	Calendar              Calendar // replaces Every as the schedule, unless it is zero
 	Away                  bool     // the target is a rotating disk that is unplugged
-	Stuck                 bool     // one of its pools is unavailable, so a run in progress only waits
+	Stuck                 bool     // a run in progress only waits, for an unavailable pool or for the answer of a vault
 }
 
 // idle returns the task's Step and true if the task cannot or need not start now.

@@ -32,6 +32,8 @@ type Run struct {
 	// Quiet marks a scheduled run whose predecessor succeeded. If the share is unchanged, the run
 	// writes no record, so that disks can stay in standby.
 	Quiet atomic.Bool
+	// Waiting marks a run that only waits for a vault to confirm it. It does not count against the limits on concurrent runs.
+	Waiting atomic.Bool
 
 	mu  sync.Mutex
 	rec state.Run

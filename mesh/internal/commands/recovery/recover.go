@@ -30,6 +30,7 @@ func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Ha
 		job.Description += " into pool " + options.Pool
 	}
 	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
+		defer svc.VaultJobs.Vaults.Hold(ctx)()
 		p, err := svc.prepare(ctx, options)
 		if err != nil {
 			return Outcome{}, err

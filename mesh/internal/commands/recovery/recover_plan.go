@@ -99,6 +99,7 @@ type lostShare struct {
 
 // Plan returns the work that Recover would do.
 func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) {
+	defer svc.VaultJobs.Vaults.Hold(ctx)()
 	p, err := svc.plan(ctx, options)
 	if err != nil {
 		return Rebuild{}, err

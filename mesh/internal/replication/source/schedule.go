@@ -141,9 +141,11 @@ func until(t, now time.Time) time.Duration {
 func (svc *Service) view(tasks *roster) (plan.View, error) {
 	// Read the runs first: one that has ended by now has also stored its result.
 	running := map[string]state.RunState{}
+	waiting := map[string]bool{}
 	for _, run := range svc.Runs.All() {
 		if rec := run.Stored(); rec.Side == state.Send {
 			running[rec.Task] = rec.State
+			waiting[rec.Task] = run.Waiting.Load()
 		}
 	}
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
@@ -163,7 +165,7 @@ func (svc *Service) view(tasks *roster) (plan.View, error) {
 		t.PeerName, t.PeerRemoved, t.PeerBack, t.PoolProblem = r.peerName, r.peerRemoved, r.peerBack, r.obstacle
 		t.PeerOffline = r.peerOffline
 		t.Away = r.away
-		t.Stuck = r.obstacle != "" || r.away || r.silent
+		t.Stuck = r.obstacle != "" || r.away || r.silent || waiting[t.Name]
 		runState, isRunning := running[t.Name]
 		t.Running, t.Sending = isRunning, isRunning && runState != state.Planned
 		key := runs.FreshKey{Task: t.Name}

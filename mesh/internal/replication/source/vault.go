@@ -68,20 +68,32 @@ func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
 		rec.AppliedBytes = rec.StreamBytes
 		rec.DataBytes = stored.Load()
 	})
-	err = v.session.Store(ctx, vaultjobs.Upload{
+	err = v.store(ctx, vaultjobs.Upload{
 		Pool: v.pool, Snapshot: v.snap, Parent: v.known(d.Parent), Provenance: provenance, Run: v.run.Stored().Number, AsOf: v.asOf,
 		Progress: func(readBytes, storedBytes int64) {
 			read.Store(readBytes)
 			stored.Store(storedBytes)
 		},
+		Waiting: func() { // the next runs can start, and share packs with each other
+			v.run.Waiting.Store(true)
+			v.svc.WakeUp()
+		},
 	})
 	if err != nil {
 		return fmt.Errorf("store %s: %w", v.snap.Name, err)
 	}
+	return v.committed(ctx, nil)
+}
+
+func (v *toVault) store(ctx context.Context, u vaultjobs.Upload) error {
+	defer v.session.Hold(ctx)()
+	if err := v.session.Store(ctx, u); err != nil {
+		return err
+	}
 	if err := v.session.Tidy(ctx); err != nil && ctx.Err() == nil {
 		v.svc.Log.Warn("replica not pruned", "task", v.task.Name, "err", err)
 	}
-	return v.committed(ctx, nil)
+	return nil
 }
 
 // estimate returns the bytes that a first copy has to read, or 0 if that is not known soon. An increment is not

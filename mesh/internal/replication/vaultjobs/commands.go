@@ -41,8 +41,12 @@ func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, erro
 	v := added.Vault
 	event.VaultAdded(v.Name(), string(req.Location), added.PreviousOwner).Publish(svc.Log)
 	svc.changeCare(v, func(c *care) { *c = care{isActive: c.isActive} })
+	defer v.Hold(ctx)()
 	v.Probe(ctx)
-	result.ManifestErr = svc.saveManifest(ctx, v) // a recovery also works from storage that is full or read-only
+	result.ManifestErr = svc.saveManifest(ctx, v)     // a recovery also works from storage that is full or read-only
+	if req.MustExist && !req.Location.IsDirectory() { // a recovery follows
+		v.HoldBriefly(ctx)
+	}
 	svc.Vaults.RequestAttention()
 	return result, svc.rescan(ctx)
 }

@@ -102,7 +102,11 @@ type Upload struct {
 	Run        uint64
 	AsOf       time.Time
 	Progress   func(readBytes, storedBytes int64)
+	Waiting    func() // called if the rest of the run needs neither the disk nor much bandwidth
 }
+
+// Hold makes Store and Tidy share their lock and listings until release is called.
+func (s *Session) Hold(ctx context.Context) (release func()) { return s.vault.Hold(ctx) }
 
 // Store writes a snapshot. When it returns nil, the snapshot is durable and has been read back in part.
 func (s *Session) Store(ctx context.Context, u Upload) error {
@@ -117,7 +121,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	got, err := s.vault.Store(ctx, vaultpool.Upload{
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
 		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
-		Pace: Pace(s.svc.Limits.Task(s.task.Name)), Progress: u.Progress,
+		Pace: Pace(s.svc.Limits.Task(s.task.Name)), Progress: u.Progress, Waiting: u.Waiting,
 	})
 	isFull := errors.Is(err, backend.ErrFull)
 	if isFull || err == nil {

@@ -16,6 +16,8 @@ const (
 	retryInterval     = 15 * time.Minute // after upkeep has failed
 	readRetryInterval = 7 * 24 * time.Hour
 	pruneInterval     = 24 * time.Hour
+	// recoveryHeadStart is how long the first check of an inherited vault waits for its tasks, so that it slows no recovery.
+	recoveryHeadStart = time.Hour
 	// maxPruneDelay limits how long an unfinished run postpones a prune, which would delete the data that it has uploaded.
 	maxPruneDelay = 30 * 24 * time.Hour
 
@@ -157,6 +159,9 @@ func (svc *Service) saveManifest(ctx context.Context, v *vaultpool.Vault) error 
 // dueCheck decides whether to check a vault. A full read follows the shortest verification interval of its tasks.
 // Absolute values keep a time from a wrong clock from postponing anything for years.
 func dueCheck(s vaultpool.State, tasks []state.Task, now time.Time) (req CheckRequest, isDue bool) {
+	if !s.NeedsCheck && len(tasks) == 0 && now.Sub(s.CreatedAt).Abs() < recoveryHeadStart {
+		return CheckRequest{}, false
+	}
 	isDue = s.NeedsCheck || now.Sub(s.CheckedAt).Abs() >= vaultpool.CheckInterval
 	wantsRead := slices.ContainsFunc(tasks, func(t state.Task) bool {
 		every := time.Duration(t.VerifyEverySeconds) * time.Second

@@ -134,6 +134,7 @@ func (svc *Service) InheritedGaps() []model.Gap {
 
 // NoteRecovery keeps later recoveries from restoring the inherited policies, and from reporting the gaps, again.
 func (svc *Service) NoteRecovery() error {
+	defer svc.Vaults.RequestAttention()
 	for _, v := range svc.Vaults.All() {
 		err := v.Update(func(s *vaultpool.State) {
 			s.Inherited.Policies = nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -123,14 +122,12 @@ func (s *Set) checkFreeName(req Request) error {
 	return req.CheckName(req.Name)
 }
 
-// withRepository opens a repository with a temporary cache.
+// withRepository opens a repository only for reading.
 func (s *Set) withRepository(ctx context.Context, req Request, storage backend.Backend, use func(*repo.Repository) error) (err error) {
-	cache := s.dirOf(tempPrefix + cacheDir)
-	if err := os.MkdirAll(cache, dirMode); err != nil {
+	if err := s.prepareInspection(req); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(cache)) }()
-	r, err := repo.Open(ctx, storage, req.Key.Text(), repo.Options{CacheDir: cache, Host: s.Name(), Now: s.Now})
+	r, err := repo.Open(ctx, storage, req.Key.Text(), repo.Options{CacheDir: s.inspectionCache(), Now: s.Now, Visitor: true})
 	if err != nil {
 		return err
 	}
@@ -209,6 +206,7 @@ func (s *Set) inherit(req Request, state State, found contents) (*Vault, error) 
 	if err := found.writeRecords(staging); err != nil {
 		return nil, err
 	}
+	s.inheritCache(staging)
 	return s.publish(req.Name, staging, state)
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/vault/repo"
-	"btrmesh/internal/vault/tree"
 	"btrmesh/mesh/pools"
 )
 
@@ -131,18 +131,12 @@ func (d disk) RemoveRecord(name string, _ bool) error {
 
 // CountChanges compares the trees of two snapshots.
 func (d disk) CountChanges(ctx context.Context, r btrfs.CountRequest) (changes btrfs.Changes, err error) {
-	err = d.vault.read(ctx, func(ctx context.Context, reader *repo.Reader) error {
-		after, err := d.vault.openTree(ctx, reader, r.After)
-		if err != nil {
-			return err
+	err = d.vault.read(ctx, func(ctx context.Context, reader *repo.Reader) (err error) {
+		if r.Before.IsZero() {
+			changes, err = d.vault.countAll(ctx, reader, r.After)
+		} else {
+			changes, err = d.vault.countBetween(ctx, reader, r.Before, r.After)
 		}
-		var before *tree.Tree
-		if !r.Before.IsZero() {
-			if before, err = d.vault.openTree(ctx, reader, r.Before); err != nil {
-				return err
-			}
-		}
-		changes, err = tree.Count(ctx, before, after)
 		return err
 	})
 	if IsDamage(err) { // otherwise the guard would stop retention for as long as the damaged snapshot exists
@@ -160,7 +154,8 @@ func (d disk) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reve
 
 // delete deletes snapshots. Their data remains until the next prune.
 func (v *Vault) delete(ctx context.Context, locals ...btrfs.UUID) error {
-	if err := v.read(ctx, v.reconcile); err != nil { // another appliance may have taken over
+	defer v.Hold(ctx)()
+	if err := v.read(ctx, v.reconcileOnce); err != nil { // another appliance may have taken over
 		return err
 	}
 	for _, local := range locals { // first, so that nothing takes their absence for a loss
@@ -168,12 +163,16 @@ func (v *Vault) delete(ctx context.Context, locals ...btrfs.UUID) error {
 			return err
 		}
 	}
-	return v.FinishDeletions(ctx)
+	return v.finishDeletions(ctx, seq.Filter(v.allSnapshots(), func(s snapshot) bool { return slices.Contains(locals, s.Facts.Local) }))
 }
 
 // FinishDeletions deletes the files of the snapshots whose deletion has begun.
 func (v *Vault) FinishDeletions(ctx context.Context) error {
-	for _, s := range v.allSnapshots() {
+	return v.finishDeletions(ctx, v.allSnapshots())
+}
+
+func (v *Vault) finishDeletions(ctx context.Context, snapshots []snapshot) error {
+	for _, s := range snapshots {
 		if s.Presence != deleting {
 			continue
 		}

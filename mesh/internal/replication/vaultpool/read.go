@@ -59,12 +59,16 @@ func (v *Vault) writeStream(ctx context.Context, w io.Writer, d Download, from s
 		if d.Pace != nil {
 			r.LimitReads(d.Pace)
 		}
+		if err := r.CacheTrees(ctx, s.Tree); err != nil {
+			return err
+		}
 		t, err := tree.Open(ctx, r, s.Tree, s.Facts.Path)
 		if err != nil {
 			return err
 		}
 		head := tree.StreamHead{Snapshot: s.Facts.Snapshot, CTransID: s.Facts.CTransID, From: from}
 		if base, hasBase := v.snapshot(d.Base); hasBase {
+			r.SaveTraffic() // the blobs of an increment lie scattered among those that the receiver has
 			head.BaseSnapshot = base.Facts.Snapshot
 			head.BaseCTransID = base.Facts.CTransID
 			if head.Base, err = v.openTree(ctx, r, d.Base); err != nil {

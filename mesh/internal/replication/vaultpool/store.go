@@ -31,6 +31,7 @@ type Upload struct {
 
 	Pace     func(ctx context.Context, bytes int) error
 	Progress func(readBytes, storedBytes int64) // may be called concurrently
+	Waiting  func()                             // see repo.Writer.OnShare
 }
 
 // Store writes a snapshot into the vault and reads part of it back. If it is interrupted, the next call reuses
@@ -42,6 +43,7 @@ func (v *Vault) Store(ctx context.Context, u Upload) (stored receive.Received, e
 		if err := errors.Join(v.noteWritten(), v.saveManifest(ctx, w, u.Setup)); err != nil {
 			return err
 		}
+		w.OnShare(u.Waiting)
 		s, err := v.store(ctx, w, u)
 		stored = s.received()
 		return err

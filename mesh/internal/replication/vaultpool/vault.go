@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"btrmesh/btrfs"
@@ -30,6 +31,8 @@ type Vault struct {
 	instance  uint64 // differs each time that a vault is loaded
 	isVisited bool   // it belongs to a Visit, and has no local files
 
+	holds atomic.Int32 // see Hold
+
 	// Turns, which are held across I/O. One that is listed earlier is taken first, and after any session has begun.
 	probing  chan struct{}
 	saving   chan struct{} // the manifest
@@ -37,16 +40,18 @@ type Vault struct {
 	opening  chan struct{}
 	isClosed bool // guarded by changing
 
-	mu         sync.Mutex
-	repository *repo.Repository // nil until it has been opened
-	state      State
-	status     Status
-	keyFiles   string           // the names that the last probe listed
-	background *backgroundProbe // nil unless one is running
-	snapshots  map[btrfs.UUID]snapshot
-	replicas   replicaList
-	records    map[string][]byte
-	ignored    map[format.ID]bool // snapshot files that have been deleted, or that btrmesh did not write
+	mu           sync.Mutex
+	repository   *repo.Repository // nil until it has been opened
+	state        State
+	status       Status
+	keyFiles     string           // the names that the last probe listed
+	background   *backgroundProbe // nil unless one is running
+	snapshots    map[btrfs.UUID]snapshot
+	replicas     replicaList
+	records      map[string][]byte
+	counted      map[string]countedTree // by replica
+	endBriefHold func()                 // may be nil
+	ignored      map[format.ID]bool     // snapshot files that have been deleted, or that btrmesh did not write
 }
 
 // Status is the condition of a vault's storage, as far as this process has seen it.
@@ -69,6 +74,7 @@ func (s *Set) newVault(name, dir string, state State, key recoverykey.Key, stora
 		set: s, name: name, dir: dir, key: key, storage: storage, state: state, instance: rand.Uint64(),
 		probing: newTurn(), saving: newTurn(), changing: newTurn(), opening: newTurn(),
 		snapshots: map[btrfs.UUID]snapshot{}, records: map[string][]byte{}, ignored: map[format.ID]bool{},
+		counted: map[string]countedTree{},
 	}
 }
 
@@ -138,7 +144,7 @@ func await(ctx context.Context, turn chan struct{}) (done func(), err error) {
 }
 
 func (v *Vault) options() repo.Options {
-	return repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Host: v.set.Name(), Now: v.set.Now}
+	return repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Host: v.set.Name(), Now: v.set.Now, ExpectsSession: v.isHeld}
 }
 
 // open returns the repository, which stays open from its first use.
@@ -187,6 +193,7 @@ func (v *Vault) whileOpen(write func() error) error {
 
 func (v *Vault) close() error {
 	v.stopProbe()
+	v.replaceBriefHold(nil)
 	done := v.takeTurn()
 	v.isClosed = true
 	done()
@@ -240,7 +247,7 @@ func (v *Vault) read(ctx context.Context, do func(context.Context, *repo.Reader)
 func (v *Vault) write(ctx context.Context, do func(context.Context, *repo.Writer) error) error {
 	return v.use(ctx, func(r *repo.Repository) error {
 		return r.Write(ctx, func(ctx context.Context, w *repo.Writer) error {
-			if err := v.reconcile(ctx, w.Reader); err != nil {
+			if err := v.reconcileOnce(ctx, w.Reader); err != nil {
 				return err
 			}
 			return do(ctx, w)

@@ -58,6 +58,7 @@ type Set struct {
 
 	attention chan struct{} // see Attention
 	adding    chan struct{} // held while a vault is added or removed
+	inspected inspection    // guarded by adding
 
 	mu     sync.Mutex
 	vaults []*Vault // sorted by name; replaced, but never modified
@@ -87,7 +88,7 @@ func (s *Set) Load() error {
 		return fmt.Errorf("list vaults: %w", err)
 	}
 	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), visitPrefix) {
+		if strings.HasPrefix(entry.Name(), visitPrefix) || s.dirOf(entry.Name()) == s.inspectionCache() {
 			if err := os.RemoveAll(s.dirOf(entry.Name())); err != nil {
 				s.Log.Warn("cache of a visit not removed", "err", err)
 			}

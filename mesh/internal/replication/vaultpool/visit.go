@@ -64,7 +64,7 @@ func (v *Visit) begin(ctx context.Context, req Request) error {
 	if !exists {
 		return v.set.errNoRepository(req)
 	}
-	options := repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Now: v.set.Now, Visitor: true}
+	options := repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Now: v.set.Now, Visitor: true, ExpectsSession: func() bool { return true }}
 	if v.repository, err = repo.Open(ctx, files, req.Key.Text(), options); err != nil {
 		return err
 	}

@@ -1,0 +1,57 @@
+package vaultpool
+
+import (
+	"context"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/vault/format"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/tree"
+)
+
+// countAll counts the files of a snapshot. It remembers the result, which both the plan and the run of a restore need.
+func (v *Vault) countAll(ctx context.Context, r *repo.Reader, local btrfs.UUID) (btrfs.Changes, error) {
+	s, err := v.presentSnapshot(local)
+	if err != nil {
+		return btrfs.Changes{}, err
+	}
+	v.mu.Lock()
+	last := v.counted[s.Facts.Share]
+	v.mu.Unlock()
+	if last.tree == s.Tree {
+		return last.files, nil
+	}
+	if err := r.CacheTrees(ctx, s.Tree); err != nil {
+		return btrfs.Changes{}, err
+	}
+	whole, err := v.openTree(ctx, r, local)
+	if err != nil {
+		return btrfs.Changes{}, err
+	}
+	files, err := tree.Count(ctx, nil, whole)
+	if err != nil {
+		return btrfs.Changes{}, err
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.counted[s.Facts.Share] = countedTree{tree: s.Tree, files: files}
+	return files, nil
+}
+
+// countedTree is a result of countAll.
+type countedTree struct {
+	tree  format.ID
+	files btrfs.Changes
+}
+
+func (v *Vault) countBetween(ctx context.Context, r *repo.Reader, before, after btrfs.UUID) (btrfs.Changes, error) {
+	old, err := v.openTree(ctx, r, before)
+	if err != nil {
+		return btrfs.Changes{}, err
+	}
+	now, err := v.openTree(ctx, r, after)
+	if err != nil {
+		return btrfs.Changes{}, err
+	}
+	return tree.Count(ctx, old, now)
+}

@@ -1,0 +1,54 @@
+package vaults
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/mesh/control"
+)
+
+//test:full
+func TestBucket_ManySmallSharesShareTheirRequests(t *testing.T) {
+	const shares = 50
+	meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+		server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			time.Sleep(50 * time.Millisecond)
+			next.ServeHTTP(w, r)
+		})
+		wantRequests := func(work string, perShare int, do func()) {
+			before := server.Requests()
+			do()
+			if got := server.Requests() - before; got > perShare*shares {
+				a.T.Errorf("%s took %d requests for %d shares, want at most %d for each", work, got, shares, perShare)
+			}
+		}
+		var names []string
+		for i := range shares {
+			names = append(names, fmt.Sprint("share", i))
+			a.NewShare(names[i], map[string]string{"old": "old " + names[i]})
+		}
+		a.WantSynced()
+		time.Sleep(time.Minute)
+		for _, name := range names {
+			a.Write(name, map[string]string{"log": "new " + name})
+		}
+		wantRequests("a round", 5, func() { a.WantSynced() })
+
+		a.Halt()
+		add.MustExist = true
+		add.TakeOver = true
+		wantRequests("the recovery", 6, func() {
+			_, err := spare.AddVault(spare.Ctx(), add)
+			spare.Check(err)
+			spare.Check(spare.RecoverAll())
+		})
+		for _, name := range names {
+			spare.WantFile(name, "old", "old "+name)
+			spare.WantFile(name, "log", "new "+name)
+		}
+	})
+}
