@@ -126,3 +126,9 @@ func interrupt(t *testing.T, program string, line ...string) {
 func TestGrowth_LeavesNothing(t *testing.T) {
 	wantRows(t, "growth -runs 1 -scale 0.001 -only files", "\nfinding a damaged file ")
 }
+
+//test:long
+func TestVault_CleansUp(t *testing.T) {
+	wantRows(t, "vault -runs 1 -scale 0.04 -only shares", "\nsync 2 changed shares ", " restic ", "\nrecover 2 shares ")
+	wantRows(t, "vault -runs 1 -scale 0.01 -only rollback", "\nroll back 10 runs ")
+}

@@ -5,6 +5,7 @@
 //	sudo go run ./test/bench transfer    two daemons over loopback or -mbit 1000, versus btrfs-progs, zstd and ssh
 //	sudo go run ./test/bench round       50 shares of which 5 changed, versus btrbk
 //	sudo go run ./test/bench wan         the same over a lossy, high-latency link
+//	sudo go run ./test/bench vault       a vault on a server with 50 ms per request, versus restic
 //	sudo go run ./test/bench delta       traffic for rewritten files, versus rsync
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
 //	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
@@ -33,7 +34,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|wan|delta|fanout|growth|policy|idle " +
+		const synopsis = "usage: bench receive|transfer|round|vault|wan|delta|fanout|growth|policy|idle " +
 			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
@@ -66,6 +67,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchReceive
 	case "transfer":
 		return benchTransfer
+	case "vault":
+		return benchVault
 	case "round":
 		return benchRound
 	case "wan":
@@ -109,7 +112,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: GOROOT)")
-	if !slices.Contains([]string{"receive", "growth", "delta", "round", "policy", "idle"}, args[0]) {
+	if !slices.Contains([]string{"receive", "growth", "delta", "round", "vault", "policy", "idle"}, args[0]) {
 		f.BoolVar(&o.ssh, "ssh", true, "also measure ssh")
 	}
 	if args[0] == "transfer" || args[0] == "round" {

@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 )
 
 // netns is a private network namespace, so its ports are free and its counters show only the
@@ -68,4 +72,25 @@ func runTool(ctx context.Context, name string, args ...string) error {
 		return fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, out)
 	}
 	return nil
+}
+
+// within calls open in a namespace. The socket that it opens stays there.
+func within[Socket any](s *netns, open func() (Socket, error)) (Socket, error) {
+	var socket Socket
+	var thread errgroup.Group
+	thread.Go(func() error {
+		runtime.LockOSThread() // the thread ends with the goroutine, so nothing else runs in the namespace
+		ns, err := os.Open("/run/netns/" + s.name)
+		if err != nil {
+			return err
+		}
+		defer ns.Close() //nolint:errcheck // opened for reading
+		if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
+			return err
+		}
+		socket, err = open()
+		return err
+	})
+	err := thread.Wait()
+	return socket, err
 }
