@@ -2,6 +2,7 @@ package format
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -51,6 +52,9 @@ func DecodeConfig(key *Key, content []byte) (Config, error) {
 	var config Config
 	if err := json.Unmarshal(plaintext, &config); err != nil {
 		return Config{}, fmt.Errorf("%w: %w", ErrMalformed, err)
+	}
+	if config.Version == 1 {
+		return Config{}, errors.New("the repository has format version 1; convert it with: restic migrate upgrade_repo_v2")
 	}
 	if config.Version != Version {
 		return Config{}, fmt.Errorf("the repository has format version %d; only version %d is supported", config.Version, Version)

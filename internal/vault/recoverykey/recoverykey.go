@@ -22,8 +22,11 @@ const (
 	maxTextLen = 256 // bytes, with any spacing
 )
 
-// Key is a recovery key of 160 bits. It prints as a placeholder; only Text reveals it.
-type Key struct{ text string }
+// Key is a recovery key of 160 bits, or another password of a repository. It prints as a placeholder; only Text reveals it.
+type Key struct {
+	text  string
+	typed string // the input of Typed, if it differs from text
+}
 
 // New returns a random key.
 func New() Key {
@@ -32,20 +35,20 @@ func New() Key {
 	return fromDigits([]byte(base32.NewEncoding(alphabet).EncodeToString(random)))
 }
 
-// Parse accepts a key as a person may type it: in either case, with any spacing, and with O for 0, and I or L for 1.
-// An error quotes none of it.
+// Parse accepts a key as a person may type it: in either case, with any spacing or dashes, and with O for 0, I or L for 1,
+// and U for V. An error quotes none of it.
 func Parse(text string) (Key, error) {
 	if len(text) > maxTextLen {
 		return Key{}, fmt.Errorf("a recovery key has %d letters and digits, and this is far longer", keyDigits)
 	}
 	var digits []byte
-	for _, r := range strings.NewReplacer("O", "0", "I", "1", "L", "1", separator, "").Replace(strings.ToUpper(text)) {
+	for _, r := range strings.NewReplacer("O", "0", "I", "1", "L", "1", "U", "V").Replace(strings.ToUpper(text)) {
 		switch {
-		case unicode.IsSpace(r):
+		case unicode.In(r, unicode.White_Space, unicode.Dash, unicode.Cf):
 		case strings.ContainsRune(alphabet, r):
 			digits = append(digits, byte(r))
 		default:
-			return Key{}, errors.New("a recovery key has only digits, dashes and letters other than U")
+			return Key{}, errors.New("a recovery key has only digits, dashes and the letters A to Z")
 		}
 	}
 	if len(digits) != keyDigits {
@@ -59,7 +62,7 @@ func fromDigits(digits []byte) Key {
 	for group := range slices.Chunk(digits, groupSize) {
 		groups = append(groups, string(group))
 	}
-	return Key{strings.Join(groups, separator)}
+	return Key{text: strings.Join(groups, separator)}
 }
 
 // Text returns the key as it is printed, and as restic expects it.

@@ -28,6 +28,7 @@ type Findings struct {
 	BadFiles     []backend.Handle // an unreadable index or snapshot file; the config or our key file, also if missing
 	LostBlobs    int              // needed by a snapshot, but without a good copy; the count stops at 524,288
 	Damaged      []format.ID      // snapshots that need a lost blob
+	Unindexed    []format.ID      // those of Damaged that can be read, because only the index has lost their blobs
 	ReadBytes    int64            // from packs
 }
 
@@ -113,6 +114,10 @@ func (c *checker) run(ctx context.Context) (Findings, error) {
 		Damaged:      damaged,
 		ReadBytes:    c.readBytes,
 	}
+	findings.Unindexed, err = c.completeWithStrays(ctx, damaged)
+	if err != nil {
+		return Findings{}, err
+	}
 	c.record(findings, stored)
 	return findings, nil
 }
@@ -170,13 +175,20 @@ func (c *checker) reread(ctx context.Context, kind backend.Kind, stored, expecte
 	return bad, nil
 }
 
-// badIdentityFiles returns those of the config and our key file that are missing or altered.
+// badIdentityFiles returns those of the config and our key file that are missing or altered. A key file that is
+// missing beside others has been revoked, and must not come back. restic never removes the last one.
 func (r *Repository) badIdentityFiles(ctx context.Context) ([]backend.Handle, error) {
 	var bad []backend.Handle
 	for _, h := range []backend.Handle{configHandle, r.identity.keyHandle()} {
 		content, err := loadUnlisted(ctx, r.store, h)
 		if err != nil && !isDamage(err) {
 			return nil, err
+		}
+		if h.Kind == backend.Key && isMissing(err) {
+			others, err := loadKeyFiles(ctx, r.store)
+			if err != nil || len(others) > 0 {
+				return bad, err
+			}
 		}
 		if !bytes.Equal(content, r.identity.files()[h]) {
 			bad = append(bad, h)

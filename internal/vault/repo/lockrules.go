@@ -19,6 +19,11 @@ const (
 )
 
 // access is the purpose of a session. The lock for a shared purpose also serves those that are listed before it.
+//
+// Unlike restic's forget, ours takes only a shared lock, so that retention neither waits for a long restore nor stops other
+// runs. That is safe because deleting a snapshot file removes no blob: a backup, copy or restore that has read the file can
+// finish. Blobs go only in a prune, whose exclusive lock excludes ours, as do those of restic's check, tag and forget. At worst,
+// restic reports that a snapshot which it has just listed is gone.
 type access int
 
 const (

@@ -49,7 +49,7 @@ func Create(ctx context.Context, store backend.Backend, password string, options
 	if err := store.Save(ctx, configHandle, id.Config); err != nil {
 		return nil, fmt.Errorf("write config: %w", err)
 	}
-	return newRepository(store, id, key, config, options), nil
+	return newRepository(store, id, password, key, config, options), nil
 }
 
 // clearForCreate deletes the key files of an interrupted Create, which would make restic pick the wrong master key.
@@ -93,7 +93,7 @@ func Open(ctx context.Context, store backend.Backend, password string, options O
 		}
 		_, err = id.confirm(ctx, store)
 		if err == nil {
-			return newRepository(store, id, key, config, options), nil
+			return newRepository(store, id, password, key, config, options), nil
 		}
 		if !errors.Is(err, ErrOtherRepository) {
 			return nil, err
@@ -125,7 +125,7 @@ func openStored(ctx context.Context, store backend.Backend, password string, opt
 		id := identity{Config: configFile, KeyFile: keyFile}
 		key, config, err := id.unlock(password)
 		if err == nil {
-			return newRepository(store, id, key, config, options), nil
+			return newRepository(store, id, password, key, config, options), nil
 		}
 		if !errors.Is(err, ErrWrongKey) {
 			failure = err

@@ -24,7 +24,8 @@ type Reader struct {
 	cancel       context.CancelCauseFunc
 	done         <-chan struct{} // of the session's context
 	rebuildIndex func(damaged *view) error
-	unindexed    *unindexed // nil unless the session writes
+	unindexed    *unindexed            // nil unless the session writes
+	strays       func() (*view, error) // nil unless the session only reads
 
 	failed       atomic.Pointer[error]
 	readPace     pace
@@ -77,6 +78,9 @@ func (s *Reader) find(blob format.Blob, all bool) (copies []location, err error)
 		copies, err = v.find(nil, blob, all)
 		return err
 	})
+	if err == nil && len(copies) == 0 {
+		return s.findStray(blob)
+	}
 	return copies, err
 }
 

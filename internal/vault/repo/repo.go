@@ -8,6 +8,7 @@ package repo
 import (
 	"context"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"btrmesh/internal/vault/backend"
@@ -43,6 +44,7 @@ func (o Options) now() time.Time {
 type Repository struct {
 	store     backend.Backend
 	identity  identity
+	password  string
 	key       *format.Key
 	config    format.Config
 	cache     cache
@@ -53,9 +55,12 @@ type Repository struct {
 	snapshots snapshotMemo
 	options   Options
 	rounds    rounds
+	strays    atomic.Pointer[strays] // the last that a session has read
 }
 
-func newRepository(store backend.Backend, id identity, key *format.Key, config format.Config, options Options) *Repository {
+func newRepository(
+	store backend.Backend, id identity, password string, key *format.Key, config format.Config, options Options,
+) *Repository {
 	var local cache
 	if options.CacheDir != "" {
 		local.dir = filepath.Join(options.CacheDir, config.ID.String())
@@ -68,6 +73,7 @@ func newRepository(store backend.Backend, id identity, key *format.Key, config f
 	return &Repository{
 		store:    store,
 		identity: id,
+		password: password,
 		key:      key,
 		config:   config,
 		cache:    local,

@@ -3,6 +3,7 @@ package repo
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"btrmesh/internal/vault/format"
 )
@@ -41,6 +42,9 @@ func (r *Repository) session(ctx context.Context, purpose access, work func(cont
 		defer cancel(nil)
 		s := &Reader{repo: r, codec: format.NewCodec(r.key), round: joined, cancel: cancel, done: ctx.Done()}
 		s.rebuildIndex = func(damaged *view) error { return r.index.rebuild(ctx, s.codec, damaged) }
+		if purpose == reading {
+			s.strays = sync.OnceValues(func() (*view, error) { return s.loadStrays(ctx) })
+		}
 		err := work(ctx, s)
 		if failure := s.failure(); failure != nil && !errors.Is(err, failure) {
 			return failure

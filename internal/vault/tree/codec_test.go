@@ -80,8 +80,8 @@ func TestEncoder_StableBytes(t *testing.T) {
 		Modified: filetree.Time{Sec: 86400, Nsec: 500}, Changed: filetree.Time{Sec: lastSecond + 1},
 	}
 	const want = `{"nodes":[{"name":"a\\xff","type":"file","mode":8389096,"mtime":"1970-01-02T00:00:00.0000005Z",` +
-		`"atime":"1970-01-02T00:00:00.0000005Z","ctime":"9999-12-31T23:59:59Z","uid":1,"gid":2,"inode":257,"links":1,"content":[],` +
-		`"btrmesh_generation":8,"btrmesh_ctime":[253402300800,0]}]}` + "\n"
+		`"atime":"1970-01-02T00:00:00.0000005Z","ctime":"9999-12-31T23:59:59Z","uid":1,"gid":2,"inode":257,"links":1,` +
+		`"generic_attributes":{"btrmesh.v1":{"generation":8,"ctime":[253402300800,0]}},"content":[]}]}` + "\n"
 	if got := encode(t, n); string(got) != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
@@ -220,4 +220,18 @@ func BenchmarkCodec(b *testing.B) {
 			}
 		}
 	})
+}
+
+func TestDecode_ReadsTheMembersOfEarlierReleases(t *testing.T) {
+	got, err := Decode([]byte(blobPrefix + `{"name":"a","type":"file","size":5,"content":[` + someID + `],` +
+		`"extended_attributes":[{"name":"user.?","btrmesh_name":"dXNlci7+","value":""}],` +
+		`"btrmesh_generation":8,"btrmesh_holes":[[0,5]],"btrmesh_sizes":[5],"btrmesh_ctime":[253402300800,0]}` + blobSuffix))
+	want := []Node{{
+		Name: "a", Mode: syscall.S_IFREG, Size: 5, Content: []format.ID{format.ID(bytes.Repeat([]byte{0x11}, 32))}, Sizes: []uint32{5},
+		Xattrs: []filetree.Xattr{{Name: "user.\xfe"}}, Generation: 8, Holes: []filetree.Extent{{Length: 5}},
+		Changed: filetree.Time{Sec: lastSecond + 1},
+	}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded %+v, %v\nwant %+v", got, err, want)
+	}
 }

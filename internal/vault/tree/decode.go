@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/filetree"
 )
 
@@ -132,6 +133,8 @@ type nodeFields struct {
 	typeName                    []byte
 	mode                        fs.FileMode
 	rawTarget                   string
+	xattrNames                  []string
+	hasExtension                bool
 	exactModified, exactChanged filetree.Time // zero unless the time is out of range
 }
 
@@ -174,29 +177,52 @@ func (f *nodeFields) scan(s *scanner, key []byte) {
 		}
 	case "subtree":
 		f.Subtree = s.id()
+	case "generic_attributes":
+		f.scanGenericAttributes(s)
 	default:
-		f.scanExtension(s, key)
+		if field, isOurs := bytes.CutPrefix(key, []byte("btrmesh_")); isOurs {
+			f.scanExtension(s, field)
+		} else {
+			s.skip()
+		}
+	}
+}
+
+func (f *nodeFields) scanGenericAttributes(s *scanner) {
+	for name := range s.fields() {
+		if string(name) != extensionName {
+			s.skip()
+			continue
+		}
+		f.hasExtension = true
+		for key := range s.fields() {
+			f.scanExtension(s, key)
+		}
 	}
 }
 
 func (f *nodeFields) scanExtension(s *scanner, key []byte) {
 	switch string(key) {
-	case "btrmesh_generation":
+	case "generation":
 		f.Generation = s.uint64()
-	case "btrmesh_holes":
+	case "holes":
 		for range s.elements() {
 			offset, length := s.pair()
 			f.Holes = append(f.Holes, filetree.Extent{Offset: offset, Length: length})
 		}
-	case "btrmesh_sizes":
+	case "sizes":
 		for range s.elements() {
 			f.Sizes = append(f.Sizes, s.uint32())
 		}
-	case "btrmesh_mtime":
+	case "mtime":
 		f.exactModified.Sec, f.exactModified.Nsec = s.pair()
-	case "btrmesh_ctime":
+	case "ctime":
 		f.exactChanged.Sec, f.exactChanged.Nsec = s.pair()
-	case "btrmesh_stub":
+	case "xattr_names":
+		for range s.elements() {
+			f.xattrNames = append(f.xattrNames, string(s.base64()))
+		}
+	case "stub":
 		f.IsStub = s.bool()
 	default:
 		s.skip()
@@ -212,10 +238,23 @@ func (f *nodeFields) node() Node {
 	if n.IsDir() {
 		n.Links = 0
 	}
+	for i := range min(len(f.xattrNames), len(n.Xattrs)) {
+		n.Xattrs[i].Name = f.xattrNames[i]
+	}
+	slices.SortFunc(n.Xattrs, compareXattrs) // restic stores them in the order of the file system
+
+	// restic's "repair snapshots" takes lost blobs out of a file, and drops the members that earlier releases added.
+	lostBlobs := len(n.Content) < len(n.Sizes) || len(n.Content) == 0
+	if f.hasExtension && lostBlobs {
+		n.Sizes = nil
+		n.Holes = nil
+	}
+	if n.IsDir() && n.Inode == btrfs.StubInode && n.Changed == (filetree.Time{}) {
+		n.IsStub = true
+	}
 	return n
 }
 
-// xattrs sorts the attributes, because restic stores them in the order of the file system.
 func (s *scanner) xattrs() (all []filetree.Xattr) {
 	for range s.elements() {
 		var x filetree.Xattr
@@ -238,7 +277,6 @@ func (s *scanner) xattrs() (all []filetree.Xattr) {
 		}
 		all = append(all, x)
 	}
-	slices.SortFunc(all, compareXattrs)
 	return all
 }
 

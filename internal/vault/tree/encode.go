@@ -3,6 +3,7 @@ package tree
 import (
 	"encoding/base64"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,7 +18,9 @@ import (
 const (
 	blobPrefix = `{"nodes":[`
 	blobSuffix = "]}\n"
-	hexDigits  = "0123456789abcdef"
+
+	// extensionName is the generic attribute that holds the fields which restic lacks.
+	extensionName = "btrmesh.v1"
 
 	usualNodeSize = 512 // bytes
 )
@@ -93,6 +96,7 @@ func checkOrder(previous, name string) error {
 	return nil
 }
 
+// appendNode writes the same bytes as restic, which refuses to rewrite a tree that it would encode differently.
 func appendNode(b []byte, n *Node) []byte {
 	typeName, mode := encodeMode(n.Mode)
 	b = appendString(append(b, `{"name":`...), quoteName(n.Name))
@@ -113,87 +117,87 @@ func appendNode(b []byte, n *Node) []byte {
 		b = appendNonzero(b, `,"links":`, n.Links)
 	}
 	if n.Target != "" {
-		b = appendText(b, `,"linktarget":`, `,"linktarget_raw":`, n.Target)
+		b = appendString(append(b, `,"linktarget":`...), n.Target)
+	}
+	if !utf8.ValidString(n.Target) {
+		b = appendBytes(append(b, `,"linktarget_raw":`...), []byte(n.Target))
 	}
 	if len(n.Xattrs) > 0 {
 		b = appendList(append(b, `,"extended_attributes":`...), n.Xattrs, appendXattr)
 	}
+	b = appendExtension(b, n)
 	b = appendNonzero(b, `,"device":`, n.Device)
 	if n.IsRegular() { // restic requires the list even if it is empty
 		b = appendList(append(b, `,"content":`...), n.Content, appendID)
+	} else {
+		b = append(b, `,"content":null`...)
 	}
 	if n.IsDir() {
 		b = appendID(append(b, `,"subtree":`...), n.Subtree)
 	}
-	return append(appendExtensions(b, n), '}')
+	return append(b, '}')
 }
 
-// appendExtensions appends the fields that restic does not know.
-func appendExtensions(b []byte, n *Node) []byte {
-	b = appendNonzero(b, `,"btrmesh_generation":`, n.Generation)
+// appendExtension appends our generic attribute, unless it would be empty.
+func appendExtension(b []byte, n *Node) []byte {
+	without := len(b)
+	b = append(b, `,"generic_attributes":{"`+extensionName+`":`...)
+	start := len(b)
+	b = appendExtensionFields(b, n)
+	if len(b) == start {
+		return b[:without]
+	}
+	b[start] = '{' // in place of the first comma
+	return append(b, "}}"...)
+}
+
+func appendExtensionFields(b []byte, n *Node) []byte {
+	b = appendNonzero(b, `,"generation":`, n.Generation)
 	if len(n.Holes) > 0 {
-		b = appendList(append(b, `,"btrmesh_holes":`...), n.Holes, appendExtent)
+		b = appendList(append(b, `,"holes":`...), n.Holes, appendExtent)
 	}
 	if len(n.Sizes) > 0 {
-		b = appendList(append(b, `,"btrmesh_sizes":`...), n.Sizes, appendSize)
+		b = appendList(append(b, `,"sizes":`...), n.Sizes, appendSize)
 	}
 	if clamp(n.Modified) != n.Modified {
-		b = appendPair(append(b, `,"btrmesh_mtime":`...), n.Modified.Sec, n.Modified.Nsec)
+		b = appendPair(append(b, `,"mtime":`...), n.Modified.Sec, n.Modified.Nsec)
 	}
 	if clamp(n.Changed) != n.Changed {
-		b = appendPair(append(b, `,"btrmesh_ctime":`...), n.Changed.Sec, n.Changed.Nsec)
+		b = appendPair(append(b, `,"ctime":`...), n.Changed.Sec, n.Changed.Nsec)
+	}
+	if slices.ContainsFunc(n.Xattrs, func(x filetree.Xattr) bool { return !utf8.ValidString(x.Name) }) {
+		b = appendList(append(b, `,"xattr_names":`...), n.Xattrs, appendXattrName)
 	}
 	if n.IsStub {
-		b = append(b, `,"btrmesh_stub":true`...)
+		b = append(b, `,"stub":true`...)
 	}
 	return b
 }
 
-// quoteName returns the inside of a Go string literal, the form in which restic stores names. Unlike
-// strconv.Quote, it does not depend on the version of Unicode.
+// needsEscape reports whether Go or JSON might write a character in another way.
+func needsEscape(r rune) bool {
+	return r < ' ' || r > '~' || r == '"' || r == '\\' || r == '<' || r == '>' || r == '&'
+}
+
+// quoteName returns the inside of a Go string literal, the form in which restic stores names.
 func quoteName(name string) string {
-	needsEscape := func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == utf8.RuneError }
 	if !strings.ContainsFunc(name, needsEscape) {
 		return name
 	}
-	var quoted []byte
-	for name != "" {
-		r, size := utf8.DecodeRuneInString(name)
-		if needsEscape(r) {
-			size = 1
-			quoted = append(quoted, '\\', 'x', hexDigits[name[0]>>4], hexDigits[name[0]&0xf])
-		} else {
-			quoted = append(quoted, name[:size]...)
-		}
-		name = name[size:]
-	}
-	return string(quoted)
+	quoted := strconv.Quote(name)
+	return quoted[1 : len(quoted)-1]
 }
 
-// appendString appends valid UTF-8 as a JSON string.
+// appendString appends s as encoding/json does.
 func appendString(b []byte, s string) []byte {
-	b = append(b, '"')
-	for i := range len(s) {
-		switch c := s[i]; {
-		case c == '"', c == '\\':
-			b = append(b, '\\', c)
-		case c < ' ':
-			b = append(b, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&0xf])
-		default:
-			b = append(b, c)
-		}
+	if !strings.ContainsFunc(s, needsEscape) {
+		return append(append(append(b, '"'), s...), '"')
 	}
-	return append(b, '"')
+	quoted, _ := json.Marshal(s) // a string is always encodable
+	return append(b, quoted...)
 }
 
-// appendText appends a field with s. If s is not UTF-8, that is an approximation, and a second field has the bytes.
-func appendText(b []byte, key, rawKey, s string) []byte {
-	if utf8.ValidString(s) {
-		return appendString(append(b, key...), s)
-	}
-	b = appendString(append(b, key...), strings.ToValidUTF8(s, "?"))
-	return appendBytes(append(b, rawKey...), []byte(s))
-}
+func appendXattrName(b []byte, x filetree.Xattr) []byte { return appendBytes(b, []byte(x.Name)) }
 
 func appendBytes(b, value []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(b, '"'), value), '"')
@@ -221,7 +225,7 @@ func appendTime(b []byte, t filetree.Time) []byte {
 }
 
 func appendXattr(b []byte, x filetree.Xattr) []byte {
-	b = appendText(b, `{"name":`, `,"btrmesh_name":`, x.Name)
+	b = appendString(append(b, `{"name":`...), strings.ToValidUTF8(x.Name, "?"))
 	return append(appendBytes(append(b, `,"value":`...), x.Value), '}')
 }
 

@@ -46,6 +46,9 @@ func TestRestic_RestoresOurTrees(t *testing.T) {
 	fillPrivileged(t, s.share)
 	shell(t, s.share, "mkdir unusual unusual/a; mkfifo unusual/fifo; btrfs subvolume create unusual/nested")
 	fillUnusual(t, filepath.Join(s.share, "unusual"))
+	const escaped = "<&>\"\\\b\f\n\t\x01\x7f\u00a0é\u2028\ufffd\xff\xfe"
+	must(t, os.Symlink(escaped, filepath.Join(s.share, "unusual", escaped)))
+	must(t, syscall.Setxattr(filepath.Join(s.share, "unusual"), "user."+escaped, nil, 0))
 	_, dir := s.snapshot(t)
 	must(t, r.Write(t.Context(), func(ctx context.Context, w *repo.Writer) error {
 		root, err := Wrap(ctx, w, storeDir(t, w, dir), "/photos/raw")
@@ -53,6 +56,7 @@ func TestRestic_RestoresOurTrees(t *testing.T) {
 		_, err = w.Commit(ctx, format.Snapshot{Time: time.Now(), Tree: root, Paths: []string{"/photos/raw"}, Hostname: "test"})
 		return err
 	}))
+	restic(t, repository, "rewrite", "--exclude", "nothing", "--forget") // fails unless it encodes each tree as we do
 	restic(t, repository, "check", "--read-data")
 	restic(t, repository, "restore", "latest", "--target", filepath.Join(s.pool.Path(), "restored"))
 
