@@ -26,10 +26,7 @@ func ReadVault(ctx context.Context, location, credentials string, askKey func() 
 	if err != nil {
 		return nil, err
 	}
-	key, err := recoverykey.Parse(typed)
-	if err != nil {
-		return nil, control.Errorf(control.CodeWrongKey, "%v.", err)
-	}
+	key := recoverykey.Typed(typed)
 	vaults := vaultpool.New(vaultpool.Deps{
 		Name: func() string { return "" }, Dir: os.TempDir(), Log: slog.New(slog.DiscardHandler), Now: time.Now, DialHost: stream.DialHost,
 		MountAt: stall.NewMounts(btrfs.AwaitResponse).At,

@@ -1,5 +1,7 @@
 package main
 
+import "btrmesh/mesh/say"
+
 var vaultDocs = map[string]commandDoc{
 	"vault": {group: groupSetUp, summary: "Keep encrypted copies on any disk, in a bucket or at a friend's"},
 	"vault add": {
@@ -17,8 +19,14 @@ var vaultDocs = map[string]commandDoc{
 	},
 	"vault confirm": {
 		summary:  "Enter the recovery key, so that a vault counts as a copy",
-		details:  "It also tests a sheet at any later time.",
+		details:  "It also tests a sheet at any later time, and takes the new password after restic has changed the key.",
 		examples: []string{"sudo btrmesh vault confirm usb"},
+	},
+	"vault rekey": {
+		summary: "Replace the recovery key of a vault",
+		details: "It prints a new sheet, and removes the old key once you have entered the new one. That helps against a lost sheet, but " +
+			say.RekeyLimits + ".",
+		examples: []string{"sudo btrmesh vault rekey usb"},
 	},
 	"vault list": {
 		summary:  "List the vaults and their state",

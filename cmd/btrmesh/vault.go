@@ -29,6 +29,10 @@ func vaultCommand() *cli.Command {
 			name: "confirm", args: []string{"NAME"}, dry: true, slow: true, takesSecret: true, run: runVaultConfirm,
 			flags: []cli.Flag{flagKeyFile.define("read the recovery key from `FILE` instead of stdin")},
 		},
+		leaf{
+			name: "rekey", args: []string{"NAME"}, dry: true, long: true, takesSecret: true, run: runVaultRekey,
+			flags: []cli.Flag{flagKeyFile.define("read the new key from `FILE`, or create FILE with one; this confirms the key")},
+		},
 		leaf{name: "list", run: runVaultList},
 		leaf{name: "sheet", args: []string{"NAME"}, run: runVaultSheet},
 		leaf{
@@ -72,7 +76,7 @@ func runVaultAdd(s *session) (err error) {
 		return err
 	}
 	if !added.Vault.Confirmed {
-		return s.offerConfirmation(added.Vault.Name)
+		return s.offerConfirmation(added.Vault.Name, protectHint(added.Vault.Name))
 	}
 	return s.block(nextAfterAdding(added)...)
 }
@@ -109,11 +113,11 @@ func protectHint(vault string) string {
 	return shell.Command("Next: sudo btrmesh protect --to %s --every 1h", vault)
 }
 
-// offerConfirmation asks for the key that has just been printed, if someone is there to type it.
-func (s *session) offerConfirmation(vault string) error {
+// offerConfirmation asks for the key that has just been printed, if someone is there to type it. It ends with the line next.
+func (s *session) offerConfirmation(vault, next string) error {
 	later := shell.Command("The vault counts as a copy once you have entered the key: sudo btrmesh vault confirm %s", vault)
 	if !s.interactive() {
-		return s.block(later, protectHint(vault))
+		return s.block(later, next)
 	}
 	prompt := "Print or write down the sheet, then type the key from it (Enter: later)"
 	for {
@@ -122,11 +126,11 @@ func (s *session) offerConfirmation(vault string) error {
 			return err
 		}
 		if strings.TrimSpace(key) == "" {
-			return s.block(later, protectHint(vault))
+			return s.block(later, next)
 		}
 		switch err := s.confirmVault(vault, key); {
 		case err == nil:
-			return s.block(protectHint(vault))
+			return s.block(next)
 		case control.AsError(err).Code != control.CodeWrongKey:
 			return control.AsError(err).Hint(shell.Command("sudo btrmesh vault confirm %s", vault))
 		}

@@ -73,7 +73,23 @@ func (s *session) recoveryKey() (string, error) {
 	if err == nil && strings.TrimSpace(key) == "" {
 		return "", control.Errorf(control.CodeKeyNeeded, "no recovery key was given. Type it, or use --key-file.")
 	}
+	if startsSheet := strings.Contains(key, "RECOVERY SHEET") || strings.HasPrefix(key, "✓ "); err == nil && startsSheet {
+		return s.restOfSheet(key)
+	}
 	return key, err
+}
+
+// restOfSheet reads a saved sheet from stdin up to its key.
+func (s *session) restOfSheet(text string) (string, error) {
+	const maxLines = 20
+	for n := 0; n < maxLines && !recoverykey.IsSheet(text); n++ {
+		line, err := s.typed()
+		if err != nil {
+			return "", err
+		}
+		text += "\n" + line
+	}
+	return text, nil
 }
 
 // keyForAdding returns the key that goes with a request to add a vault, or "" to let the daemon choose. The request must
@@ -104,6 +120,11 @@ func (s *session) createKeyFile(dry control.AddVault, missing error) (string, er
 	case !a.Value.Created:
 		return "", missing
 	}
+	return s.newKeyInFile()
+}
+
+// newKeyInFile generates a key and, except in a dry run, writes it to --key-file.
+func (s *session) newKeyInFile() (string, error) {
 	key := recoverykey.New().Text()
 	if s.dry.DryRun {
 		return key, nil

@@ -3,6 +3,7 @@ package fail
 import (
 	"time"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -34,4 +35,12 @@ func NeedsBtrfs(vault string) *control.Error {
 // GuestNotFound reports that no guest has a name.
 func GuestNotFound(guest string) *control.Error {
 	return control.Fail(control.CodeGuestNotFound, "guest", guest)
+}
+
+// VaultKeyRevoked reports that another program has removed the key of a vault.
+func VaultKeyRevoked(vault string) *control.Error {
+	return control.Errorf(control.CodeWrongKey,
+		"the recovery sheet no longer opens vault %s, because its key was changed or removed. The vault does not count as a copy.", vault).
+		Hint(shell.Command("to enter its new password: sudo btrmesh vault confirm %s", vault)).
+		Hint(shell.Command("to get a new sheet instead: sudo btrmesh vault rekey %s", vault))
 }

@@ -37,6 +37,8 @@ type Provenance struct {
 	// Unfinished means that the subvolume was being reverted, so its tree may mix two states. Such a snapshot is
 	// never sent, and is restored only by name.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// Edited means that restic has made the snapshot from one in a vault, so it may lack files of the share.
+	Edited bool `json:"edited,omitempty"`
 
 	// Era changes when the source's clock jumps. Times of different eras are not comparable.
 	Era int64 `json:"era,omitempty"`

@@ -94,6 +94,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteVaults, a.Vaults)
 	control.Handle(s, control.RouteVaultAdd, a.AddVault)
 	control.Handle(s, control.RouteVaultConfirm, a.ConfirmVault)
+	control.Handle(s, control.RouteVaultRekey, a.RekeyVault)
 	control.Handle(s, control.RouteVaultSheet, a.VaultSheet)
 	control.HandleStream(s, control.RouteVaultCheck, a.CheckVault)
 	control.HandleStream(s, control.RouteVaultPrune, a.PruneVault)

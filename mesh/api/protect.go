@@ -37,7 +37,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	}
 	shown := control.Protected{PolicyChange: a.showPolicyChange(done.Change, nil), Created: done.Created, OtherTasks: done.OtherTasks}
 	for _, to := range done.Targets {
-		if v, err := a.svc.Vaults.OfPool(to.Pool); err == nil && v.State().ConfirmedAt.IsZero() {
+		if v, err := a.svc.Vaults.OfPool(to.Pool); err == nil && !v.State().IsConfirmed() {
 			shown.UnconfirmedVaults = append(shown.UnconfirmedVaults, v.Name())
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/say"
 )
@@ -106,6 +107,12 @@ func describeNotice(n recovery.Notice) string {
 			"To continue its copies, make it the writable pool " + n.Pool + ", and repeat the command"
 	case recovery.NotAssembled:
 		return "the subvolumes were tested one by one, but not put together: " + n.Problem
+	case recovery.ForeignSnapshots:
+		return "passed over " + control.Count(int64(n.Count), "snapshot") + " of other programs in vault " + n.Pool + "; see restic snapshots"
+	case recovery.EditedInVault:
+		return "restic has rewritten or repaired " + btrfs.Some(n.Names) + " in vault " + n.Pool + ", so files may be missing or incomplete there"
+	case recovery.AbsentFromVault:
+		return "vault " + n.Pool + " has no snapshot of " + btrfs.Some(n.Names)
 	case recovery.OtherVault:
 		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: sudo btrmesh recover --from LOCATION"
 	case recovery.NewerWorkFound:

@@ -9,7 +9,6 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/parse"
-	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultjobs"
@@ -70,14 +69,6 @@ func (a *API) splitTarget(given string) (appliance, pool string) {
 	return appliance, pool
 }
 
-func parseKey(text string) (recoverykey.Key, error) {
-	key, err := recoverykey.Parse(text)
-	if err != nil {
-		return recoverykey.Key{}, control.Errorf(control.CodeWrongKey, "%v.", err)
-	}
-	return key, nil
-}
-
 // AddVault creates a vault, opens an existing one, or changes a known one.
 func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.VaultChange, error) {
 	resolved, err := a.vaultRequest(req)
@@ -92,6 +83,10 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 		Vault:   control.Vault{Name: added.Name, Location: string(resolved.Location), Shares: append([]string{}, added.Shares...)},
 		Created: added.Created, Known: added.Known, PreviousOwner: added.PreviousOwner, LastWrittenAt: added.LastWritten,
 		Warnings: addWarnings(added), Plan: req.Would("%s", describeAddition(added, resolved)),
+	}
+	if added.Foreign > 0 && !req.MustExist { // a recovery says so in its plan
+		change.Warnings = append(change.Warnings,
+			"it has "+control.Count(int64(added.Foreign), "snapshot")+" of other programs, which btrmesh neither restores nor deletes")
 	}
 	if req.DryRun {
 		return change, nil
@@ -197,41 +192,6 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 	return warnings
 }
 
-func (a *API) sheetOf(v *vaultpool.Vault) control.VaultSheet {
-	location := v.State().Location
-	return control.VaultSheet{
-		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: view.VaultKind(location),
-		IsBucket: location.Kind() == vaultpool.InBucket, Key: v.Key().Text(),
-	}
-}
-
-// VaultSheet returns the recovery sheet of a vault, with its key.
-func (a *API) VaultSheet(_ context.Context, req control.VaultRequest) (control.VaultSheet, error) {
-	v, err := a.findVault(req.Vault)
-	if err != nil {
-		return control.VaultSheet{}, err
-	}
-	return a.sheetOf(v), nil
-}
-
-// ConfirmVault makes a vault count as a copy, if the key is right.
-func (a *API) ConfirmVault(ctx context.Context, req control.ConfirmVault) (control.VaultChange, error) {
-	v, err := a.findVault(req.Vault)
-	if err != nil {
-		return control.VaultChange{}, err
-	}
-	key, err := parseKey(req.Key)
-	if err != nil {
-		return control.VaultChange{}, err
-	}
-	change := control.VaultChange{Known: true, Plan: req.Would("count vault %s as a copy", v.Name())}
-	if change.Unchanged, err = a.svc.VaultJobs.Confirm(ctx, v, key, req.DryRun); err != nil {
-		return control.VaultChange{}, err
-	}
-	change.Vault, err = a.showVault(v)
-	return change, err
-}
-
 // RemoveVault makes this appliance forget a vault and its key.
 func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control.VaultChange, error) {
 	all, err := a.Vaults(ctx, control.None{})
@@ -277,10 +237,13 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 	}, send)
 }
 
-// errOfCheck returns the error for a vault that lacks data after its repair, or nil.
+// errOfCheck returns the error for a vault that lacks data or our key after its repair, or nil.
 func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *control.Error {
 	const maxListed = 10
 	if len(c.Damaged)+c.LostSnapshots == 0 {
+		if v.State().KeyRevoked {
+			return fail.VaultKeyRevoked(v.Name())
+		}
 		return nil
 	}
 	e := control.Errorf(control.CodeReplicaDamaged, "vault %s has lost data: %s damaged, and %d disappeared.",

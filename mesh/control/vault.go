@@ -106,6 +106,13 @@ type ConfirmVault struct {
 	Dry
 }
 
+// RekeyVault replaces the recovery key of a vault.
+type RekeyVault struct {
+	Vault string `json:"-" query:"vault"`
+	Key   string `json:"key,omitempty"` // the new one; empty: one is generated, and the old one works until ConfirmVault
+	Dry
+}
+
 // RemoveVault makes the appliance forget a vault and its key. The repository stays.
 type RemoveVault struct {
 	Vault string `json:"-" query:"vault"`

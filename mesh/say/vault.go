@@ -94,3 +94,7 @@ func (Style) VaultContents(c control.VaultChange) []control.Fact {
 		{Name: "newest", Text: c.LastWrittenAt.Local().Format("2006-01-02 15:04 MST")},
 	}
 }
+
+// RekeyLimits says what a new recovery key does not protect against.
+const RekeyLimits = "the data is not encrypted anew. Whoever has opened the vault with the old key, or has that key and an earlier copy " +
+	"or version of its files, can also read all later data. In that case, add a new vault"

@@ -94,6 +94,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"replace-target": (*Server).replaceTarget,
 
 	"add-vault":     (*Server).addVault,
+	"rekey-vault":   withVault((*Server).rekeyVault),
 	"confirm-vault": withVault((*Server).confirmVault),
 	"change-vault":  withVault((*Server).changeVault),
 	"check-vault":   withVault((*Server).checkVault),

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/browse"
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 const takeOverLabel = "Take it over from the appliance that writes it, which then stops"
@@ -120,6 +121,21 @@ func (s *Server) confirmVault(v control.Vault) *form {
 			}
 			_, err = s.API.ConfirmVault(ctx, req)
 			return outcome{Notice: "The key is right. Vault " + v.Name + " counts as a copy", next: next}, err
+		},
+	}
+}
+
+func (s *Server) rekeyVault(v control.Vault) *form {
+	return &form{
+		Title: "Replace the recovery key of " + v.Name + "?", Button: "Make a new key",
+		Intro: []string{
+			"You get a new recovery sheet. The old key works until you have confirmed the new one.",
+			"That helps against a lost sheet, but " + say.RekeyLimits + ".",
+		},
+		submit: func(ctx context.Context) (outcome, error) {
+			change, err := s.API.RekeyVault(ctx, control.RekeyVault{Vault: v.Name})
+			unsaid := slices.DeleteFunc(change.Warnings, func(warning string) bool { return warning == say.RekeyLimits })
+			return withWarnings(outcome{Notice: "Added a new key to vault " + v.Name, next: sheetURL(v.Name), leadsOn: true}, unsaid), err
 		},
 	}
 }

@@ -31,6 +31,7 @@ const (
 	earlierRollback twist = "earlier-rollback"
 	earlierFailover twist = "earlier-failover"
 	killed          twist = "killed"
+	resticUsed      twist = "restic-used"
 )
 
 // A trouble is an incident from which the owner recovers.
@@ -58,7 +59,7 @@ var (
 	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay}
 	twists = []twist{
 		plain, added, renamed, excluded, deleted, remade, clientSaves, placeAway, placeHangs,
-		earlierDrill, earlierRollback, earlierFailover, killed,
+		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed,
 	}
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
@@ -75,6 +76,11 @@ type impossibility struct {
 }
 
 var impossibilities = []impossibility{
+	{
+		setups: []setup{quickStart, btrfsDisk, relay},
+		twists: []twist{resticUsed},
+		reason: "there is no vault",
+	},
 	{
 		setups:   []setup{vaultDisk, btrfsDisk, rotatingDisks},
 		twists:   []twist{earlierFailover},
@@ -101,6 +107,10 @@ func whyImpossible(c combination) string {
 			return rule.reason
 		}
 	}
+	allowsPair := func(s setup) bool { return whyImpossible(combination{s, c.twist, c.trouble}) == "" }
+	if c.setup == "" && !slices.ContainsFunc(setups, allowsPair) {
+		return "no set-up allows both"
+	}
 	return ""
 }
 
@@ -123,5 +133,6 @@ var (
 		{quickStart, added, failoverUndone},
 		{quickStart, plain, failoverReplaced},
 		{btrfsDisk, placeAway, ransomware},
+		{vaultDisk, resticUsed, sourceLost},
 	}
 )

@@ -29,6 +29,7 @@ var twistScripts = map[twist]twistScript{
 	earlierRollback: {before: (*drill).rollBackRecentWork},
 	earlierFailover: {before: func(d *drill) { d.failOverAndBack() }},
 	killed:          {during: func(d *drill) { d.disturb = d.killDuring }},
+	resticUsed:      {during: (*drill).useRestic},
 }
 
 // twisted names the share and the nested part that a twist changes.
@@ -139,4 +140,17 @@ func (d *drill) rehearseRestore() {
 func (d *drill) rollBackRecentWork() {
 	d.work()
 	d.rollBackToLatest()
+}
+
+// useRestic makes stock restic write every snapshot file and the index anew.
+func (d *drill) useRestic() {
+	for _, p := range d.placesOf(usbVault) {
+		if p.disk.dir == "" { // it is unplugged
+			continue
+		}
+		restic := []string{"--no-cache", "--retry-lock", "1m", "--repo", vaultIn(p.disk.dir), "--password-file", d.keyFile()}
+		for _, command := range [][]string{{"tag", "--set", "nas"}, {"repair", "index"}, {"prune", "--repack-uncompressed"}} {
+			d.system("restic", slices.Concat(restic, command)...)
+		}
+	}
 }

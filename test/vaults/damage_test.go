@@ -1,13 +1,20 @@
 package vaults
 
 import (
+	"context"
+	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"btrmesh/internal/meshtest"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/control"
 )
 
@@ -151,5 +158,61 @@ func TestVault_UnpluggedDiskIsNamedAsTheCause(t *testing.T) {
 		if err != nil || len(checks) != 1 || checks[0].Result == control.CheckOK {
 			a.T.Errorf("the doctor says %+v, %v; want one warning", checks, err)
 		}
+	})
+}
+
+func TestVault_RecoversWithoutItsIndex(t *testing.T) {
+	for name, harm := range map[string]func(string) error{
+		"deleted": os.Remove,
+		"zeroed":  func(path string) error { return os.WriteFile(path, make([]byte, 64), 0o600) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+				a.Halt()
+				for _, path := range files(a.T, v, "index/*") {
+					must(a.T, harm(path))
+				}
+				reader, err := repo.Open(a.T.Context(), backend.NewDir(v.Dir), v.Key, repo.Options{})
+				must(a.T, err)
+				must(a.T, reader.Read(a.T.Context(), func(context.Context, *repo.Reader) error { // its lock prevents a repair
+					_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+					time.Sleep(time.Minute)
+					return errors.Join(err, spare.RecoverAll())
+				}))
+				must(a.T, reader.Close())
+				spare.WantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
+				spare.WantFile("photos/raw", "two", "good")
+				time.Sleep(time.Hour)
+				spare.WantShare("photos", "safe", 1)
+				if end := checkVault(spare, "usb", true); end.Error != nil || end.Checked.HarmedFiles > 0 {
+					a.T.Errorf("the index has not been repaired: %+v, %v", end.Checked, end.Error)
+				}
+			})
+		})
+	}
+}
+
+func TestVault_RepeatedRecoveryWaitsForItsOwnLock(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+		a.Halt()
+		add.MustExist = true
+		add.TakeOver = true
+		_, err := spare.AddVault(spare.Ctx(), add)
+		spare.Check(err)
+		time.Sleep(time.Minute)
+		server.Inject(s3test.When(func(r *http.Request) bool {
+			if strings.Contains(r.URL.Query().Get("prefix"), "data") {
+				time.Sleep(20 * time.Second)
+			}
+			return false
+		}, nil))
+		pruned := make(chan error, 1)
+		go func() {
+			pruned <- spare.PruneVault(spare.Ctx(), control.PruneVault{Vault: "cloud"}, func(control.Operation) error { return nil })
+		}()
+		time.Sleep(time.Second) // the prune has the exclusive lock
+		_, err = spare.AddVault(spare.Ctx(), add)
+		spare.Check(errors.Join(err, spare.RecoverAll(), <-pruned))
+		spare.WantFile("photos", "one", "good")
 	})
 }

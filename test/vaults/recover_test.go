@@ -76,7 +76,7 @@ func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		spare.Check(err)
 		time.Sleep(5 * time.Minute) // the first check deletes the files
-		meshtest.WantCode(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete)
+		meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete, "because of damage")
 		spare.WantFile("photos", "one", "good")
 	})
 }

@@ -43,6 +43,12 @@ func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantText("/setup", "First copy complete for 1 of 1 share")
 
+		a.WantText("/vaults/usb?do=rekey-vault", "not encrypted anew")
+		sheet = a.Get(a.Does("/vaults/usb", "rekey-vault", url.Values{}))
+		wantRefused(a, "/vaults/usb", url.Values{"do": {"confirm-vault"}, "key": {key}}, "key")
+		found = regexp.MustCompile(`id="key">([^<]+)`).FindStringSubmatch(sheet.Body.String())
+		a.Does("/vaults/usb", "confirm-vault", url.Values{"key": found[1:]})
+
 		a.WantText(a.Does("/vaults/usb", "check-vault", url.Values{"read-data": {"yes"}}), "Vault usb is intact. Checked all")
 		a.WantText(a.Does("/vaults/usb", "prune-vault", url.Values{"dry-run": {"yes"}}), "Would free")
 		a.WantText(a.Does("/vaults/usb", "prune-vault", url.Values{}), "Freed")

@@ -24,6 +24,7 @@ var unsimulated = map[string]string{
 	"RouteApplianceRename":  "the oracle recognises senders by the names on the disks",
 	"RouteApplianceKeep":    "resolves disputed removals and cloned keys, which need more than three members",
 	"RouteRecoveryPreview":  "only reads; it is a POST because it may carry a key",
+	"RouteVaultRekey":       "changes only the key files of a vault",
 	"RouteInviteRevoke":     "ends an invite that nobody has used",
 }
 

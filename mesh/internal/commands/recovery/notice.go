@@ -80,6 +80,10 @@ const (
 	RemnantLeft     // Task keeps Snapshot of the deleted subvolume Names[0]
 	HomeHandedOver  // Task on Appliance has to be taken back
 	HomeStopped     // Task on Appliance has to be enabled
+
+	ForeignSnapshots // the vault Pool has Count snapshots of other programs
+	EditedInVault    // restic has changed the newest snapshots of the shares Names in the vault Pool
+	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
 )
 
 // Notice is a fact that the owner should know about a restore.

@@ -245,6 +245,21 @@ func (svc *Service) noteGaps(p *recoveryPlan, known []state.Task) {
 		}
 	}
 	p.gaps = append(p.gaps, svc.VaultJobs.InheritedGaps()...)
+	for _, v := range svc.VaultJobs.Vaults.All() {
+		p.noteCaveats(v.Caveats())
+	}
+}
+
+func (p *recoveryPlan) noteCaveats(c vaultpool.Caveats) {
+	if c.Foreign > 0 {
+		p.note(Notice{Kind: ForeignSnapshots, Pool: c.Vault, Count: c.Foreign})
+	}
+	if len(c.Edited) > 0 {
+		p.note(Notice{Kind: EditedInVault, Pool: c.Vault, Names: c.Edited})
+	}
+	if len(c.Absent) > 0 {
+		p.note(Notice{Kind: AbsentFromVault, Pool: c.Vault, Names: c.Absent})
+	}
 }
 
 // isAwayAndContinued reports whether a gap is a rotating disk that this appliance has already written to.

@@ -229,13 +229,20 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		c.Promotion = Promotion{Subvolume: r.Promoted.UUID, Name: r.Promoted.Share, Snapshot: r.Promoted.Snapshot}
 	case newest.Condition == model.Modified:
 		c.State = Modified
-	case newest.IsIntact():
+	case newest.IsIntact() && !r.isEditedSinceLastRun():
 		c.State = Intact
 	default:
 		c.State = Damaged
 	}
 	c.discount(r.Pool.Evidence)
 	return c
+}
+
+// isEditedSinceLastRun reports whether restic has changed the snapshot that the last run stored or confirmed.
+func (r Replica) isEditedSinceLastRun() bool {
+	newest := r.NewestEntry()
+	hasRun := !r.Record.Snapshot.IsZero()
+	return r.Pool.IsVault() && newest.Provenance.Edited && hasRun && r.Record.Snapshot != newest.Origin
 }
 
 // discount keeps a copy in a vault from counting while evidence is lacking.

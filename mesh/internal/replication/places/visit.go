@@ -22,6 +22,8 @@ type Visit struct {
 	Owner string          // the name of the appliance that writes it; empty if that is unknown
 	Setup vaultpool.Setup // the tasks and policies that a takeover would inherit
 
+	Caveats vaultpool.Caveats
+
 	svc      *Service
 	pool     *pools.Pool
 	vault    *vaultpool.Visit // nil for a disk
@@ -48,7 +50,7 @@ func (svc *Service) Visit(ctx context.Context, req vaultpool.Request) (_ *Visit,
 		return nil, nil, fmt.Errorf("list the replicas in %s: %w", req.Location, err)
 	}
 	return &Visit{
-		Name: v.Name(), Owner: v.Owner, Setup: v.WithInherited(vaultpool.Setup{}),
+		Name: v.Name(), Owner: v.Owner, Caveats: v.Caveats(), Setup: v.WithInherited(vaultpool.Setup{}),
 		svc: svc, pool: v.Pool(), vault: v, gaps: v.InheritedGaps(), replicas: replicas,
 	}, end, nil
 }

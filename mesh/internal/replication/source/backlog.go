@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/support/event"
@@ -291,5 +292,5 @@ func (s *sending) clearSentBacklog(ctx context.Context) error {
 // stalled counts the attempts that made no progress.
 func mayDependOnContent(err error, stalled uint32) bool {
 	return stalled >= plan.MaxStalledResumes || runs.Refused(err, wire.NoSpace) || runs.Refused(err, wire.QuotaExceeded) ||
-		runs.Refused(err, wire.BadStream)
+		runs.Refused(err, wire.BadStream) || errors.Is(err, backend.ErrFull)
 }

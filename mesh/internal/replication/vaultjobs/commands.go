@@ -2,13 +2,11 @@ package vaultjobs
 
 import (
 	"context"
-	"crypto/subtle"
 	"fmt"
 	"slices"
 
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
-	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/event"
@@ -65,22 +63,6 @@ func (svc *Service) checkName(name string) error {
 		return control.Errorf(control.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name)
 	}
 	return nil
-}
-
-// Confirm records that the owner has the key of a vault. It reports whether that was known already.
-func (svc *Service) Confirm(ctx context.Context, v *vaultpool.Vault, key recoverykey.Key, dry bool) (wasConfirmed bool, err error) {
-	if subtle.ConstantTimeCompare([]byte(key.Text()), []byte(v.Key().Text())) != 1 {
-		return false, control.Errorf(control.CodeWrongKey, "that is not the recovery key of vault %s.", v.Name()).
-			Hint(shell.Command("to print the sheet again: sudo btrmesh vault sheet %s", v.Name()))
-	}
-	wasConfirmed = !v.State().ConfirmedAt.IsZero()
-	if wasConfirmed || dry {
-		return wasConfirmed, nil
-	}
-	if err := v.Update(func(s *vaultpool.State) { s.ConfirmedAt = svc.Now() }); err != nil {
-		return false, err
-	}
-	return false, svc.rescan(ctx)
 }
 
 // Remove makes this appliance forget a vault and its key. Nothing may be meant to write to it any more.

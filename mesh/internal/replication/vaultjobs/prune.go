@@ -2,8 +2,14 @@ package vaultjobs
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
 
+	"btrmesh/btrfs/receive"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
@@ -59,4 +65,64 @@ func (svc *Service) Cancel(ctx context.Context, v *vaultpool.Vault) (operation.S
 	running.Cancel()
 	_ = running.Wait(ctx) // the status has the error
 	return running.Status(), context.Cause(ctx)
+}
+
+// storeOrReclaim stores a snapshot. If the leftovers of failed runs fill the vault, it prunes them and tries once more.
+func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (receive.Received, error) {
+	var added atomic.Int64
+	counted := u
+	counted.Progress = func(readBytes, storedBytes int64) {
+		added.Store(storedBytes)
+		u.Progress(readBytes, storedBytes)
+	}
+	got, err := s.vault.Store(ctx, counted)
+	if err == nil {
+		s.svc.filledWith.Delete(s.task.Name)
+	}
+	if !errors.Is(err, backend.ErrFull) || !s.mayReclaim(u.Subject.CTransID) {
+		return got, err
+	}
+	madeRoom, pruneErr := s.reclaim(ctx, added.Load())
+	if pruneErr != nil {
+		return got, errors.Join(err, fmt.Errorf("prune the leftovers of earlier runs: %w", pruneErr))
+	}
+	s.svc.filledWith.Store(s.task.Name, u.Subject.CTransID)
+	if !madeRoom {
+		return got, err
+	}
+	return s.vault.Store(ctx, u)
+}
+
+// mayReclaim keeps a share that does not fit from being uploaded and pruned over and over. Its leftovers also let
+// the run resume once the vault has more room.
+func (s *Session) mayReclaim(transaction uint64) bool {
+	filled, _ := s.svc.filledWith.Load(s.task.Name)
+	if tried, found := filled.(uint64); found && transaction <= tried {
+		return false
+	}
+	switch state := s.vault.State(); state.Location.Kind() {
+	case vaultpool.InDirectory:
+		return true
+	case vaultpool.AtFriend: // deleted files still count against the quota
+		return s.svc.Now().Sub(state.PrunedAt).Abs() >= maxPruneDelay
+	default:
+		stored, _ := s.svc.reclaimedAt.Load(s.vault.Name())
+		last, found := stored.(time.Time)
+		return !found || s.svc.Now().Sub(last).Abs() >= pruneInterval
+	}
+}
+
+// reclaim prunes the vault if that frees more than the bytes which this run has added.
+func (s *Session) reclaim(ctx context.Context, addedBytes int64) (madeRoom bool, err error) {
+	estimate, err := s.vault.Prune(ctx, true)
+	if err != nil || estimate.FreedBytes <= addedBytes {
+		return false, err
+	}
+	result, err := s.vault.Prune(ctx, false)
+	if err != nil {
+		return false, err
+	}
+	s.svc.reclaimedAt.Store(s.vault.Name(), s.svc.Now())
+	event.VaultPruned(s.vault.Name(), result.FreedBytes, result.StoredBytes).Publish(s.svc.Log)
+	return true, nil
 }

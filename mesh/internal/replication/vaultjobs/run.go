@@ -118,7 +118,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	if i >= 0 {
 		defer s.svc.Catalog.InUse.Acquire(s.entries[i].Local)()
 	}
-	got, err := s.vault.Store(ctx, vaultpool.Upload{
+	got, err := s.storeOrReclaim(ctx, vaultpool.Upload{
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
 		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
 		Pace: Pace(s.svc.Limits.Task(s.task.Name)), Progress: u.Progress, Waiting: u.Waiting,

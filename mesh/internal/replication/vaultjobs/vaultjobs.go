@@ -55,6 +55,9 @@ type Service struct {
 
 	mu    sync.Mutex
 	cares map[string]care // by vault
+
+	filledWith  sync.Map // by task: the transaction of the last snapshot for which reclaim has looked for room
+	reclaimedAt sync.Map // by vault: when reclaim last pruned it
 }
 
 // New returns a Service.
@@ -139,6 +142,9 @@ func (svc *Service) NoteRecovery() error {
 		err := v.Update(func(s *vaultpool.State) {
 			s.Inherited.Policies = nil
 			s.Inherited.Unreadable = 0
+			s.Inherited.Unsupported = 0
+			s.Inherited.Foreign = 0
+			s.Inherited.Absent = nil
 		})
 		if err != nil {
 			return err

@@ -55,6 +55,7 @@ type Added struct {
 	Known         bool   // this appliance had the vault already
 	PreviousOwner string // the appliance from which it was taken over, if any
 	Shares        []string
+	Foreign       int       // snapshots of other programs
 	LastWritten   time.Time // the time of its newest snapshot
 }
 
@@ -167,7 +168,7 @@ func explainAdd(req Request, err error) error {
 	case errors.As(err, new(*control.Error)), errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, repo.ErrWrongKey):
-		return control.Errorf(control.CodeWrongKey, "the key does not open the vault at %s. Nothing was changed.", req.Location)
+		return WrongKey(req.Key, "the key does not open the vault at %s. Nothing was changed.", req.Location)
 	case errors.Is(err, s3.ErrNotVersioned), errors.Is(err, s3.ErrNoVaultThen), errors.Is(err, rest.ErrNoVaultThen):
 		return control.Errorf(control.CodeVaultNotFound, "%v. Nothing was changed.", err)
 	}
@@ -184,6 +185,9 @@ func explainAdd(req Request, err error) error {
 // create makes a new repository. The key is stored first, so that no interruption leaves a repository that nobody can open.
 func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) (Added, error) {
 	if err := errors.Join(req.CheckName(req.Name), req.CheckNew(req.Location)); err != nil {
+		return Added{}, err
+	}
+	if err := checkNewKey(req.Key); err != nil {
 		return Added{}, err
 	}
 	added := Added{Name: req.Name, Created: true}
@@ -244,7 +248,7 @@ func (s *Set) stage(req Request) (dir string, err error) {
 }
 
 func writeSecrets(dir string, req Request) error {
-	if err := writeFile(filepath.Join(dir, keyFile), []byte(req.Key.Text()+"\n")); err != nil {
+	if err := writeFile(filepath.Join(dir, keyFile), req.Key.Encode()); err != nil {
 		return fmt.Errorf("store the key: %w", err)
 	}
 	if len(req.Credentials) == 0 {
@@ -262,7 +266,7 @@ func keyIn(dir string) recoverykey.Key {
 	if err != nil {
 		return recoverykey.Key{}
 	}
-	key, _ := recoverykey.Parse(string(text)) // zero if it is damaged
+	key, _ := recoverykey.Decode(text) // zero if it is damaged
 	return key
 }
 

@@ -1,10 +1,12 @@
 package vaultpool
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
+	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
 )
@@ -23,10 +26,12 @@ const defaultName = "recovered"
 // contents summarises an existing repository.
 type contents struct {
 	id          format.ID
-	manifest    manifest           // the newest; zero if there is none
-	files       map[format.ID]bool // of its snapshots
-	unreadable  int                // snapshot files, including those of a later release
-	snapshots   []snapshot
+	manifest    manifest        // the newest; zero if there is none
+	key         recoverykey.Key // the reading of the request's key that opens it
+	unreadable  int             // see Inheritance
+	unsupported int
+	foreign     int
+	snapshots   []snapshot // as in recognised
 	shares      []string
 	lastWritten time.Time
 }
@@ -44,11 +49,12 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 	if err != nil {
 		return Added{}, explainAdd(req, err)
 	}
+	req.Key = found.key
 	known := s.withID(found.id)
 	if err := s.checkIdentity(req, known); err != nil {
 		return Added{}, err
 	}
-	added := Added{Known: known != nil, Shares: found.shares, LastWritten: found.lastWritten}
+	added := Added{Known: known != nil, Shares: found.shares, LastWritten: found.lastWritten, Foreign: found.foreign}
 	if known != nil {
 		req.Name = known.name
 	}
@@ -122,35 +128,40 @@ func (s *Set) checkFreeName(req Request) error {
 	return req.CheckName(req.Name)
 }
 
-// withRepository opens a repository only for reading.
-func (s *Set) withRepository(ctx context.Context, req Request, storage backend.Backend, use func(*repo.Repository) error) (err error) {
+// withRepository opens a repository only for reading. A lock would collide with our own repairs and prunes.
+func (s *Set) withRepository(
+	ctx context.Context, req Request, storage backend.Backend, use func(*repo.Repository, recoverykey.Key) error,
+) (err error) {
 	if err := s.prepareInspection(req); err != nil {
 		return err
 	}
-	r, err := repo.Open(ctx, storage, req.Key.Text(), repo.Options{CacheDir: s.inspectionCache(), Now: s.Now, Visitor: true})
+	r, key, err := openTyped(ctx, storage, req.Key, repo.Options{CacheDir: s.inspectionCache(), Now: s.Now, Visitor: true})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	return use(r)
+	return use(r, key)
 }
 
 func (s *Set) inspect(ctx context.Context, req Request, storage backend.Backend) (found contents, err error) {
-	err = s.withRepository(ctx, req, storage, func(r *repo.Repository) error {
+	err = s.withRepository(ctx, req, storage, func(r *repo.Repository, key recoverykey.Key) error {
 		found, err = readContents(ctx, r)
+		found.key = key
 		return err
 	})
 	return found, err
 }
 
 func readContents(ctx context.Context, r *repo.Repository) (contents, error) {
-	found := contents{id: r.ID(), files: map[format.ID]bool{}}
+	found := contents{id: r.ID()}
 	err := r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
 		all, unreadable, err := reader.Snapshots(ctx)
-		found.unreadable = len(unreadable)
-		for _, stored := range all {
-			found.add(stored)
+		if err != nil {
+			return err
 		}
+		found.unreadable = len(unreadable)
+		files, err := recognise(ctx, reader, all, nil)
+		found.add(files)
 		return err
 	})
 	slices.Sort(found.shares)
@@ -158,21 +169,25 @@ func readContents(ctx context.Context, r *repo.Repository) (contents, error) {
 	return found, err
 }
 
-func (c *contents) add(stored repo.Stored) {
-	c.files[stored.ID] = true
-	r, err := parseRecord(stored.Record)
-	switch {
-	case errors.Is(err, errForeign):
-	case err != nil:
-		c.unreadable++
-	case r.Manifest == nil:
-		c.snapshots = append(c.snapshots, snapshot{Facts: *r.Snapshot, File: stored.ID, Tree: stored.Tree})
-		c.shares = append(c.shares, r.Snapshot.Share)
-		if r.Snapshot.Taken.After(c.lastWritten) {
-			c.lastWritten = r.Snapshot.Taken
+func (c *contents) add(files recognised) {
+	for _, why := range files.passedOver {
+		if errors.Is(why, errForeign) {
+			c.foreign++
+		} else {
+			c.unsupported++
 		}
-	case r.Manifest.isNewerThan(c.manifest):
-		c.manifest = *r.Manifest
+	}
+	for _, m := range files.manifests {
+		if m.isNewerThan(c.manifest) {
+			c.manifest = m
+		}
+	}
+	c.snapshots = files.snapshots
+	for _, s := range c.snapshots {
+		c.shares = append(c.shares, s.Facts.Share)
+		if s.Facts.Taken.After(c.lastWritten) {
+			c.lastWritten = s.Facts.Taken
+		}
 	}
 }
 
@@ -180,7 +195,8 @@ func (c *contents) add(stored repo.Stored) {
 func (c contents) inheritance(to place) Inheritance {
 	m := c.manifest
 	return Inheritance{
-		Setup: m.Setup.movedTo(place{m.Owner, model.VaultPool(m.Vault)}, to), Differing: m.Differing, IsUnread: true, Unreadable: c.unreadable,
+		Setup: m.Setup.movedTo(place{m.Owner, model.VaultPool(m.Vault)}, to), Differing: m.Differing, IsUnread: true,
+		Unreadable: c.unreadable, Unsupported: c.unsupported, Foreign: c.foreign, Absent: c.absentShares(),
 	}
 }
 
@@ -213,12 +229,24 @@ func (s *Set) inherit(req Request, state State, found contents) (*Vault, error) 
 // update gives a known vault the location and the secrets of a request, and takes it back from another appliance.
 func (s *Set) update(ctx context.Context, v *Vault, req Request, found contents) (*Vault, error) {
 	isTakenBack := found.isOwnedByOther(s, v)
+	if isBusy := v.checkIdle() != nil; isBusy && !isTakenBack && v.isUnchangedBy(req) {
+		return v, nil // a repeated recovery waits for the repair that its first attempt has started
+	}
 	if err := s.deactivate(ctx, v.name); err != nil {
 		return nil, err
 	}
 	err := v.rewrite(req, found, isTakenBack)
 	updated, loadErr := s.activate(v.name) // even after a failure, with the earlier settings
 	return updated, errors.Join(err, loadErr)
+}
+
+// isUnchangedBy reports whether a request only repeats the settings of v.
+func (v *Vault) isUnchangedBy(req Request) bool {
+	state := v.State()
+	credentials, _ := os.ReadFile(filepath.Join(v.dir, credentialsFile)) // nil if there are none
+	hasSameAccess := req.Location == state.Location && req.Key == v.key && bytes.Equal(req.Credentials, credentials)
+	hasSameState := req.AsOf.IsZero() || req.AsOf.Equal(state.RevivedTo)
+	return hasSameAccess && hasSameState && req.MustExist && req.ReadData == nil && state.TakenOverBy == ""
 }
 
 // rewrite changes the local files of a vault that is closed.
@@ -231,6 +259,7 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 	}
 	state.Location = req.Location
 	state.TakenOverBy = ""
+	state.KeyRevoked = false
 	state.NeedsCheck = true
 	state.RevivedTo = cmp.Or(req.AsOf, state.RevivedTo)
 	state.LocksRenewEvery = 0 // the credentials may allow more
@@ -240,7 +269,7 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 	if isTakenBack {
 		state.Epoch = max(state.Epoch, found.manifest.Epoch+1)
 		state.Inherited = found.inheritance(v.set.placeOf(v.name))
-		if err := errors.Join(found.writeRecords(v.dir), v.forgetAllBut(found.files)); err != nil {
+		if err := errors.Join(found.writeRecords(v.dir), v.forgetAllBut(found.snapshots)); err != nil {
 			return err
 		}
 	}
@@ -251,7 +280,11 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 }
 
 // forgetAllBut removes the local record of the snapshots that another owner has deleted.
-func (v *Vault) forgetAllBut(files map[format.ID]bool) error {
+func (v *Vault) forgetAllBut(stored []snapshot) error {
+	files := map[format.ID]bool{}
+	for _, s := range stored {
+		files[s.File] = true
+	}
 	for _, s := range v.allSnapshots() {
 		if files[s.File] {
 			continue

@@ -31,7 +31,10 @@ type Findings struct {
 }
 
 // HarmedFiles counts the files of the repository that are missing or altered.
-func (f Findings) HarmedFiles() int { return len(f.MissingPacks) + len(f.BadPacks) + len(f.BadFiles) }
+func (f Findings) HarmedFiles() int {
+	lostIndexFiles := min(len(f.Unindexed), 1)
+	return len(f.MissingPacks) + len(f.BadPacks) + max(len(f.BadFiles), lostIndexFiles)
+}
 
 // Check compares the vault's files with its index and with the local record, and reads a sample of its data or all of it.
 // It changes nothing in the vault.
@@ -40,10 +43,13 @@ func (v *Vault) Check(ctx context.Context, readAll bool, progress func(readBytes
 		if err := r.Read(ctx, v.reconcile); err != nil {
 			return err
 		}
+		if err := v.checkKey(ctx, r); err != nil {
+			return err
+		}
 		found.Findings, err = r.Check(ctx, repo.CheckOptions{SampleBlobs: sampleBlobs, ReadAll: readAll, Progress: progress})
 		return err
 	})
-	found.Affected = v.localsOf(found.Damaged)
+	found.Affected = v.localsOf(without(found.Damaged, found.Unindexed...))
 	return found, err
 }
 
@@ -156,6 +162,9 @@ func inheritDifferences(history []snapshot) []bool {
 	for i, s := range history {
 		differs[i] = s.Differs || byOrigin[s.Facts.Parent]
 		byOrigin[s.Facts.Snapshot] = differs[i]
+		if s.Facts.isEdited() {
+			byOrigin[s.Facts.EditedFrom] = differs[i]
+		}
 	}
 	return differs
 }

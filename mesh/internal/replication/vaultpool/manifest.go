@@ -88,7 +88,7 @@ func (v *Vault) manifestOf(setup Setup) (manifest, format.ID, error) {
 	if err != nil {
 		return manifest{}, format.ID{}, fmt.Errorf("encode the manifest: %w", err)
 	}
-	return m, sha256.Sum256(content), nil
+	return m, sha256.Sum256(append(content, v.programVersion()...)), nil // each release stores it in its own form
 }
 
 // SaveManifest stores a setup and the pins in the vault, unless they are there already.
@@ -163,7 +163,7 @@ func (v *Vault) noteManifest(file format.ID, m manifest) error {
 	before := v.View()
 	defer v.announce(before)
 	return v.Update(func(s *State) {
-		isRival := m.Owner != v.set.Me && m.Epoch >= s.Epoch
+		isRival := !m.Owner.IsZero() && m.Owner != v.set.Me && m.Epoch >= s.Epoch
 		switch {
 		case isRival:
 			s.TakenOverBy = m.OwnerName

@@ -32,8 +32,8 @@ type disk struct {
 	vault *Vault
 }
 
-// MountID changes whenever the vault is loaded, so that the catalog reads its records again.
-func (d disk) MountID() uint64 { return d.vault.instance }
+// MountID changes whenever the vault is loaded or restic has edited a snapshot, so that the catalog reads its records again.
+func (d disk) MountID() uint64 { return d.vault.instance + d.vault.edits.Load() }
 
 func (d disk) ReadOnly() bool { return d.vault.State().TakenOverBy != "" }
 
@@ -176,7 +176,7 @@ func (v *Vault) finishDeletions(ctx context.Context, snapshots []snapshot) error
 		if s.Presence != deleting {
 			continue
 		}
-		if err := v.use(ctx, func(r *repo.Repository) error { return r.Forget(ctx, s.File) }); err != nil {
+		if err := v.use(ctx, func(r *repo.Repository) error { return r.Forget(ctx, s.files()...) }); err != nil {
 			return err
 		}
 		if err := errors.Join(v.noteDeleted(), v.dropSnapshot(s)); err != nil {

@@ -63,8 +63,8 @@ func (v *Vault) probe(ctx context.Context) error {
 	err = r.Read(ctx, v.reconcile)
 	stored := r.StoredBytes()
 	v.changeStatus(func(s *Status) { s.StoredBytes = stored })
-	if errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver) { // the storage works
-		return nil
+	if err == nil || errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver) { // the storage works
+		return v.checkKey(ctx, r)
 	}
 	return err
 }
@@ -138,7 +138,7 @@ func (v *Vault) View() pools.View {
 	view := pools.View{
 		Place: pools.Place{Name: v.PoolName(), Path: string(state.Location)}, UUID: state.poolUUID(), State: control.PoolOpen,
 		Evidence: pools.VaultEvidence{
-			Unconfirmed: state.ConfirmedAt.IsZero(),
+			Unconfirmed: !state.IsConfirmed(),
 			Unchecked:   v.set.Now().Sub(state.CheckedAt).Abs() > MaxCheckAge,
 			InMemory:    status.InMemory,
 		},

@@ -2,12 +2,9 @@ package vaultpool
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"path"
 
-	"btrmesh/btrfs/receive"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
@@ -22,16 +19,15 @@ func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 	if err != nil {
 		return err
 	}
-	hasLoss := r.NeedsCheck()
+	gone := map[format.ID]bool{}
 	for _, s := range expected {
-		if isGone := !listed[s.File]; s.Presence == present && isGone {
-			hasLoss = true
-			if err := v.markMissing(s); err != nil {
-				return err
+		switch {
+		case s.Presence == present && !listed[s.File]:
+			gone[s.File] = true
+		case s.Presence != missing:
+			for _, file := range s.files() {
+				delete(listed, file)
 			}
-		}
-		if s.Presence != missing {
-			delete(listed, s.File)
 		}
 	}
 	if !manifestFile.IsZero() && !listed[manifestFile] {
@@ -40,13 +36,22 @@ func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 		}
 	}
 	delete(listed, manifestFile)
+	if err := v.examine(ctx, r, listed, gone); err != nil {
+		return err
+	}
+	hasLoss := r.NeedsCheck()
+	for _, s := range v.allSnapshots() {
+		if gone[s.File] { // and restic has written no file in its place
+			hasLoss = true
+			if err := v.markMissing(s); err != nil {
+				return err
+			}
+		}
+	}
 	if hasLoss {
 		if err := v.requestCheck(); err != nil {
 			return err
 		}
-	}
-	if err := v.examine(ctx, r, listed); err != nil {
-		return err
 	}
 	if v.State().Inherited.IsUnread {
 		if err := v.Update(func(s *State) { s.Inherited.IsUnread = false }); err != nil {
@@ -83,7 +88,7 @@ func (v *Vault) markMissing(gone snapshot) error {
 }
 
 // examine reads the snapshot files that the local record lacks.
-func (v *Vault) examine(ctx context.Context, r *repo.Reader, unknown map[format.ID]bool) error {
+func (v *Vault) examine(ctx context.Context, r *repo.Reader, unknown, gone map[format.ID]bool) error {
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -99,36 +104,52 @@ func (v *Vault) examine(ctx context.Context, r *repo.Reader, unknown map[format.
 			}
 		}
 	}
-	for _, stored := range all {
-		if !unknown[stored.ID] {
-			continue
+	found, err := recognise(ctx, r, seq.Filter(all, func(file repo.Stored) bool { return unknown[file.ID] }), v.allSnapshots())
+	if err != nil {
+		return err
+	}
+	for file, why := range found.passedOver { // such a snapshot is never deleted, and prunes keep its data
+		v.set.Log.Info("snapshot left alone", "vault", v.name, "snapshot", file.Short(), "why", why)
+		v.ignore(file)
+	}
+	for file, m := range found.manifests {
+		if err := v.noteManifest(file, m); err != nil {
+			return err
 		}
-		if err := v.adopt(stored); err != nil {
+	}
+	for _, s := range found.snapshots {
+		if err := v.adopt(s, gone); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// adopt takes note of one snapshot file.
-func (v *Vault) adopt(stored repo.Stored) error {
-	found, err := parseRecord(stored.Record)
-	switch {
-	case err != nil: // such a snapshot is never deleted, and prunes keep its data
-		v.set.Log.Info("snapshot left alone", "vault", v.name, "snapshot", stored.ID.Short(), "why", err)
-		v.ignore(stored.ID)
-		return nil
-	case found.Manifest != nil:
-		return v.noteManifest(stored.ID, *found.Manifest)
-	}
-	s := snapshot{Facts: *found.Snapshot, File: stored.ID, Tree: stored.Tree}
+// adopt takes note of one file of a snapshot. It takes the place of a file that is gone.
+func (v *Vault) adopt(found snapshot, gone map[format.ID]bool) error {
 	// The guard has reviewed the snapshots of an earlier owner, whose manifest has the resulting pins.
-	s.Facts.Guarded = s.Facts.Guarded && s.Facts.Source == v.set.Me.String()
-	s.Notes, s.Differs = v.State().Inherited.Differing[s.Facts.Local]
-	if known, isKnown := v.snapshot(s.Facts.Local); isKnown && known.Presence == missing {
-		return v.markPresent(s.Facts, stored.ID)
+	found.Facts.Guarded = found.Facts.Guarded && found.Facts.Source == v.set.Me.String()
+	known, isKnown := v.snapshot(found.Facts.Local)
+	if !isKnown {
+		found.Notes, found.Differs = v.State().Inherited.Differing[found.Facts.Local]
+		return v.addSnapshot(found)
 	}
-	return v.addSnapshot(s)
+	if known.Tree != found.Tree {
+		defer v.set.Changed()
+		defer v.edits.Add(1)
+	}
+	return v.changeSnapshot(found.Facts.Local, func(s *snapshot) {
+		s.Spares = without(s.Spares, found.File)
+		switch {
+		case s.Presence == missing, s.Presence == present && gone[s.File]:
+			s.Presence = present
+			s.File = found.File
+			s.Tree = found.Tree
+			s.Facts = found.Facts
+		case s.File != found.File:
+			s.Spares = append(s.Spares, found.File)
+		}
+	})
 }
 
 func (v *Vault) markPresent(of facts, file format.ID) error {
@@ -138,36 +159,4 @@ func (v *Vault) markPresent(of facts, file format.ID) error {
 			s.File = file
 		}
 	})
-}
-
-var errForeign = errors.New("btrmesh did not write it")
-
-// parseRecord decodes and validates the record of a snapshot file.
-func parseRecord(text json.RawMessage) (record, error) {
-	if len(text) == 0 {
-		return record{}, errForeign
-	}
-	var r record
-	if err := json.Unmarshal(text, &r); err != nil {
-		return record{}, fmt.Errorf("parse its record: %w", err)
-	}
-	switch {
-	case r.Version != recordVersion:
-		return record{}, fmt.Errorf("its record has version %d, want %d", r.Version, recordVersion)
-	case r.Manifest != nil:
-		return r, r.Manifest.check()
-	case r.Snapshot != nil:
-		return r, r.Snapshot.check()
-	}
-	return record{}, errors.New("its record is empty")
-}
-
-func (f facts) check() error {
-	if f.Local.IsZero() || f.Snapshot.IsZero() || f.Taken.IsZero() {
-		return errors.New("its record lacks an identity or a time")
-	}
-	if !path.IsAbs(f.Path) {
-		return errors.New("its record lacks a path")
-	}
-	return receive.CheckShareName(f.Share)
 }

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/model"
 	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/rest"
 	"btrmesh/internal/vault/s3"
@@ -59,7 +60,9 @@ func (s *Set) revive(ctx context.Context, req Request, storage backend.Backend) 
 		return s.attach(ctx, req, storage)
 	}
 	if !req.SkipDamaged {
-		err := s.withRepository(ctx, req, then.files, func(r *repo.Repository) error { return checkComplete(ctx, r, req.AsOf) })
+		err := s.withRepository(ctx, req, then.files, func(r *repo.Repository, _ recoverykey.Key) error {
+			return checkComplete(ctx, r, req.AsOf)
+		})
 		if err != nil {
 			return Added{}, explainAdd(req, err)
 		}

@@ -91,12 +91,19 @@ func (s *Set) InheritedTasks(pool string) []inventory.Task {
 	return nil
 }
 
-// InheritedGaps reports the snapshots of the former writer that could not be read.
-func (v *Vault) InheritedGaps() []model.Gap {
-	count := v.State().Inherited.Unreadable
-	if count == 0 {
-		return nil
+// InheritedGaps reports the snapshots of the former writer that could not be read, and those of other programs if
+// the vault has nothing else.
+func (v *Vault) InheritedGaps() (gaps []model.Gap) {
+	add := func(count int, why string) {
+		if count > 0 {
+			gaps = append(gaps, model.Gap{Appliance: v.set.Name(), Pool: v.PoolName(), Reason: control.Count(int64(count), "snapshot") + why})
+		}
 	}
-	reason := control.Count(int64(count), "snapshot") + " in it cannot be read, perhaps because a later release wrote them"
-	return []model.Gap{{Appliance: v.set.Name(), Pool: v.PoolName(), Reason: reason}}
+	inherited := v.State().Inherited
+	add(inherited.Unreadable, " in it cannot be read because of damage")
+	add(inherited.Unsupported, " in it cannot be read, perhaps because a later release wrote them")
+	if len(v.Replicas()) == 0 {
+		add(inherited.Foreign, " in it came from another program; use restic restore")
+	}
+	return gaps
 }

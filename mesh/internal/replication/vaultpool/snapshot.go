@@ -23,12 +23,16 @@ type record struct {
 	Manifest *manifest `json:"manifest,omitempty"`
 }
 
-// facts describes a snapshot of a share in a vault. It never changes.
+// facts describes a snapshot of a share in a vault. It changes only if restic changes the content.
 type facts struct {
 	receive.Sidecar
 	Local     btrfs.UUID `json:"local"`     // identifies this copy, as the UUID of a subvolume does in a pool
 	Subvolume btrfs.UUID `json:"subvolume"` // the local snapshot that was read
 	Path      string     `json:"path"`      // of the share's root in the repository's tree
+
+	Tree       format.ID  `json:"tree,omitzero"`        // that these facts describe; earlier releases stored none
+	EditedFrom btrfs.UUID `json:"edited_from,omitzero"` // the origin that it had before restic changed its tree
+	Inferred   bool       `json:"inferred,omitempty"`   // restic has dropped its record
 }
 
 // snapshot is the appliance's own record of a snapshot in a vault. Comparing the two reveals a loss or a rollback.
@@ -37,6 +41,8 @@ type snapshot struct {
 	Facts   facts     `json:"facts"`
 	File    format.ID `json:"file"`
 	Tree    format.ID `json:"tree"`
+	// Spares are further files that restic has made from this snapshot. They are deleted with it.
+	Spares []format.ID `json:"spares,omitempty"`
 
 	Presence presence          `json:"presence,omitempty"`
 	Differs  bool              `json:"differs,omitempty"` // verification found that it is unlike its source
@@ -51,6 +57,8 @@ const (
 	missing  presence = "missing"  // it has disappeared; the next check tries to put it back
 	deleting presence = "deleting" // it is being deleted
 )
+
+func (s snapshot) files() []format.ID { return append(slices.Clip(s.Spares), s.File) }
 
 func (s snapshot) received() receive.Received {
 	return receive.Received{Sidecar: s.Facts.Sidecar, Dir: btrfs.SnapshotName(s.Facts.Taken), UUID: s.Facts.Local, ReadOnly: true}
@@ -142,7 +150,9 @@ func (v *Vault) dropSnapshot(s snapshot) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.snapshots, s.Facts.Local)
-	v.ignored[s.File] = true // a listing that began earlier still has it
+	for _, file := range s.files() {
+		v.ignored[file] = true // a listing that began earlier still has it
+	}
 	v.replicas = replicaList{}
 	return nil
 }
@@ -178,9 +188,11 @@ func (v *Vault) Replicas() []receive.Replica {
 
 // groupSnapshots builds the list of replicas. The caller holds v.mu.
 func (v *Vault) groupSnapshots() []receive.Replica {
+	standIns := standInsAmong(v.snapshots)
 	byShare := map[string][]receive.Received{}
 	for _, s := range v.snapshots {
 		if s.Presence == present {
+			s.Facts.Provenance = standIns.provenanceOf(s.Facts)
 			byShare[s.Facts.Share] = append(byShare[s.Facts.Share], s.received())
 		}
 	}

@@ -40,6 +40,10 @@ type State struct {
 	LocksRenewEvery time.Duration `json:"locks_renew_every,omitempty"`
 	LocksProblem    string        `json:"locks_problem,omitempty"` // why the bucket's Object Lock could not be renewed
 
+	KeyRevoked bool `json:"key_revoked,omitempty"` // another program has removed our key file
+	// ChangingKeys are the key files of an unfinished change of the key. The confirmation removes all but the current one.
+	ChangingKeys []format.ID `json:"changing_keys,omitempty"`
+
 	// Epoch counts the takeovers. The appliance with the highest is the only one that writes.
 	Epoch       uint64 `json:"epoch"`
 	TakenOverBy string `json:"taken_over_by,omitempty"` // the name of an appliance with a higher epoch
@@ -54,7 +58,10 @@ type Inheritance struct {
 	Differing differing `json:"differing,omitempty"`
 	IsUnread  bool      `json:"is_unread,omitempty"` // its snapshots have not all been adopted yet
 	// Unreadable counts the snapshot files that could not be read at the takeover. A recovery reports them once.
-	Unreadable int `json:"unreadable,omitempty"`
+	Unreadable  int      `json:"unreadable,omitempty"`
+	Unsupported int      `json:"unsupported,omitempty"` // likewise, those with a record that this release does not understand
+	Foreign     int      `json:"foreign,omitempty"`     // likewise, those of no share, as from restic's backup
+	Absent      []string `json:"absent,omitempty"`      // the shares that had a task, but no snapshot
 }
 
 // Harm sums up the damage that checks have found in a vault. The zero value means none.

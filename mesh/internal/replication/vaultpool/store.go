@@ -72,7 +72,7 @@ func (v *Vault) store(ctx context.Context, w *repo.Writer, u Upload) (snapshot, 
 	if err := errors.Join(err, source.Close()); err != nil {
 		return snapshot{}, err
 	}
-	s := snapshot{Tree: result.Root, Facts: facts{Local: newUUID(), Subvolume: u.Snapshot, Path: req.Path}}
+	s := snapshot{Tree: result.Root, Facts: facts{Local: newUUID(), Subvolume: u.Snapshot, Path: req.Path, Tree: result.Root}}
 	s.Facts.Sidecar = v.sidecarOf(u.Subject, history, result, w.Stats().RawBytes)
 	if s.File, err = v.commit(ctx, w, s, parent); err != nil {
 		return snapshot{}, err
@@ -109,6 +109,8 @@ func requestFor(u Upload, history []snapshot) (backup.Request, *snapshot) {
 	switch {
 	case parent != nil:
 		req.Parent = asParent(*parent)
+		// restic cannot rewrite the trees of earlier releases, so none of them is reused.
+		req.Distrust = req.Distrust || parent.Facts.Tree.IsZero()
 	case len(history) > 0:
 		req.Hint = asParent(history[len(history)-1])
 	}
@@ -151,7 +153,7 @@ func (v *Vault) commit(ctx context.Context, w *repo.Writer, s snapshot, parent *
 	return w.Commit(ctx, file)
 }
 
-func (v *Vault) programVersion() string { return "btrmesh " + v.set.Build }
+func (v *Vault) programVersion() string { return programName + v.set.Build }
 
 func newUUID() btrfs.UUID {
 	var id btrfs.UUID

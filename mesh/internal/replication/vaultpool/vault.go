@@ -28,8 +28,9 @@ type Vault struct {
 	key     recoverykey.Key
 	storage backend.Backend
 
-	instance  uint64 // differs each time that a vault is loaded
-	isVisited bool   // it belongs to a Visit, and has no local files
+	instance  uint64        // differs each time that a vault is loaded
+	edits     atomic.Uint64 // counts the snapshots whose facts have changed since
+	isVisited bool          // it belongs to a Visit, and has no local files
 
 	holds atomic.Int32 // see Hold
 
@@ -89,7 +90,7 @@ func (s *Set) load(name string) (*Vault, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := recoverykey.Parse(string(text))
+	key, err := recoverykey.Decode(text)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", filepath.Join(dir, keyFile), err)
 	}

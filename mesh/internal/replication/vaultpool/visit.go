@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
@@ -65,7 +66,7 @@ func (v *Visit) begin(ctx context.Context, req Request) error {
 		return v.set.errNoRepository(req)
 	}
 	options := repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Now: v.set.Now, Visitor: true, ExpectsSession: func() bool { return true }}
-	if v.repository, err = repo.Open(ctx, files, req.Key.Text(), options); err != nil {
+	if v.repository, v.key, err = openTyped(ctx, files, req.Key, options); err != nil {
 		return err
 	}
 	found, err := readContents(ctx, v.repository)
@@ -93,7 +94,7 @@ func (v *Visit) learn(found contents) {
 	for name, content := range found.manifest.Records {
 		v.records[name] = content
 	}
-	for _, s := range found.snapshots {
+	for _, s := range slices.Backward(found.snapshots) { // the best file of each prevails
 		s.Notes, s.Differs = found.manifest.Differing[s.Facts.Local]
 		v.snapshots[s.Facts.Local] = s
 	}

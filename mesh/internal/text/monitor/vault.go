@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -57,7 +58,14 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
 			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
 	}
-	if pool.Evidence.Unconfirmed {
+	switch state := v.State(); {
+	case state.KeyRevoked:
+		revoked := fail.VaultKeyRevoked(v.Name())
+		list = append(list, view.Condition(codeVaultUnconfirmed, pool.Name, control.Degraded, revoked.Hints, "%s", revoked.Msg))
+	case pool.Evidence.Unconfirmed && len(state.ChangingKeys) > 0:
+		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+			"vault %s does not count as a copy until you enter its new recovery key; the old key may still open it.", v.Name())
+	case pool.Evidence.Unconfirmed:
 		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
 			"vault %s does not count as a copy until you enter its recovery key; without the key, nobody can read it.", v.Name())
 	}

@@ -13,7 +13,7 @@ func Vault(v *vaultpool.Vault, isFull bool) control.Vault {
 	shown := control.Vault{
 		Name: v.Name(), Pool: v.PoolName(), Location: string(state.Location), Kind: VaultKind(state.Location),
 		IsBucket: state.Location.Kind() == vaultpool.InBucket,
-		State:    vaultState(v, isFull), Confirmed: !state.ConfirmedAt.IsZero(), ReadData: state.ReadData || state.Location.IsDirectory(),
+		State:    vaultState(v, isFull), Confirmed: state.IsConfirmed(), ReadData: state.ReadData || state.Location.IsDirectory(),
 		Shares: []string{}, StoredBytes: status.StoredBytes,
 		CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt,
 	}

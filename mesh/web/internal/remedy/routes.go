@@ -90,6 +90,7 @@ var routes = []route{
 	{"vault list", "See the places", "/places"},
 	{"vault prune --cancel", "Stop the prune…", "/vaults/{1}?do=stop-vault"},
 	{"vault prune", "Prune the vault…", "/vaults/{1}?do=prune-vault&dry-run={dry-run}"},
+	{"vault rekey", "Replace the key…", "/vaults/{1}?do=rekey-vault"},
 	{"vault remove", "Remove the vault…", "/vaults/{1}?do=remove-vault"},
 	{"vault sheet", "Show the recovery sheet", "/vaults/{1}/sheet"},
 
