@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/test/internal/daemon"
 )
 
@@ -71,9 +69,7 @@ func (r *vaultRig) run(ctx context.Context, measure vaultCase) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
-	if err := os.WriteFile(r.path("key"), []byte(recoverykey.New().Text()), 0o600); err != nil {
-		return err
-	}
+
 	if r.netns, err = newNetns(ctx, ""); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/shell"
@@ -77,7 +76,7 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (recei
 	}
 	got, err := s.vault.Store(ctx, counted)
 	if err == nil {
-		s.svc.filledWith.Delete(s.task.Name)
+		s.setFilledWith(0)
 	}
 	if !errors.Is(err, backend.ErrFull) || !s.mayReclaim(u.Subject.CTransID) {
 		return got, err
@@ -86,7 +85,7 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (recei
 	if pruneErr != nil {
 		return got, errors.Join(err, fmt.Errorf("prune the leftovers of earlier runs: %w", pruneErr))
 	}
-	s.svc.filledWith.Store(s.task.Name, u.Subject.CTransID)
+	s.setFilledWith(u.Subject.CTransID)
 	if !madeRoom {
 		return got, err
 	}
@@ -96,8 +95,7 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (recei
 // mayReclaim keeps a share that does not fit from being uploaded and pruned over and over. Its leftovers also let
 // the run resume once the vault has more room.
 func (s *Session) mayReclaim(transaction uint64) bool {
-	filled, _ := s.svc.filledWith.Load(s.task.Name)
-	if tried, found := filled.(uint64); found && transaction <= tried {
+	if transaction <= s.filledWith() {
 		return false
 	}
 	switch state := s.vault.State(); state.Location.Kind() {
@@ -106,9 +104,7 @@ func (s *Session) mayReclaim(transaction uint64) bool {
 	case vaultpool.AtFriend: // deleted files still count against the quota
 		return s.svc.Now().Sub(state.PrunedAt).Abs() >= maxPruneDelay
 	default:
-		stored, _ := s.svc.reclaimedAt.Load(s.vault.Name())
-		last, found := stored.(time.Time)
-		return !found || s.svc.Now().Sub(last).Abs() >= pruneInterval
+		return s.svc.Now().Sub(s.svc.careOf(s.vault).reclaimedAt).Abs() >= pruneInterval
 	}
 }
 
@@ -122,7 +118,19 @@ func (s *Session) reclaim(ctx context.Context, addedBytes int64) (madeRoom bool,
 	if err != nil {
 		return false, err
 	}
-	s.svc.reclaimedAt.Store(s.vault.Name(), s.svc.Now())
+	s.svc.changeCare(s.vault, func(c *care) { c.reclaimedAt = s.svc.Now() })
 	event.VaultPruned(s.vault.Name(), result.FreedBytes, result.StoredBytes).Publish(s.svc.Log)
 	return true, nil
+}
+
+func (s *Session) filledWith() uint64 {
+	s.svc.mu.Lock()
+	defer s.svc.mu.Unlock()
+	return s.svc.filledWith[s.task.Name]
+}
+
+func (s *Session) setFilledWith(transaction uint64) {
+	s.svc.mu.Lock()
+	defer s.svc.mu.Unlock()
+	s.svc.filledWith[s.task.Name] = transaction
 }

@@ -33,6 +33,8 @@ type care struct {
 	isFull   bool // the last run found no room
 	checkErr error
 	pruneErr error
+
+	reclaimedAt time.Time // when a run last pruned leftovers
 }
 
 func (svc *Service) careOf(v *vaultpool.Vault) care {

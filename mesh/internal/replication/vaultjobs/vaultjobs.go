@@ -53,15 +53,16 @@ type Deps struct {
 type Service struct {
 	Deps
 
-	mu    sync.Mutex
-	cares map[string]care // by vault
+	mu         sync.Mutex
+	cares      map[string]care   // by vault
+	filledWith map[string]uint64 // by task: the transaction of the snapshot for which a run last tried to make room
 
-	filledWith  sync.Map // by task: the transaction of the last snapshot for which reclaim has looked for room
-	reclaimedAt sync.Map // by vault: when reclaim last pruned it
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d, cares: map[string]care{}} }
+func New(d Deps) *Service {
+	return &Service{Deps: d, cares: map[string]care{}, filledWith: map[string]uint64{}}
+}
 
 // writesTo reports whether t has a vault as its target, whatever its phase.
 func (svc *Service) writesTo(t state.Task, v *vaultpool.Vault) bool {
