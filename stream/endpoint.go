@@ -243,14 +243,20 @@ func (e *Endpoint) AllLinks() []Link {
 }
 
 func (e *Endpoint) list(which func(*link) bool) []Link {
-	var out []Link
-	for _, l := range e.conns.all() {
-		if which(l) {
-			out = append(out, l.describe())
-		}
+	selected := slices.DeleteFunc(e.conns.all(), func(l *link) bool { return !which(l) })
+	slices.SortFunc(selected, func(a, b *link) int { return cmp.Or(a.peer.Compare(b.peer), a.since.Compare(b.since)) })
+	out := slices.Grow([]Link(nil), len(selected))
+	for _, l := range selected {
+		out = append(out, l.describe())
 	}
-	slices.SortFunc(out, func(a, b Link) int {
-		return cmp.Or(a.Peer.Compare(b.Peer), a.Since.Compare(b.Since))
-	})
 	return out
+}
+
+// LinkTo returns the control connection in use for a peer, if there is one.
+func (e *Endpoint) LinkTo(peer certs.ID) (Link, bool) {
+	l := e.conns.best(peer)
+	if l == nil {
+		return Link{}, false
+	}
+	return l.describe(), true
 }

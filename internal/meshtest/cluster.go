@@ -72,6 +72,7 @@ type Member struct {
 	Lost      bool                          // whether the database was ever lost
 	AutoPools bool                          // find the pools by their labels; set it before start
 	skew      atomic.Int64                  // see Skew
+	lag       atomic.Int64                  // see Starve
 	Zone      atomic.Pointer[time.Location] // time zone; nil means UTC
 	StateDir  string                        // holds the vaults
 	Listen    string                        // configured address; empty means the actual one
@@ -281,6 +282,7 @@ func (m *Member) Start() {
 	}
 	m.Daemon = node
 	m.API = node.API
+	m.delayPolls()
 	m.Cluster.Silence(m, false)
 	ctx, stop := context.WithCancel(context.Background())
 	m.Stop, m.ended = stop, make(chan error, 1)

@@ -3,6 +3,7 @@ package meshtest
 import (
 	"context"
 	"sync"
+	"time"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/vault/s3/s3test"
@@ -45,4 +46,15 @@ func (f *Cluster) StartBucket(options s3test.Options) *s3test.Fake {
 	server := s3test.StartInMemory(f.T, options)
 	f.bucket.Store(server)
 	return server
+}
+
+// Starve delays each liveness poll of m by lag, which is how a daemon notices a lack of CPU time. Zero ends that.
+func (m *Member) Starve(lag time.Duration) { m.lag.Store(int64(lag)) }
+
+func (m *Member) delayPolls() {
+	looked := m.Peers.Looked
+	m.Peers.Looked = func() {
+		looked()
+		time.Sleep(time.Duration(m.lag.Load()))
+	}
 }

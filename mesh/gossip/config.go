@@ -33,7 +33,7 @@ type Records interface {
 	Merge(ctx context.Context, from certs.ID, raw [][]byte) error
 }
 
-// Config configures a Gossip. All fields are required, and all functions are called
+// Config configures a Gossip. Fields are required unless noted, and all functions are called
 // concurrently. Members and the Network methods are called with no lock held; the other
 // functions may be called while memberlist holds a lock.
 type Config struct {
@@ -54,4 +54,12 @@ type Config struct {
 	Log     *slog.Logger
 	// Random returns a number in [0,1), used to add jitter to retries.
 	Random func() float64
+
+	// IsStarved reports whether this appliance is too slow to notice answers in time. It then probes nobody, so that it
+	// accuses nobody. It may be nil.
+	IsStarved func() bool
+	// IsOnline reports whether there is other evidence that a member is reachable. It may be nil.
+	IsOnline func(certs.ID) bool
 }
+
+func (c Config) isStarved() bool { return c.IsStarved != nil && c.IsStarved() }

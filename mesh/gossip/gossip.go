@@ -88,12 +88,13 @@ func (g *Gossip) shutdown(list *memberlist.Memberlist) error {
 
 // Answering returns the other members that are currently considered reachable.
 func (g *Gossip) Answering() map[certs.ID]bool {
-	answering := make(map[certs.ID]bool)
 	list := g.list.Load()
 	if list == nil {
-		return answering
+		return map[certs.ID]bool{}
 	}
-	for _, n := range list.Members() {
+	nodes := list.Members()
+	answering := make(map[certs.ID]bool, len(nodes))
+	for _, n := range nodes {
 		if id, ok := g.transport.names.idOf(n.Name); ok && g.isPeer(id) {
 			answering[id] = true
 		}

@@ -51,6 +51,17 @@ func packetAllowed(b []byte) bool {
 	return singleAllowed(b)
 }
 
+// isProbe reports whether an outgoing packet starts with a ping. Broadcasts may follow it in a compound.
+func isProbe(b []byte) bool {
+	if len(b) > crcOverhead && message(b[0]) == msgCRC {
+		b = b[crcOverhead:]
+	}
+	if len(b) > 1 && message(b[0]) == msgCompound {
+		b = b[min(2+2*int(b[1]), len(b)):]
+	}
+	return len(b) > 0 && message(b[0]) == msgPing
+}
+
 // partsAllowed checks the body of a compound message: n u16 lengths followed by n
 // parts. Unlike memberlist, it rejects a truncated compound.
 func partsAllowed(n byte, b []byte) bool {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -146,9 +147,14 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// WriteToAddress implements memberlist.NodeAwareTransport. It never returns an error,
-// because memberlist would treat that as a local fault and never declare the peer dead.
+var errStarved = errors.New("this appliance is too slow to probe")
+
+// WriteToAddress implements memberlist.NodeAwareTransport. memberlist treats an error as a local fault, and ends
+// the probe without suspecting the peer. Only starvation is therefore an error.
 func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
+	if isProbe(b) && t.c.isStarved() {
+		return time.Time{}, errStarved
+	}
 	if id, ok := t.names.idOf(to.Name); ok && !t.ended.Load() && t.c.IsMember(id) {
 		t.c.Network.SendPacket(id, slices.Concat(t.prefix(), b))
 	}

@@ -50,7 +50,7 @@ const (
 func (r *Registry) Watch(links []stream.Link) {
 	r.machines.mu.Lock()
 	defer r.machines.mu.Unlock()
-	now := map[machine]sighting{}
+	now := make(map[machine]sighting, len(links))
 	for _, l := range links {
 		m := machine{l.Peer, l.Instance}
 		before, s := r.machines.seen[m], now[m]

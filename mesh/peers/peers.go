@@ -2,7 +2,6 @@ package peers
 
 import (
 	"cmp"
-	"context"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -10,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
 	"btrmesh/internal/jitter"
@@ -35,6 +32,10 @@ const (
 	// pingTimeout is how long an idle peer has to answer. It is long enough to survive a 2.5 s outage,
 	// and short enough that, after two polls, a killed peer is marked offline within 10 s.
 	pingTimeout = 4 * time.Second
+	// doubtTime is how long a connected peer has to disprove that it is dead, as gossip says.
+	doubtTime = time.Second
+	// pollPause delays a requested poll, so that one serves many peers that come and go.
+	pollPause = 100 * time.Millisecond
 	// infoInterval is the time between status queries to an online peer.
 	infoInterval = time.Minute
 	// AskTimeout is the timeout of a query to one peer.
@@ -70,7 +71,10 @@ type View struct {
 
 	answering time.Time // since when it has answered gossip; zero if it does not
 	seenAt    time.Time // the monotonic reading of Seen
-	backAt    time.Time // the monotonic reading of Back
+	doubted   time.Time // since when it has been silent and dead according to gossip; otherwise zero
+
+	instance  [16]byte  // of its daemon
+	startedAt time.Time // when that instance first connected
 }
 
 // Absence returns the time that has elapsed since Seen, whatever the wall clock has done meanwhile.
@@ -112,6 +116,8 @@ type Set struct {
 	targets  targetSet
 	others   atomic.Pointer[sortedMembers]
 
+	punctuality punctuality
+
 	mu     sync.Mutex
 	views  map[certs.ID]View
 	webURL string // of this appliance
@@ -151,138 +157,6 @@ func (s *Set) Forget(id certs.ID) {
 	defer s.mu.Unlock()
 	delete(s.views, id)
 }
-
-// WatchPeers polls the liveness of peers until ctx is done. It does not dial offline peers: gossip
-// finds them, or they reconnect.
-func (s *Set) WatchPeers(ctx context.Context) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	var queries errgroup.Group
-	queries.SetLimit(SurveyWidth)
-	for ctx.Err() == nil {
-		s.pollAll(ctx, &queries)
-		s.Looked()
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		case <-s.poll:
-		}
-	}
-	return queries.Wait()
-}
-
-// pollAll updates all views, pings idle peers and queries peers whose status is missing or stale.
-func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) {
-	s.Members.Watch(s.Net.AllLinks())
-	links := map[certs.ID]stream.Link{}
-	for _, l := range s.Net.Links() {
-		links[l.Peer] = l
-	}
-	members, now := s.Others(), time.Now()
-	answering := s.Gossip.Answering()
-	for _, m := range members {
-		l, linked := links[m.ID]
-		var unanswered time.Time
-		if m.HasDescription { // the addresses of a new member arrive after its admission
-			unanswered = s.Net.UnansweredAt(m.ID)
-		}
-		before, view := s.Change(m.ID, func(v *View) {
-			v.poll(l, linked, answering[m.ID], unanswered, now, wallclock.Read(s.Now))
-		})
-		s.reportPeer(m, before, view)
-		silence := now.Sub(view.Heard)
-		inDoubt := !answering[m.ID] || view.pingFailed
-		isQuiet := silence >= pingAfter(len(members)) || (inDoubt && silence >= quietAfter)
-		switch {
-		case !linked:
-		case view.pingFailed && silence >= abandonAfter:
-			s.Net.Abandon(m.ID)
-		case isQuiet && now.Sub(view.pinged) >= pingTimeout:
-			s.Change(m.ID, func(v *View) { v.pinged = now })
-			queries.TryGo(func() error {
-				s.pingQuiet(ctx, m)
-				return nil
-			})
-		}
-		if view.Online && s.needsInfo(m.ID, view, len(members), now) {
-			started := queries.TryGo(func() error {
-				s.refreshInfo(ctx, m)
-				return nil
-			})
-			if started {
-				s.Change(m.ID, func(v *View) { v.asked = now })
-			}
-		}
-	}
-}
-
-// needsInfo reports whether the status of one of so many peers is stale.
-func (s *Set) needsInfo(id certs.ID, v View, peers int, now time.Time) bool {
-	age := now.Sub(v.asked)
-	if age < infoInterval {
-		return false
-	}
-	isNew := v.Info.Time.IsZero() || v.asked.Before(v.backAt)
-	return isNew || age >= infoAfter(peers) || s.isTarget(id)
-}
-
-// pingQuiet checks whether an idle peer is alive. Gossip would also detect a failure, but it
-// probes peers in random order.
-func (s *Set) pingQuiet(ctx context.Context, m certs.Member) {
-	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
-	defer cancel()
-	if _, err := s.Net.Ping(ctx, m.ID); err != nil {
-		s.Log.Debug("ping of idle peer failed", "peer", m.Name, "err", err)
-		s.Change(m.ID, func(v *View) { v.pingFailed = true })
-		notify(s.poll)
-	}
-}
-
-// poll updates a peer's liveness from the traffic on its connection and from whether it answers gossip.
-// unanswered is the start of the latest dial, if that got no answer. wall is now on the wall clock.
-func (v *View) poll(l stream.Link, linked, answers bool, unanswered, now, wall time.Time) {
-	if !answers {
-		v.answering = time.Time{}
-	} else if v.answering.IsZero() {
-		v.answering = now
-	}
-	if linked && l.Received != v.received {
-		v.received, v.Heard = l.Received, now
-	}
-	if linked {
-		v.linked(l)
-	}
-	fresh := linked && now.Sub(v.Heard) < quietAfter
-	if fresh {
-		v.Rejected, v.Rejection, v.pingFailed = time.Time{}, "", false
-	}
-	// Gossip also counts the answers that other members pass on.
-	v.Unreachable = answers && !linked && !unanswered.Before(v.answering)
-	v.Online = fresh || answers && !v.pingFailed && !v.Unreachable
-	if !v.Online {
-		v.Back = time.Time{}
-		return
-	}
-	v.markOnline(wall)
-	if v.Back.IsZero() {
-		v.Back = wall
-		v.backAt = now
-	}
-}
-
-// linked copies the properties of a connection into v.
-func (v *View) linked(l stream.Link) {
-	v.RTT, v.TCP, v.Linked = l.RTT, l.TCP, l.Since
-	v.Via = l.Via
-	v.Punched = l.Punched
-	if dialable(l) {
-		v.Address = l.Addr
-	}
-}
-
-// dialable reports whether the remote address of l can be dialled. Incoming TCP connections use
-// ephemeral ports, and the address of a connection that needs a gateway does not lead to the peer.
-func dialable(l stream.Link) bool { return (l.Dialled || !l.TCP) && l.Via.IsZero() && !l.Punched }
 
 // Connected reports whether a connection to the peer exists.
 func (s *Set) Connected(id certs.ID) bool { return s.Net.Connected(id) }
@@ -373,7 +247,7 @@ func (s *Set) Connect(net *stream.Endpoint) {
 		Self: s.Me, Mesh: func() certs.MeshID { return s.Members.Snapshot().Mesh }, Members: s.Others,
 		IsMember: s.Members.Has,
 		Network:  net, Records: s.Members, Changed: func(certs.ID, bool) { notify(s.poll) }, Log: s.Log,
-		Random: jitter.New(s.Me).Fraction,
+		Random: jitter.New(s.Me).Fraction, IsStarved: s.IsStarved, IsOnline: func(id certs.ID) bool { return s.Get(id).Online },
 	})
 }
 

@@ -62,10 +62,8 @@ func (s *Set) answered(v *View, info wire.Info, id certs.ID, sent time.Time) {
 	v.RTT = time.Since(sent)
 	v.Unreachable = false
 	v.Offset = info.Time.Sub(now.Add(-v.RTT / 2))
-	for _, l := range s.Net.Links() {
-		if l.Peer == id {
-			v.linked(l)
-		}
+	if l, ok := s.Net.LinkTo(id); ok {
+		v.linked(l)
 	}
 }
 

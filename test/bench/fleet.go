@@ -41,9 +41,6 @@ func (f *fleet) open(ctx context.Context, site *workspace, program, name string,
 		if err != nil {
 			return fmt.Errorf("join %s: %w", a.name, err)
 		}
-		if err := f.awaitCalm(ctx); err != nil {
-			return err
-		}
 	}
 	for _, a := range f.members {
 		if err := a.awaitMembers(ctx, size); err != nil {
@@ -65,21 +62,6 @@ func (f *fleet) add(ctx context.Context, site *workspace, program, name string, 
 	}
 	f.members = append(f.members, a)
 	return a.run(ctx, "pool", "allow", poolName, "--all-members")
-}
-
-// awaitCalm waits until the daemons of a large mesh use less than one core together. Every member reacts to a
-// change, and members that starve take each other for dead, which adds to the load.
-func (f *fleet) awaitCalm(ctx context.Context) error {
-	const small, window = 10, 200 * time.Millisecond
-	if len(f.members) <= small {
-		return nil
-	}
-	var used time.Duration
-	return pollEvery(ctx, window, "the daemons are calm", func() (_ bool, err error) {
-		last := used
-		used, err = f.cpu()
-		return last > 0 && used-last < window, err
-	})
 }
 
 func (a *appliance) awaitMembers(ctx context.Context, size int) error {
@@ -126,13 +108,13 @@ func (f *fleet) addShares(member, count, fileBytes int) error {
 	return nil
 }
 
-// trustAll lets the policies of a choose any other member.
-func (f *fleet) trustAll(ctx context.Context, a *appliance) error {
+// trustNext lets the policies of a member choose among those that follow it in a ring.
+func (f *fleet) trustNext(ctx context.Context, member int) error {
+	const most = 15 // spread over the ring, so that some are left after -dead
+	a, size := f.members[member], len(f.members)
 	var manifest []byte
-	for _, other := range f.members {
-		if other != a {
-			manifest = fmt.Appendf(manifest, "[[appliance]]\nname = %q\ntrusted = true\n", other.name)
-		}
+	for i := 1; i < size; i += (size + most - 1) / most {
+		manifest = fmt.Appendf(manifest, "[[appliance]]\nname = %q\ntrusted = true\n", f.members[(member+i)%size].name)
 	}
 	path := filepath.Join(a.config.Dir, "trust.toml")
 	if err := os.WriteFile(path, manifest, 0o600); err != nil {

@@ -23,6 +23,12 @@ const (
 	idleFileBytes = 256 << 10 // enough to change the free space, by which policies spread the copies
 )
 
+// maxMembers is the number of loopback addresses.
+const maxMembers = 250
+
+// defaultSettle outlasts the reports about first copies.
+const defaultSettle = 3 * time.Minute
+
 // idleOptions are the flags of the idle benchmark.
 type idleOptions struct {
 	members []int
@@ -32,7 +38,6 @@ type idleOptions struct {
 }
 
 func (o *idleOptions) register(f *flag.FlagSet) {
-	const maxMembers = 250 // loopback addresses
 	o.members = []int{3, 30}
 	f.Func("members", "measure meshes of these `SIZES` side by side (default 3,30)", func(list string) error {
 		o.members = nil
@@ -47,7 +52,7 @@ func (o *idleOptions) register(f *flag.FlagSet) {
 	})
 	f.Float64Var(&o.dead, "dead", 1.0/3, "measure again after killing the fraction `F` of the members; 0 omits that")
 	f.DurationVar(&o.window, "window", time.Minute, "length of one measurement; use whole minutes, since shares are checked every minute")
-	f.DurationVar(&o.settle, "settle", 150*time.Second, "pause between the last new copy and the first measurement")
+	f.DurationVar(&o.settle, "settle", defaultSettle, "pause between the last new copy and the first measurement")
 }
 
 // idleCost is the use of resources by one living member.
@@ -119,8 +124,8 @@ func (f *fleet) replicateAll(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, a := range f.members {
-		if err := f.trustAll(ctx, a); err != nil {
+	for i, a := range f.members {
+		if err := f.trustNext(ctx, i); err != nil {
 			return err
 		}
 		err := a.run(ctx, "policy", "add", "all", "--all", "--copies", strconv.Itoa(idleCopies), "--every", "60", "--replace-after", "1m")
@@ -128,9 +133,6 @@ func (f *fleet) replicateAll(ctx context.Context) error {
 			return err
 		}
 		if err := f.awaitCopies(ctx, a, idleShares*idleCopies); err != nil {
-			return err
-		}
-		if err := f.awaitCalm(ctx); err != nil {
 			return err
 		}
 	}
@@ -145,6 +147,17 @@ func (b *idleBench) killSome(ctx context.Context) error {
 			a.kill()
 		}
 		b.note("%d of %d members are killed", len(f.members)-f.alive, len(f.members))
+	}
+	const noticed = 45 * time.Second // and nothing is replaced yet
+	if err := pause(ctx, noticed); err != nil {
+		return err
+	}
+	for _, f := range b.fleets {
+		status, err := control.Call(ctx, f.members[0].client, control.RouteStatus, control.StatusRequest{})
+		if err != nil {
+			return err
+		}
+		b.note("%d lost members give %d warnings", len(f.members)-f.alive, len(status.Value.Warnings))
 	}
 	for _, f := range b.fleets {
 		for _, a := range f.members[:f.alive] {

@@ -11,6 +11,7 @@
 //	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
 //	sudo go run ./test/bench policy      CPU time of a policy over ten times the shares
 //	sudo go run ./test/bench idle        traffic and CPU time of idle meshes of several sizes
+//	sudo go run ./test/bench starve      whether a mesh calms down after five minutes without enough CPU time
 //
 // Measurements are interleaved and last until all data is on disk. The tables show the median,
 // minimum and maximum.
@@ -34,7 +35,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|vault|wan|delta|fanout|growth|policy|idle " +
+		const synopsis = "usage: bench receive|transfer|round|vault|wan|delta|fanout|growth|policy|idle|starve " +
 			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
@@ -83,6 +84,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchPolicy
 	case "idle":
 		return benchIdle
+	case "starve":
+		return benchStarve
 	}
 	return nil
 }
@@ -100,7 +103,8 @@ type options struct {
 
 	release string // commit whose btrmesh is measured too; empty means none
 
-	idle idleOptions
+	idle   idleOptions
+	starve starveOptions
 }
 
 func parseOptions(args []string, stderr io.Writer) (options, error) {
@@ -112,7 +116,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: GOROOT)")
-	if !slices.Contains([]string{"receive", "growth", "delta", "round", "vault", "policy", "idle"}, args[0]) {
+	if !slices.Contains([]string{"receive", "growth", "delta", "round", "vault", "policy", "idle", "starve"}, args[0]) {
 		f.BoolVar(&o.ssh, "ssh", true, "also measure ssh")
 	}
 	if args[0] == "transfer" || args[0] == "round" {
@@ -123,6 +127,9 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	}
 	if args[0] == "idle" {
 		o.idle.register(f)
+	}
+	if args[0] == "starve" {
+		o.starve.register(f)
 	}
 	maximum := 1.0
 	if args[0] == "wan" {

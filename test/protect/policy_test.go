@@ -19,7 +19,10 @@ func TestPolicy_ReplacesOfflineTargetAndReportsSurplus(t *testing.T) {
 		f.Nodes[1].Halt()
 		time.Sleep(time.Minute)
 		meshtest.WantProtection("too_few_copies", a, f.Nodes[2])
-		a.WantMention("photos: 1 of 2 copies; nas-b is offline")
+		a.WantMention("nas-b has been offline")
+		if reason := a.ProtectionOf("photos").Reason; reason != "photos: 1 of 2 copies; nas-b is offline." {
+			f.T.Errorf("the reason is %q", reason)
+		}
 		time.Sleep(2 * time.Minute)
 		f.Nodes[3].WantReplicaOf(a, "photos")
 		meshtest.WantProtection("safe", a)

@@ -23,6 +23,9 @@ import (
 // firstContactTime is how long after pairing or a restart a working member may still be unconnected.
 const firstContactTime = 15 * time.Second
 
+// reconnectTime is how long an appliance that was starved may take to reach all working members again.
+const reconnectTime = 2 * time.Minute
+
 // observation is the input of one reconciliation.
 type observation struct {
 	placement.World
@@ -42,15 +45,17 @@ type localShare struct {
 // observe gathers everything but sizes and free space, which need the disks and the network.
 func (svc *Service) observe(ctx context.Context, r records) *observation {
 	o := svc.observeMembers(r)
-	inv := svc.Inventory.Current()
 	svc.Pools.Each(ctx, func(pool *pools.Pool) error {
 		contents, err := svc.readPool(ctx, pool, r.tasks)
 		if err != nil {
 			return err // a partial list would break up sets
 		}
+		inPool := map[btrfs.UUID]bool{}
 		for _, s := range contents.shares {
 			o.shares[s.UUID] = s
+			inPool[s.UUID] = true
 		}
+		inv := svc.Inventory.WithHolders(inPool)
 		o.Shares = append(o.Shares, contents.describeShares(inv)...)
 		o.ReadOnly = append(o.ReadOnly, contents.describeReadOnly()...)
 		for share, deleted := range contents.deleted {
@@ -94,6 +99,7 @@ func (svc *Service) observeMembers(r records) *observation {
 		o.Holders = append(o.Holders, h)
 	}
 	o.ConnectedFor = svc.noteConnection(2*online >= len(others), time.Now())
+	o.Starved = svc.Peers.WasStarved(reconnectTime)
 	return o
 }
 

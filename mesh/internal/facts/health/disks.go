@@ -50,17 +50,22 @@ func Disks(inv *inventory.Inventory, now time.Time) []Disk {
 		holder certs.ID
 		pool   string
 	}
+	rotates := map[place]bool{}
+	for _, t := range inv.Tasks() {
+		if t.Phase.Runs() && t.Settings.MayBeAway() {
+			rotates[place{t.Target, t.TargetPool}] = true
+		}
+	}
 	writers := map[place][]inventory.Task{}
 	for _, t := range inv.Tasks() {
-		if t.Phase.Runs() {
-			at := place{t.Target, t.TargetPool}
+		if at := (place{t.Target, t.TargetPool}); rotates[at] && t.Phase.Runs() {
 			writers[at] = append(writers[at], t)
 		}
 	}
 	var disks []Disk
 	for at, tasks := range writers {
 		holder, isMember := inv.Member(at.holder)
-		if !isMember || !slices.ContainsFunc(tasks, func(t inventory.Task) bool { return t.Settings.MayBeAway() }) {
+		if !isMember {
 			continue
 		}
 		d := Disk{Holder: at.holder, Pool: at.pool, State: diskState(inv, holder, tasks, now)}

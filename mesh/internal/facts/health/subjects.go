@@ -62,10 +62,13 @@ func subjects(inv *inventory.Inventory) []Protection {
 		set.add(g.Share, g.PoolName, g.Name).Goal = g
 	}
 	for _, c := range inv.Copies() {
+		_, hasWriter := inv.Writer(c.Route())
+		if hasWriter && c.State != inventory.Promoted {
+			continue
+		}
 		promotions := seq.Filter(inv.CopiesOf(c.Share), func(other inventory.Copy) bool {
 			return other.State == inventory.Promoted && other.ID != c.ID
 		})
-		_, hasWriter := inv.Writer(c.Route())
 		switch {
 		case c.State == inventory.Promoted:
 			id, known := promotedShare(tasks, c)
@@ -74,7 +77,7 @@ func subjects(inv *inventory.Inventory) []Protection {
 				p.PromotedFrom, p.Rivals = &c, promotions
 			}
 		case c.Archived: // it was not assessed before its source was replaced either
-		case !hasWriter && !hasTask[c.Share] && len(promotions) == 0 && !c.ID.Source.IsZero():
+		case !hasTask[c.Share] && len(promotions) == 0 && !c.ID.Source.IsZero():
 			set.add(inventory.ShareID{Appliance: c.ID.Source, Subvolume: c.Share}, "", string(c.ID.Key))
 		}
 	}

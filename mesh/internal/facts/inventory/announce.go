@@ -57,11 +57,23 @@ func (ws *watchers) remove(peer certs.ID, w *watcher) {
 func (ws *watchers) announce(version uint64) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	for peer, w := range ws.waiting {
-		if w.version != version {
-			w.result <- wire.WatchResult{Changed: true}
-			delete(ws.waiting, peer)
-		}
+	for peer := range ws.waiting {
+		ws.endIfOutdated(peer, version)
+	}
+}
+
+// announceTo is like announce for one member.
+func (ws *watchers) announceTo(peer certs.ID, version uint64) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	ws.endIfOutdated(peer, version)
+}
+
+// endIfOutdated answers a member that waits with another version. The caller holds mu.
+func (ws *watchers) endIfOutdated(peer certs.ID, version uint64) {
+	if w := ws.waiting[peer]; w != nil && w.version != version {
+		w.result <- wire.WatchResult{Changed: true}
+		delete(ws.waiting, peer)
 	}
 }
 
@@ -99,6 +111,13 @@ func (svc *Service) AnswerWatch(ctx context.Context, peer certs.ID, body []byte)
 	}
 	w := svc.watchers.add(peer, req.Version)
 	defer svc.watchers.remove(peer, w)
+	if last := svc.lastScan(); last != nil { // it may have been announced since the member fetched its report
+		version, err := last.version()
+		if err != nil {
+			return wire.Answer{}, err
+		}
+		svc.watchers.announceTo(peer, version)
+	}
 	select {
 	case result := <-w.result:
 		answer, err := wire.BodyOf(result)
@@ -111,17 +130,16 @@ func (svc *Service) AnswerWatch(ctx context.Context, peer certs.ID, body []byte)
 // Announce reads the local pools and tells the members whose report of this appliance is outdated.
 // Call it every 30 seconds, and not in reaction to Changed, which could make two members wake each other forever.
 func (svc *Service) Announce(ctx context.Context) error {
-	began := time.Now()
-	report, err := svc.Ask(ctx, svc.Me)
+	scan, err := svc.newScan(ctx)
 	if err != nil {
 		return err
 	}
-	version, err := versionOf(report)
+	version, err := scan.version()
 	if err != nil {
 		return err
 	}
 	svc.watchers.announce(version)
-	svc.watchers.expectScan(maxScanAge - time.Since(began))
+	svc.watchers.expectScan(maxScanAge - scan.began.age())
 	svc.saveCommits()
 	return nil
 }

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 
@@ -86,11 +88,17 @@ func (svc *Service) Answer(ctx context.Context, peer certs.ID, body []byte) (wir
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	report, err := svc.reportFor(ctx, peer, req.Token)
+	var page wire.InventoryPage
+	var report encodedReport
+	if req.Token == 0 {
+		page, report, err = svc.beginAnswer(ctx, req)
+	} else {
+		report, err = svc.takeOutgoing(peer, req.Token)
+	}
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	page := wire.InventoryPage{Data: report.data[min(req.Offset, uint64(len(report.data))):]}
+	page.Data = report.data[min(req.Offset, uint64(len(report.data))):]
 	if len(page.Data) > pageBytes {
 		page.Data, page.Token = page.Data[:pageBytes], report.token
 		svc.mu.Lock()
@@ -104,19 +112,33 @@ func (svc *Service) Answer(ctx context.Context, peer certs.ID, body []byte) (wir
 	return wire.Answer{Body: answer}, err
 }
 
-// reportFor takes the report with the given token, or makes a new one for token 0.
-func (svc *Service) reportFor(ctx context.Context, peer certs.ID, token uint64) (encodedReport, error) {
-	if token == 0 {
-		report, err := svc.Ask(ctx, svc.Me)
-		if err != nil {
-			return encodedReport{}, err
-		}
-		if report.Version, err = versionOf(report); err != nil {
-			return encodedReport{}, err
-		}
-		data, err := encode(report)
-		return encodedReport{token: rand.Uint64() | 1, data: data}, err
+// beginAnswer returns the first page without its data, and the report to send.
+func (svc *Service) beginAnswer(ctx context.Context, req wire.InventoryRequest) (page wire.InventoryPage, _ encodedReport, _ error) {
+	obtain := svc.newScan
+	if req.Recent {
+		obtain = svc.recentScan
 	}
+	asked := svc.stamp()
+	scan, err := obtain(ctx)
+	if err != nil {
+		return page, encodedReport{}, err
+	}
+	version, err := scan.version()
+	if err != nil {
+		return page, encodedReport{}, err
+	}
+	age := max(asked.monotonic.Sub(scan.began.monotonic), 0)
+	page.AgeMillis = uint32(min((age + time.Millisecond - 1).Milliseconds(), math.MaxUint32))
+	page.Unchanged = req.Recent && req.Have == version
+	if page.Unchanged {
+		return page, encodedReport{}, nil
+	}
+	data, err := scan.encoded()
+	return page, encodedReport{token: rand.Uint64() | 1, data: data}, err
+}
+
+// takeOutgoing removes and returns the report that a member is reading.
+func (svc *Service) takeOutgoing(peer certs.ID, token uint64) (encodedReport, error) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for i, report := range svc.outgoing[peer] {
@@ -128,40 +150,57 @@ func (svc *Service) reportFor(ctx context.Context, peer certs.ID, token uint64) 
 	return encodedReport{}, &wire.Refusal{Code: wire.Busy, Text: "the report has expired"}
 }
 
-// fetch asks a member for its report.
-func (svc *Service) fetch(ctx context.Context, peer certs.ID) (Report, error) {
-	asked := svc.Now()
-	report, err := readPages(func(q wire.Query) (wire.Answer, error) { return svc.Net.Query(ctx, peer, q) })
-	if runs.Refused(err, wire.UnknownQuery) {
-		report, err = svc.fetchLegacy(ctx, peer)
-	}
-	if err == nil {
-		svc.Clock.Hear(report.At)
-	}
-	report.attribute(peer, asked)
-	return report, err
+// reply is the answer of a member to a request for its report.
+type reply struct {
+	report    Report        // zero if unchanged
+	age       time.Duration // of the scan, when the request arrived
+	unchanged bool
 }
 
-func readPages(query func(wire.Query) (wire.Answer, error)) (Report, error) {
+// fetch asks a member for its report.
+func (svc *Service) fetch(ctx context.Context, peer certs.ID, req wire.InventoryRequest) (reply, error) {
+	asked := svc.Now()
+	got, err := readPages(req, func(q wire.Query) (wire.Answer, error) { return svc.Net.Query(ctx, peer, q) })
+	if runs.Refused(err, wire.UnknownQuery) {
+		got.report, err = svc.fetchLegacy(ctx, peer)
+	}
+	if err != nil || got.unchanged {
+		return got, err
+	}
+	svc.Clock.Hear(got.report.At)
+	got.report.attribute(peer, asked.Add(-got.age))
+	return got, nil
+}
+
+func readPages(req wire.InventoryRequest, query func(wire.Query) (wire.Answer, error)) (reply, error) {
+	var got reply
 	var data []byte
-	var token uint64
 	for range maxReportBytes / pageBytes {
-		body, err := wire.BodyOf(wire.InventoryRequest{Token: token, Offset: uint64(len(data))})
+		body, err := wire.BodyOf(req)
 		if err != nil {
-			return Report{}, err
+			return reply{}, err
 		}
 		answer, err := query(wire.Query{Kind: wire.QueryInventory, Body: body})
 		if err != nil {
-			return Report{}, err
+			return reply{}, err
 		}
 		page, err := wire.ParseBody[wire.InventoryPage](answer.Body)
 		if err != nil {
-			return Report{}, err
+			return reply{}, err
 		}
-		data, token = append(data, page.Data...), page.Token
-		if token == 0 {
-			return decode(data)
+		if req.Recent {
+			got.age = time.Duration(page.AgeMillis) * time.Millisecond
+			got.unchanged = page.Unchanged && req.Have != 0
 		}
+		if got.unchanged {
+			return got, nil
+		}
+		data = append(data, page.Data...)
+		if page.Token == 0 {
+			got.report, err = decode(data)
+			return got, err
+		}
+		req = wire.InventoryRequest{Token: page.Token, Offset: uint64(len(data))}
 	}
-	return Report{}, errTooLarge
+	return reply{}, errTooLarge
 }

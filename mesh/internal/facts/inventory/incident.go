@@ -23,7 +23,7 @@ func (inv *Inventory) withSettled(t Task, all []Task) Task {
 	t.Alarms = nil
 	for _, a := range alarms {
 		settles := func(writer Task) bool {
-			return writer.Share == t.Share && inv.routed[writer.Route()].settles(a, writer)
+			return writer.Share == t.Share && valueOf(inv.routed[writer.Route()]).settles(a, writer)
 		}
 		if slices.ContainsFunc(all, settles) {
 			t.Settled = append(t.Settled, a)

@@ -24,10 +24,12 @@ type Inventory struct {
 	tasks   []Task
 	copies  []Copy
 	goals   []Goal
-	writers map[Route]Task
-	routed  map[Route]Copy
-	byShare map[btrfs.UUID][]Copy
-	intact  map[placedShare]Copy
+
+	// These point into tasks and copies.
+	writers map[Route]*Task
+	routed  map[Route]*Copy
+	byShare map[btrfs.UUID][]*Copy
+	intact  map[placedShare]*Copy
 }
 
 // placedShare is a subvolume together with a pool that may have a snapshot of it.
@@ -38,15 +40,24 @@ type placedShare struct {
 
 // Of indexes the reports of members. Lists keep the order of members.
 func Of(members ...Member) *Inventory {
+	var tasks, copies, goals int
+	for _, m := range members {
+		tasks += len(m.Tasks)
+		copies += len(m.Copies)
+		goals += len(m.Goals)
+	}
 	inv := &Inventory{
-		members: map[certs.ID]Member{}, writers: map[Route]Task{}, routed: map[Route]Copy{}, byShare: map[btrfs.UUID][]Copy{},
-		intact: map[placedShare]Copy{},
+		members: make(map[certs.ID]Member, len(members)),
+		tasks:   make([]Task, 0, tasks), copies: make([]Copy, 0, copies), goals: make([]Goal, 0, goals),
+		writers: make(map[Route]*Task, tasks), routed: make(map[Route]*Copy, copies),
+		byShare: make(map[btrfs.UUID][]*Copy, copies), intact: make(map[placedShare]*Copy, copies),
 	}
 	for _, m := range members {
 		inv.members[m.ID] = m
 		inv.goals = append(inv.goals, m.Goals...)
-		for _, c := range m.Copies {
-			inv.copies = append(inv.copies, c)
+		for i := range m.Copies {
+			inv.copies = append(inv.copies, m.Copies[i])
+			c := &inv.copies[len(inv.copies)-1]
 			inv.routed[c.Route()] = c
 			if !c.Share.IsZero() {
 				inv.byShare[c.Share] = append(inv.byShare[c.Share], c)
@@ -59,16 +70,24 @@ func Of(members ...Member) *Inventory {
 	for _, m := range members {
 		for _, t := range m.Tasks {
 			if t.Share.Subvolume.IsZero() { // a legacy source does not report it, but its target does
-				t.Share.Subvolume = inv.routed[t.Route()].Share
+				t.Share.Subvolume = valueOf(inv.routed[t.Route()]).Share
 			}
 			t = inv.withSettled(t, m.Tasks)
 			inv.tasks = append(inv.tasks, t)
 			if _, replaced := inv.writers[t.Route()]; !replaced || t.Phase != task.Archived {
-				inv.writers[t.Route()] = t
+				inv.writers[t.Route()] = &inv.tasks[len(inv.tasks)-1]
 			}
 		}
 	}
 	return inv
+}
+
+// valueOf returns the entry that an index points to, or the zero value for nil.
+func valueOf[T any](entry *T) (value T) {
+	if entry != nil {
+		value = *entry
+	}
+	return value
 }
 
 // Member returns a member, or false if the appliance is not in the mesh.
@@ -87,12 +106,18 @@ func (inv *Inventory) Goals() []Goal { return inv.goals }
 func (inv *Inventory) Copies() []Copy { return inv.copies }
 
 // CopiesOf returns the copies whose newest snapshot was taken of a subvolume.
-func (inv *Inventory) CopiesOf(share btrfs.UUID) []Copy { return inv.byShare[share] }
+func (inv *Inventory) CopiesOf(share btrfs.UUID) []Copy {
+	copies := slices.Grow([]Copy(nil), len(inv.byShare[share]))
+	for _, c := range inv.byShare[share] {
+		copies = append(copies, *c)
+	}
+	return copies
+}
 
 // IntactCopyIn returns a copy in one pool that has the newest state of a subvolume intact.
 func (inv *Inventory) IntactCopyIn(holder certs.ID, pool, share btrfs.UUID) (Copy, bool) {
 	c, ok := inv.intact[placedShare{holder, pool, share}]
-	return c, ok
+	return valueOf(c), ok
 }
 
 // intactShares returns the subvolumes of which c is an intact copy: the present one and those that it replaced.
@@ -112,13 +137,13 @@ func (inv *Inventory) Excludes(source certs.ID, share btrfs.UUID) bool {
 // Copy returns the copy at the end of a route.
 func (inv *Inventory) Copy(r Route) (Copy, bool) {
 	c, ok := inv.routed[r]
-	return c, ok
+	return valueOf(c), ok
 }
 
 // Writer returns the task at the start of a route.
 func (inv *Inventory) Writer(r Route) (Task, bool) {
 	t, ok := inv.writers[r]
-	return t, ok
+	return valueOf(t), ok
 }
 
 // Checked reports whether the target of t has read its pool since the last
@@ -137,7 +162,7 @@ func (inv *Inventory) Missing(t Task) bool {
 // AsOf returns the last time at which c is known to have matched its sender. The
 // sender may know a later time than the holder, which forgets checks in a crash.
 func (inv *Inventory) AsOf(c Copy) time.Time {
-	t := inv.writers[c.Route()]
+	t, _ := inv.Writer(c.Route())
 	if !t.Base.IsZero() && t.Base == c.Snapshot && t.AsOf.After(c.AsOf) {
 		return t.AsOf
 	}
@@ -147,7 +172,7 @@ func (inv *Inventory) AsOf(c Copy) time.Time {
 // Position returns the position of the newest snapshot of c. The records of its sender complete the report of a holder
 // on an earlier release. A holder that names no snapshot has the last one that it acknowledged.
 func (inv *Inventory) Position(c Copy) model.Position {
-	t := inv.writers[c.Route()]
+	t, _ := inv.Writer(c.Route())
 	origin := cmp.Or(c.Snapshot, t.Base)
 	if base := t.BasePosition; base.Origin == origin && base.Subvolume == c.Share {
 		return base

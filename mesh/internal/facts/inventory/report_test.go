@@ -80,14 +80,14 @@ func TestLongReport_SurvivesPagingAndStorage(t *testing.T) {
 
 	svc.outgoing[peer] = []encodedReport{{token: 1, data: data}}
 	pages := 0
-	got, err := readPages(func(q wire.Query) (wire.Answer, error) {
+	got, err := readPages(wire.InventoryRequest{}, func(q wire.Query) (wire.Answer, error) {
 		if pages++; pages == 1 { // select the prepared report instead of a scan
 			q.Body, _ = wire.BodyOf(wire.InventoryRequest{Token: 1})
 		}
 		return svc.Answer(t.Context(), peer, q.Body)
 	})
-	if err != nil || pages < 3 || !reflect.DeepEqual(got, want) || len(svc.outgoing[peer]) != 0 {
-		t.Errorf("got %d tasks in %d pages, %v", len(got.Tasks), pages, err)
+	if err != nil || pages < 3 || !reflect.DeepEqual(got.report, want) || len(svc.outgoing[peer]) != 0 {
+		t.Errorf("got %d tasks in %d pages, %v", len(got.report.Tasks), pages, err)
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
+	"btrmesh/stream/wire"
 )
 
 // reuseFor is how long a member's report answers further refreshes, so that many
@@ -75,7 +76,10 @@ type Service struct {
 	outgoing map[certs.ID][]encodedReport // long reports that members are reading page by page
 	changes  map[string]changeCheck       // by task
 	intent   Intent
+	scanned  *scanned // see lastScan
+	work     Work
 
+	fetchedAt map[certs.ID]stamp // when each report was requested; stored reports have none
 	watches   map[certs.ID]*watch
 	unwatched map[certs.ID]bool // members whose report has just been fetched
 	unsaved   map[certs.ID]bool // see saveCommits
@@ -110,18 +114,29 @@ func New(d Deps) *Service {
 	return &Service{
 		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
 		saving: make(chan struct{}, 1), changed: make(chan struct{}, 1), fetched: make(chan struct{}, 1),
-		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{}, unsaved: map[certs.ID]bool{},
+		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{}, unsaved: map[certs.ID]bool{}, fetchedAt: map[certs.ID]stamp{},
 	}
 }
 
 // Current returns the last report of every member without any I/O on pools or
 // the network.
-func (svc *Service) Current() *Inventory {
+func (svc *Service) Current() *Inventory { return svc.Among(func(certs.ID) bool { return true }) }
+
+// Among is like Current, as if the mesh had only this appliance and the selected members.
+func (svc *Service) Among(selects func(certs.ID) bool) *Inventory {
 	members := []Member{{ID: svc.Me, Online: true, Report: svc.ReportOf(svc.Me)}}
 	for _, m := range svc.Peers.Others() {
-		members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: svc.withAccepted(svc.latest(m.ID))})
+		if selects(m.ID) {
+			members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: svc.withAccepted(svc.latest(m.ID))})
+		}
 	}
 	return Of(members...)
+}
+
+// WithHolders is like Among for the members that have a copy from this appliance, or a copy of one of the subvolumes.
+func (svc *Service) WithHolders(subvolumes map[btrfs.UUID]bool) *Inventory {
+	isWanted := func(c Copy) bool { return c.ID.Source == svc.Me || subvolumes[c.Share] }
+	return svc.Among(func(id certs.ID) bool { return slices.ContainsFunc(svc.ReportOf(id).Copies, isWanted) })
 }
 
 // ReportOf returns the last report of an appliance, or the zero Report.
@@ -161,12 +176,21 @@ func (svc *Service) Refresh(ctx context.Context, timeout time.Duration) (*Invent
 	if _, err := svc.Ask(ctx, svc.Me); err != nil {
 		return nil, err
 	}
-	svc.askMembers(asking, timeout, svc.Peers.Others())
+	svc.mu.Lock()
+	expired := svc.expired
+	svc.mu.Unlock()
+	svc.askMembers(svc.Peers.Others(), func(id certs.ID) error {
+		if at := svc.ReportOf(id).At; at.After(expired) && svc.Now().Sub(at).Abs() < reuseFor {
+			return nil
+		}
+		// Callers with different timeouts do not share a request: a page must not wait for a command.
+		_, err, _ := svc.requests.Do(fmt.Sprint(id, timeout, expired), func() (any, error) { return svc.Ask(asking, id) })
+		return err
+	})
 	return svc.Current(), nil
 }
 
-// Update is like Refresh, but does not read the local pools, and asks only the members whose reports no
-// watch confirms.
+// Update renews the reports that no watch confirms. Unlike Refresh, it accepts the last scan of each appliance.
 func (svc *Service) Update(ctx context.Context, timeout time.Duration) *Inventory {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -176,31 +200,22 @@ func (svc *Service) Update(ctx context.Context, timeout time.Duration) *Inventor
 	})
 	if len(unconfirmed) > 0 {
 		svc.Expire()
-		svc.askMembers(ctx, timeout, unconfirmed)
 	}
+	svc.askMembers(unconfirmed, func(id certs.ID) error {
+		_, err, _ := svc.requests.Do(id.String(), func() (any, error) { return svc.renew(ctx, id) })
+		return err
+	})
 	return svc.Current()
 }
 
-// askMembers asks the reachable members that have not just reported. ctx ends after timeout.
-func (svc *Service) askMembers(ctx context.Context, timeout time.Duration, members []certs.Member) {
-	svc.mu.Lock()
-	expired := svc.expired
-	svc.mu.Unlock()
-
+// askMembers calls ask concurrently for the members that are reachable.
+func (svc *Service) askMembers(members []certs.Member, ask func(certs.ID) error) {
 	var g errgroup.Group
 	g.SetLimit(peers.SurveyWidth)
 	for _, m := range members {
-		at := svc.ReportOf(m.ID).At
-		recent := at.After(expired) && svc.Now().Sub(at).Abs() < reuseFor
-		reachable := svc.Peers.Get(m.ID).Online || svc.Peers.Connected(m.ID)
-		if recent || !reachable {
-			continue
+		if svc.Peers.Get(m.ID).Online || svc.Peers.Connected(m.ID) {
+			g.Go(func() error { return ask(m.ID) })
 		}
-		g.Go(func() error {
-			// Callers with different timeouts do not share a request: a page must not wait for the monitor.
-			_, err, _ := svc.requests.Do(fmt.Sprint(m.ID, timeout, expired), func() (any, error) { return svc.Ask(ctx, m.ID) })
-			return err
-		})
 	}
 	if err := g.Wait(); err != nil {
 		svc.Log.Debug("a member did not report", "err", err)
@@ -209,21 +224,37 @@ func (svc *Service) askMembers(ctx context.Context, timeout time.Duration, membe
 
 // Ask has an appliance, which may be this one, read its pools now. It records and
 // returns the report.
-func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err error) {
-	if id == svc.Me {
-		report, err = svc.scan(ctx)
-	} else {
-		report, err = svc.fetch(ctx, id)
+func (svc *Service) Ask(ctx context.Context, id certs.ID) (Report, error) {
+	asked := svc.stamp()
+	if id != svc.Me {
+		got, err := svc.fetch(ctx, id, wire.InventoryRequest{})
+		if err != nil {
+			return Report{}, err
+		}
+		return svc.record(id, got.report, asked), nil
 	}
+	report, err := svc.scan(ctx)
 	if err != nil {
 		return Report{}, err
 	}
+	report = svc.record(id, report, asked)
+	svc.noteScan(newScanned(report, asked))
+	return report, nil
+}
 
+// record completes and returns a report. It keeps it unless a later one has arrived meanwhile.
+func (svc *Service) record(id certs.ID, report Report, asked stamp) Report {
 	svc.mu.Lock()
+	if id == svc.Me {
+		svc.work.Scans++
+	} else {
+		svc.work.Fetches++
+	}
 	previous := svc.reports[id]
 	report.carryOver(previous, func(r Route) bool { return svc.reports[r.Source].writes(r) })
 	overtaken := previous.At.After(report.At) && !previous.At.After(svc.Now())
 	if !overtaken {
+		svc.fetchedAt[id] = asked
 		svc.reports[id] = report
 	}
 	if report.Version != 0 {
@@ -235,7 +266,7 @@ func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err er
 	if !overtaken {
 		svc.saveIfChanged(id, previous, report)
 	}
-	return report, nil
+	return report
 }
 
 // LearnTask asks a source for its report unless the last one has the task. A recovery needs the task's

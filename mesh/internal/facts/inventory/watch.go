@@ -10,14 +10,13 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// maxWatch is how long a report is used before it is fetched again even if its version is unchanged.
+// maxWatch is the longest life of a watch. An older report is then fetched again even if its version is unchanged.
 const maxWatch = time.Hour
 
 // watch is a request to a member that stays unanswered while its report keeps a version.
 type watch struct {
 	version uint64
-	started time.Time // with a monotonic reading
-	date    time.Time // started on the wall clock
+	started stamp
 	cancel  context.CancelFunc
 }
 
@@ -46,7 +45,7 @@ func (svc *Service) Watch(ctx context.Context) error {
 				continue
 			}
 			watching, cancel := context.WithTimeout(ctx, maxWatch)
-			w := &watch{version: svc.ReportOf(id).Version, started: time.Now(), date: svc.Now(), cancel: cancel}
+			w := &watch{version: svc.ReportOf(id).Version, started: svc.stamp(), cancel: cancel}
 			if w.version == 0 {
 				cancel()
 				continue
@@ -103,8 +102,7 @@ func (svc *Service) askWatch(ctx context.Context, id certs.ID, version uint64) (
 // confirms reports whether the silence of w says anything about r. linked is when the present connection to
 // the member began: an answer could be lost with an earlier one. A jump of the clock spoils the times of r.
 func (w *watch) confirms(r Report, linked, now time.Time) bool {
-	jump := now.Sub(w.date) - time.Since(w.started)
-	return w.version == r.Version && !linked.After(w.started) && jump.Abs() < maxAhead
+	return w.version == r.Version && !linked.After(w.started.monotonic) && w.started.isWithin(maxWatch+maxAhead, now)
 }
 
 // watchedReport returns the last report of a member and whether a watch confirms it.

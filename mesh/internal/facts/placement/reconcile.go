@@ -165,7 +165,7 @@ func (r *reconciler) count(p state.Policy, g *Goal) {
 
 // isGivenUp reports whether the target of t has been offline or refusing for too long.
 func (r *reconciler) isGivenUp(t Task, after time.Duration) bool {
-	if after == 0 || r.ConnectedFor < min(after, settleTime) {
+	if after == 0 || r.Starved || r.ConnectedFor < min(after, settleTime) {
 		return false
 	}
 	holder := r.holders[t.Target]

@@ -24,6 +24,8 @@ type World struct {
 
 	// ConnectedFor is how long at least half of the other members have been online.
 	ConnectedFor time.Duration
+	// Starved means that the source has lacked CPU time so recently that others may only seem to be offline.
+	Starved bool
 }
 
 // Share is a writable subvolume of the source.

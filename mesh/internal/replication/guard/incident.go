@@ -93,7 +93,7 @@ func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) 
 // endSettled ends the alarms of source snapshots that the owner has acknowledged in another place. The inventory
 // already omits them, but their pins could not expire.
 func (svc *Service) endSettled(ctx context.Context) error {
-	for _, t := range svc.Inventory.Current().TasksOf(svc.Inventory.Me) {
+	for _, t := range svc.Inventory.WithHolders(nil).TasksOf(svc.Inventory.Me) {
 		if len(t.Settled) == 0 {
 			continue
 		}

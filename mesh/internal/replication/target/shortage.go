@@ -3,6 +3,7 @@ package target
 import (
 	"context"
 	"maps"
+	"sync"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -28,11 +29,11 @@ const shortageLifetime = 24 * time.Hour
 // Awaited returns the size of the largest run that a pool has refused for lack of space, and that its source
 // still wants to send. It does no I/O.
 func (svc *Service) Awaited(pool string) (bytes uint64) {
-	inv := svc.Inventory.Current()
+	inv := sync.OnceValue(svc.Inventory.Current)
 	svc.shortages.Range(func(key, value any) bool {
 		route, _ := key.(inventory.Route)
 		refused, _ := value.(shortage)
-		writer, _ := inv.Writer(route)
+		writer, _ := inv().Writer(route)
 		if route.Pool == pool && writer.Phase.Runs() && time.Since(refused.at) < shortageLifetime {
 			bytes = max(bytes, refused.bytes)
 		}

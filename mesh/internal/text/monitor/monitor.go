@@ -125,6 +125,9 @@ func (svc *Service) FollowChanges(ctx context.Context) error {
 			return nil
 		case <-svc.View.Inventory.Changed():
 		}
+		if svc.Peers.IsStarved() { // the next Poll fetches the change
+			continue
+		}
 		_, err := svc.View.Inventory.Ask(ctx, svc.Me)
 		if err == nil {
 			_, err = svc.judge(ctx, svc.View.Inventory.Update(ctx, backgroundTimeout))

@@ -116,7 +116,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 		list[i].Scope.Shares = append(list[i].Scope.Shares, p.Name)
 		if p.Severity == health.Critical {
 			list[i].Level, list[i].CanWait = control.Critical, false
-		} else if p.Status == health.TooFewCopies { // shown, but only the cause raises an alert
+		} else if p.Status == health.TooFewCopies && !isOnlyAbsence(list[i], p) { // shown, but only the cause raises an alert
 			c := svc.View.ShareCondition(p)
 			c.Level = control.Note
 			c.Scope = effectOf(list[i], control.Scope{})
@@ -125,6 +125,12 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 	}
 	svc.scopeConsequences(list, unsafe)
 	return list
+}
+
+// isOnlyAbsence reports whether an absent member is all that p suffers from. A note would then only repeat the warning.
+func isOnlyAbsence(cause control.Condition, p health.Protection) bool {
+	isAbsence := cause.Code == codeOffline || cause.Code == view.CodeUnreachable
+	return isAbsence && !p.Goal.IsShort()
 }
 
 // explains reports whether c is a reason for the status of p.

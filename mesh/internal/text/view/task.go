@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -28,7 +29,7 @@ func (svc *Service) ArchivedTasks() ([]control.Task, error) { return svc.tasks(t
 func (svc *Service) tasks(archived bool) ([]control.Task, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	all = slices.DeleteFunc(all, func(t state.Task) bool { return (t.Phase == task.Archived) != archived })
-	inv := svc.Inventory.Current()
+	inv := svc.inventoryFor(all...)
 	list := make([]control.Task, len(all))
 	for i, t := range all {
 		list[i] = svc.task(t, inv)
@@ -37,7 +38,16 @@ func (svc *Service) tasks(archived bool) ([]control.Task, error) {
 }
 
 // Task renders one task.
-func (svc *Service) Task(t state.Task) control.Task { return svc.task(t, svc.Inventory.Current()) }
+func (svc *Service) Task(t state.Task) control.Task { return svc.task(t, svc.inventoryFor(t)) }
+
+// inventoryFor indexes only the reports of both ends of the tasks.
+func (svc *Service) inventoryFor(tasks ...state.Task) *inventory.Inventory {
+	isTarget := map[certs.ID]bool{}
+	for _, t := range tasks {
+		isTarget[t.Target] = true
+	}
+	return svc.Inventory.Among(func(id certs.ID) bool { return isTarget[id] })
+}
 
 // Lateness judges the lag of a task. One without a lag is not late, and one to a rotating disk only if that is overdue.
 func Lateness(t control.Task) health.Severity {
