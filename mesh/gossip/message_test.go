@@ -95,3 +95,19 @@ func FuzzPacketAndStreamHead(f *testing.F) {
 		}
 	})
 }
+
+func TestIsProbe(t *testing.T) {
+	ping, ack, compound := byte(msgPing), byte(msgAck), byte(msgCompound)
+	for packet, want := range map[string]bool{
+		"":                                     false,
+		string([]byte{ping, 1}):                true,
+		string([]byte{ack, 1}):                 false,
+		string([]byte{compound, 9, 0}):         false,
+		string([]byte{compound, 1, 0, 1, ack}): false,
+		string([]byte{byte(msgCRC), 1, 2, 3, 4, compound, 2, 0, 1, 0, 1, ping, byte(msgAlive)}): true,
+	} {
+		if got := isProbe([]byte(packet)); got != want {
+			t.Errorf("isProbe(%x) = %v", packet, got)
+		}
+	}
+}

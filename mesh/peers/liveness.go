@@ -32,7 +32,9 @@ func (s *Set) WatchPeers(ctx context.Context) error {
 		case <-s.poll:
 			select {
 			case <-ctx.Done():
-			case <-time.After(pollPause):
+			case <-tick.C:
+				s.punctuality.note(time.Now())
+			case <-time.After(pollPause * time.Duration(len(s.Members.Snapshot().Members))):
 			}
 		}
 	}
@@ -58,11 +60,11 @@ func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) (awaitsVerdi
 		awaitsVerdict = awaitsVerdict || view.Online && now.Sub(view.doubted) < doubtTime
 		s.reportPeer(m, before, view)
 		silence := now.Sub(view.Heard)
-		inDoubt := !answering[m.ID] || view.pingFailed
+		inDoubt := !isStarved && (!found.answers || view.pingFailed)
 		isQuiet := silence >= pingAfter(len(members)) || (inDoubt && silence >= quietAfter)
 		switch {
-		case found.link == nil, isStarved: // the idle timeout still ends the connection to a dead peer
-		case view.pingFailed && silence >= abandonAfter:
+		case found.link == nil:
+		case view.pingFailed && silence >= abandonAfter && !isStarved: // otherwise the idle timeout ends it
 			s.Net.Abandon(m.ID)
 		case isQuiet && now.Sub(view.pinged) >= pingTimeout, view.Online && view.pinged.Before(view.doubted):
 			s.Change(m.ID, func(v *View) { v.pinged = now })
@@ -71,7 +73,7 @@ func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) (awaitsVerdi
 				return nil
 			})
 		}
-		if view.Online && s.needsInfo(m.ID, view, len(members), now) {
+		if view.Online && s.needsInfo(m.ID, view, len(members), now) && s.MayContact(m.ID) {
 			started := queries.TryGo(func() error {
 				s.refreshInfo(ctx, m)
 				return nil

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"btrmesh/certs"
 	"btrmesh/internal/jitter"
 	"btrmesh/internal/wallclock"
@@ -34,8 +36,8 @@ const (
 	pingTimeout = 4 * time.Second
 	// doubtTime is how long a connected peer has to disprove that it is dead, as gossip says.
 	doubtTime = time.Second
-	// pollPause delays a requested poll, so that one serves many peers that come and go.
-	pollPause = 100 * time.Millisecond
+	// pollPause, for each member, delays a requested poll, so that one serves many peers that come and go.
+	pollPause = 4 * time.Millisecond
 	// infoInterval is the time between status queries to an online peer.
 	infoInterval = time.Minute
 	// AskTimeout is the timeout of a query to one peer.
@@ -116,7 +118,8 @@ type Set struct {
 	targets  targetSet
 	others   atomic.Pointer[sortedMembers]
 
-	punctuality punctuality
+	punctuality  punctuality
+	starvedDials *rate.Limiter
 
 	mu     sync.Mutex
 	views  map[certs.ID]View
@@ -125,7 +128,10 @@ type Set struct {
 
 // New returns an empty Set. Set Members and call Connect before using it.
 func New(c Config) *Set {
-	return &Set{Config: c, poll: make(chan struct{}, 1), webMoved: make(chan struct{}, 1), views: map[certs.ID]View{}}
+	return &Set{
+		Config: c, poll: make(chan struct{}, 1), webMoved: make(chan struct{}, 1), views: map[certs.ID]View{},
+		starvedDials: rate.NewLimiter(rate.Every(starvedDialInterval), starvedDialBurst),
+	}
 }
 
 // Get returns the view of a peer, or the zero View if the peer is unknown.
@@ -246,7 +252,7 @@ func (s *Set) Connect(net *stream.Endpoint) {
 	s.Gossip = gossip.New(gossip.Config{
 		Self: s.Me, Mesh: func() certs.MeshID { return s.Members.Snapshot().Mesh }, Members: s.Others,
 		IsMember: s.Members.Has,
-		Network:  net, Records: s.Members, Changed: func(certs.ID, bool) { notify(s.poll) }, Log: s.Log,
+		Network:  rationedNetwork{net, s}, Records: s.Members, Changed: func(certs.ID, bool) { notify(s.poll) }, Log: s.Log,
 		Random: jitter.New(s.Me).Fraction, IsStarved: s.IsStarved, IsOnline: func(id certs.ID) bool { return s.Get(id).Online },
 	})
 }

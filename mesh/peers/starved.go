@@ -1,9 +1,13 @@
 package peers
 
 import (
+	"context"
+	"errors"
+	"net"
 	"sync"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/mesh/gossip"
 )
 
@@ -14,6 +18,10 @@ const (
 	maxLateness = gossip.ProbeTimeout
 	// starvedFor is how long a late poll counts. It outlasts the timeouts that were running.
 	starvedFor = 10 * time.Second
+
+	// A starved appliance starts a few background dials, and then one per interval.
+	starvedDialBurst    = 2
+	starvedDialInterval = 5 * time.Second
 )
 
 // punctuality records when the polls of WatchPeers were late. It is safe for concurrent use.
@@ -48,3 +56,30 @@ func (s *Set) WasStarved(within time.Duration) bool {
 
 // IsStarved reports whether this appliance is too slow at present to conclude anything from a short silence.
 func (s *Set) IsStarved() bool { return s.WasStarved(starvedFor) }
+
+// MayContact reports whether background work may send to a peer now. A starved appliance rations new connections,
+// because many handshakes at once would all time out and start again. Runs and commands need not ask.
+func (s *Set) MayContact(id certs.ID) bool {
+	return !s.IsStarved() || s.Connected(id) || s.starvedDials.Allow()
+}
+
+var errRationed = errors.New("this appliance is too slow for another connection")
+
+// rationedNetwork applies MayContact to gossip.
+type rationedNetwork struct {
+	gossip.Network
+	set *Set
+}
+
+func (n rationedNetwork) SendPacket(to certs.ID, b []byte) {
+	if n.set.MayContact(to) {
+		n.Network.SendPacket(to, b)
+	}
+}
+
+func (n rationedNetwork) OpenGossip(ctx context.Context, to certs.ID) (net.Conn, error) {
+	if !n.set.MayContact(to) {
+		return nil, errRationed
+	}
+	return n.Network.OpenGossip(ctx, to)
+}

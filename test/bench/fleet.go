@@ -32,7 +32,7 @@ func (f *fleet) open(ctx context.Context, site *workspace, program, name string,
 		}
 	}
 	f.alive = size
-	for _, a := range f.members[1:] {
+	for i, a := range f.members[1:] {
 		invite, err := control.Call(ctx, f.members[0].client, control.RouteInvite, control.CreateInvite{})
 		if err != nil {
 			return fmt.Errorf("invite %s: %w", a.name, err)
@@ -40,6 +40,11 @@ func (f *fleet) open(ctx context.Context, site *workspace, program, name string,
 		_, err = control.Call(ctx, a.client, control.RouteJoin, control.JoinMesh{Code: invite.Value.Code, Address: f.members[0].address})
 		if err != nil {
 			return fmt.Errorf("join %s: %w", a.name, err)
+		}
+		if (i+1)%joinBatch == 0 {
+			if err := f.awaitCalm(ctx); err != nil {
+				return err
+			}
 		}
 	}
 	for _, a := range f.members {
@@ -62,6 +67,20 @@ func (f *fleet) add(ctx context.Context, site *workspace, program, name string, 
 	}
 	f.members = append(f.members, a)
 	return a.run(ctx, "pool", "allow", poolName, "--all-members")
+}
+
+// joinBatch is the number of members that join without a pause. A join on a saturated machine can time out.
+const joinBatch = 10
+
+// awaitCalm waits until the daemons use less than one core together.
+func (f *fleet) awaitCalm(ctx context.Context) error {
+	const window = 200 * time.Millisecond
+	var used time.Duration
+	return pollEvery(ctx, window, "the daemons are calm", func() (_ bool, err error) {
+		last := used
+		used, err = f.cpu()
+		return last > 0 && used-last < window, err
+	})
 }
 
 func (a *appliance) awaitMembers(ctx context.Context, size int) error {

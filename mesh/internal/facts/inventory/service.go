@@ -202,6 +202,9 @@ func (svc *Service) Update(ctx context.Context, timeout time.Duration) *Inventor
 		svc.Expire()
 	}
 	svc.askMembers(unconfirmed, func(id certs.ID) error {
+		if !svc.Peers.MayContact(id) {
+			return nil
+		}
 		_, err, _ := svc.requests.Do(id.String(), func() (any, error) { return svc.renew(ctx, id) })
 		return err
 	})
