@@ -46,6 +46,10 @@ func run(args []string, stdout, stderr io.Writer) int {
 	}
 	// Keep catching signals until run returns, so that a second one cannot prevent unmounting.
 	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE}
+	if args[0] == "vault" { // its proxy gets SIGPIPE whenever a client hangs up
+		signals = slices.DeleteFunc(signals, func(s os.Signal) bool { return s == syscall.SIGPIPE })
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...) //nolint:forbidigo // this is main
 	defer stop()
 	if err := measure(ctx, o, stdout, stderr); err != nil {

@@ -13,15 +13,13 @@ import (
 	"btrmesh/internal/vault/format"
 )
 
-// The files of a share that has had many runs alternate between many packs. So when a blob is about to be needed, its
-// request also gets the blobs of that pack which are needed soon afterwards. Distances are in stored bytes.
+// The files of a share that has had many runs alternate between many packs. So the request for a blob also gets the blobs
+// of that pack which are needed soon afterwards. It starts when they fit into a ring buffer. Sizes are in stored bytes.
 const (
-	readAheadLead    = 12 << 20 // a request starts this far ahead of the reader
-	readAheadHorizon = 64 << 20 // and gets the blobs within this distance
+	readAheadHorizon = 64 << 20 // the greatest distance between the blobs of a request
 	maxReadAheadBlob = 9 << 20  // no backup makes a larger data blob
-	ringSize         = readAheadLead + readAheadHorizon + maxReadAheadBlob
-
-	maxBytesInFlight = 20 << 20
+	ringSize         = 96 << 20 // more than the sum of both
+	maxBytesInFlight = 32 << 20
 )
 
 // slot is one use of a blob.
@@ -34,10 +32,10 @@ type slot struct {
 // download is one request for a range of a pack.
 type download struct {
 	span
-	slots []*slot
-	due   int64 // the first position among its slots
-	done  chan struct{}
-	err   error // valid after done
+	slots    []*slot
+	from, to int64 // the positions between which its slots lie
+	done     chan struct{}
+	err      error // valid after done
 }
 
 // readAhead downloads a list of blobs by pack, and hands them out in the order of the list. It is for one goroutine.
@@ -139,7 +137,7 @@ func planDownloads(slots []slot, limits spanLimits) []*download {
 		unassigned[first.pack] = ofPack[count:]
 		planned = append(planned, downloadsOf(ofPack[:count], limits)...)
 	}
-	slices.SortStableFunc(planned, func(a, b *download) int { return cmp.Compare(a.due, b.due) })
+	slices.SortStableFunc(planned, func(a, b *download) int { return cmp.Compare(a.from, b.from) })
 	return planned
 }
 
@@ -153,12 +151,13 @@ func downloadsOf(slots []*slot, limits spanLimits) []*download {
 	pack.Blobs = slices.Compact(pack.Blobs)
 	var downloads []*download
 	for _, p := range spansOf(pack, limits) {
-		d := &download{span: p, due: slots[0].position, done: make(chan struct{})}
+		d := &download{span: p, from: slots[0].position, done: make(chan struct{})}
 		for _, e := range p.entries {
 			for ; len(slots) > 0 && slots[0].Entry == e; slots = slots[1:] {
 				slots[0].download = d
 				d.slots = append(d.slots, slots[0])
-				d.due = min(d.due, slots[0].position)
+				d.from = min(d.from, slots[0].position)
+				d.to = max(d.to, slots[0].position+int64(e.Length))
 			}
 		}
 		downloads = append(downloads, d)
@@ -191,7 +190,7 @@ func (a *readAhead) bytesOf(one *slot) []byte { return a.ring[one.position%ringS
 func (a *readAhead) take(dst []byte) ([]byte, error) {
 	next := &a.slots[0]
 	a.slots = a.slots[1:]
-	for ; len(a.planned) > 0 && a.planned[0].due < next.position+readAheadLead; a.planned = a.planned[1:] {
+	for ; len(a.planned) > 0 && a.planned[0].to <= next.position+ringSize; a.planned = a.planned[1:] {
 		a.started <- a.planned[0]
 	}
 	if next.download == nil {

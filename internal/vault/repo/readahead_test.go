@@ -73,7 +73,7 @@ func TestLoadEach_ReusesItsRing(t *testing.T) {
 		f.backup(files...)
 		f.backup(maxReadAheadBlob + 1)
 		// A slot that was overwritten would fail its authentication, and cost another request.
-		got := f.loadFiles(append(slices.Repeat(files, 50), maxReadAheadBlob+1), func(*Reader) {})
+		got := f.loadFiles(append(slices.Repeat(files, 60), maxReadAheadBlob+1), func(*Reader) {})
 		if got.Loads != 3 {
 			t.Errorf("took %d requests, want one for each horizon and one for the oversize blob", got.Loads)
 		}
@@ -94,9 +94,9 @@ func TestPlanDownloads_FitsTheRing(t *testing.T) {
 		for _, d := range planDownloads(slots, fewRequests) {
 			for _, one := range d.slots {
 				planned++
-				reach := one.position + int64(one.Length) - (d.due - readAheadLead)
-				if one.position < d.due || reach > ringSize || d.size() > maxBytesInFlight {
-					t.Fatalf("seed %d: a request of %d bytes that is due at %d has a slot at %d", seed, d.size(), d.due, one.position)
+				isWithin := one.position >= d.from && one.position+int64(one.Length) <= d.to
+				if !isWithin || d.to-d.from > ringSize || d.size() > maxBytesInFlight {
+					t.Fatalf("seed %d: a request of %d bytes that is due at %d has a slot at %d", seed, d.size(), d.from, one.position)
 				}
 			}
 		}
