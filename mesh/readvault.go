@@ -17,8 +17,12 @@ import (
 
 // ReadVault opens a vault for reading, without a node. It exists for this module's command line. It calls askKey once the
 // location has been validated. Until the result is closed, it keeps a cache without plaintext in [os.TempDir].
-func ReadVault(ctx context.Context, location, credentials string, askKey func() (string, error)) (*browse.Backup, error) {
-	at, err := vaultpool.ParseLocation(location)
+func ReadVault(ctx context.Context, access control.AddVault, askKey func() (string, error)) (*browse.Backup, error) {
+	caCert, err := vaultpool.ParseCACert(access.CACert)
+	if err != nil {
+		return nil, err
+	}
+	at, err := vaultpool.ParseAddress(access.Location, access.Credentials)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +35,7 @@ func ReadVault(ctx context.Context, location, credentials string, askKey func() 
 		Name: func() string { return "" }, Dir: os.TempDir(), Log: slog.New(slog.DiscardHandler), Now: time.Now, DialHost: stream.DialHost,
 		MountAt: stall.NewMounts(btrfs.AwaitResponse).At,
 	})
-	visit, err := vaults.Visit(ctx, vaultpool.Request{Location: at, Credentials: []byte(credentials), Key: key})
+	visit, err := vaults.Visit(ctx, vaultpool.Request{Location: at, Credentials: []byte(access.Credentials), CACert: caCert, Key: key})
 	if err != nil {
 		return nil, err
 	}

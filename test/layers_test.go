@@ -54,7 +54,7 @@ var layers = map[string][]string{
 	},
 	"mesh/say": {"mesh/control"},
 	"mesh/web": {
-		"internal/browse",
+		"internal/browse", "internal/vault/s3",
 		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
 		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
 	},

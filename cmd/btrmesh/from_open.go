@@ -24,6 +24,7 @@ func fromFlags() []cli.Flag {
 		flagFrom.define("read the vault or backup disk at `LOCATION`, without a daemon"),
 		flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
 		credentialsFlag(),
+		caCertFlag(),
 		flagFromDisk.define("read the replicas in the pool mounted at `PATH`, without a daemon"),
 	}
 }
@@ -42,7 +43,7 @@ func (s *session) runWithFrom(run func(*session) error) error {
 	case s.given(flagFrom) && s.given(flagOn):
 		return control.Usage("give either --from or --on.")
 	case !s.readsBackup() && s.hasVaultSecrets():
-		return control.Usage("--key-file and --credentials need --from.")
+		return control.Usage("--key-file, --credentials and --cacert need --from.")
 	}
 	err := run(s)
 	if err != nil && s.readsBackup() && s.ctx.Err() != nil {
@@ -62,7 +63,9 @@ func (s *session) runWithFrom(run func(*session) error) error {
 	return err
 }
 
-func (s *session) hasVaultSecrets() bool { return s.given(flagKeyFile) || s.given(flagCredentials) }
+func (s *session) hasVaultSecrets() bool {
+	return s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagCACert)
+}
 
 var (
 	readsFiles  = regexp.MustCompile(`^sudo btrmesh (restore|file) `)
@@ -76,7 +79,7 @@ func (s *session) hintForBackup(hint string) string {
 	}
 	comment := hintComment.FindString(hint)
 	hint = strings.TrimSuffix(hint, comment)
-	for _, flag := range []textFlag{flagFrom, flagFromDisk, flagKeyFile, flagCredentials} {
+	for _, flag := range []textFlag{flagFrom, flagFromDisk, flagKeyFile, flagCredentials, flagCACert} {
 		if s.given(flag) {
 			hint += " --" + flag.name() + shell.Command(" %s", s.text(flag))
 		}
@@ -94,7 +97,8 @@ func (s *session) openBackup() (*browse.Backup, error) {
 	if s.given(flagFromDisk) {
 		return s.openDisk(s.text(flagFromDisk))
 	}
-	if remoteLocation.MatchString(s.text(flagFrom)) {
+	isOnServer := s.given(flagCredentials) && !filepath.IsAbs(s.text(flagFrom))
+	if isOnServer || remoteLocation.MatchString(s.text(flagFrom)) {
 		return s.openVaultBackup(s.text(flagFrom))
 	}
 	dir, err := filepath.Abs(s.text(flagFrom))
@@ -115,16 +119,16 @@ func (s *session) openBackup() (*browse.Backup, error) {
 }
 
 func (s *session) openVaultBackup(location string) (*browse.Backup, error) {
-	credentials, err := s.credentials()
-	if err != nil {
+	access := control.AddVault{Location: location}
+	if err := s.readServerFiles(&access); err != nil {
 		return nil, err
 	}
-	return mesh.ReadVault(s.ctx, location, credentials, s.recoveryKey)
+	return mesh.ReadVault(s.ctx, access, s.recoveryKey)
 }
 
 func (s *session) openDisk(dir string) (*browse.Backup, error) {
 	if s.hasVaultSecrets() {
-		return nil, s.withVaultsIn(dir, control.Usage("a backup disk takes neither --key-file nor --credentials."))
+		return nil, s.withVaultsIn(dir, control.Usage("a backup disk takes no --key-file, --credentials or --cacert."))
 	}
 	ctx, gaps := control.WithSilences(s.ctx)
 	disk, err := browse.OpenDisk(ctx, dir)

@@ -8,7 +8,8 @@ var vaultDocs = map[string]commandDoc{
 		summary: "Create a vault and print its recovery sheet",
 		details: "LOCATION is a directory on another disk, s3:https://HOST/BUCKET, rest:https://HOST/PATH, or the code from a friend. " +
 			"The vault counts as a copy once you have entered its key again. Then name it as a target: btrmesh protect --to NAME.\n\n" +
-			"The credentials of a bucket are the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..., " +
+			"A bucket's address and credentials file may be as its provider hands them out. " +
+			"Otherwise its credentials are the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..., " +
 			"and those of a REST server RESTIC_REST_USERNAME=... and RESTIC_REST_PASSWORD=...\n\n" +
 			"Repeat the command to give a vault new credentials, or the location to which you have moved its files.",
 		examples: []string{

@@ -21,6 +21,7 @@ func recoverCommand() *cli.Command {
 			flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
 			flagAt.define("if LOCATION is a code: `HOST[:PORT]` of the appliance that printed it, or of its gateway"),
 			credentialsFlag(),
+			caCertFlag(),
 			flagAsOf.define("first return a versioned bucket or a friend's vault to its state at `TIME`, before it was attacked"),
 		},
 	}.command()
@@ -30,8 +31,8 @@ func runRecover(s *session) error {
 	if s.has(flagTest) && s.dry.DryRun {
 		return control.Usage("give either --test or --dry-run.")
 	}
-	if !s.given(flagFrom) && (s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagAsOf) || s.given(flagAt)) {
-		return control.Usage("--key-file, --credentials, --at and --as-of need --from.")
+	if !s.given(flagFrom) && (s.hasVaultSecrets() || s.given(flagAsOf) || s.given(flagAt)) {
+		return control.Usage("--key-file, --credentials, --cacert, --at and --as-of need --from.")
 	}
 	scope := &control.RecoveryScope{Shares: s.args()}
 	if s.given(flagFrom) {

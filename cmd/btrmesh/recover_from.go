@@ -19,7 +19,7 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	}
 	purpose, isCode := certs.PurposeOf(from)
 	isInvite := isCode && purpose == certs.ForMesh
-	isPlace := s.has(flagTest) && !isCode && !vaultLocation.MatchString(from)
+	isPlace := s.has(flagTest) && !isCode && !vaultLocation.MatchString(from) && !s.given(flagCredentials)
 	isVault := !isInvite && !isPlace && !browse.IsBackupDisk(from)
 	switch {
 	case isVault && s.has(flagTest):
@@ -28,8 +28,8 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 		return true, err
 	case isVault:
 		return s.openVault(from, scope)
-	case s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagAsOf):
-		return false, control.Usage("--key-file, --credentials and --as-of need the location of a vault in --from.")
+	case s.hasVaultSecrets() || s.given(flagAsOf):
+		return false, control.Usage("--key-file, --credentials, --cacert and --as-of need the location of a vault in --from.")
 	case isInvite:
 		return true, s.joinAsSuccessor(from)
 	case isPlace:
@@ -76,7 +76,7 @@ func (s *session) vaultToRecover(location string) (req control.AddVault, err err
 	req = control.AddVault{Location: location, MustExist: true, TakeOver: true, At: s.text(flagAt), AsOf: s.text(flagAsOf)}
 	req.DryRun = true
 	req.SkipDamaged = req.AsOf != "" && s.has(flagSkipDamaged)
-	if req.Credentials, err = s.credentials(); err != nil {
+	if err := s.readServerFiles(&req); err != nil {
 		return control.AddVault{}, err
 	}
 	req.Key, err = s.recoveryKey()

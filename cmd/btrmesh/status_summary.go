@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -24,7 +25,7 @@ var levelStates = map[string]control.State{"": control.StateOK, control.Degraded
 func (s *session) summary(st control.Status) string {
 	head := s.verdictLines(st)
 	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
-	tail := slices.Concat(s.diskLines(st), s.lastTestLines(st), causeLines(st), []string{"", footer})
+	tail := slices.Concat(s.diskLines(st), s.vaultLines(st), s.lastTestLines(st), causeLines(st), []string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
 		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
@@ -51,6 +52,20 @@ func (s *session) diskLines(st control.Status) []string {
 		return nil
 	}
 	return append([]string{""}, say.Disks(st.Disks, s.now)...)
+}
+
+// vaultLines says when the storage of each vault last answered, after an empty line. diskLines covers the rotating ones.
+func (s *session) vaultLines(st control.Status) (lines []string) {
+	for _, v := range st.Vaults {
+		rotates := slices.ContainsFunc(st.Disks, func(d control.Disk) bool { return d.Appliance == st.Node.Appliance && d.Pool == v.Pool })
+		if !rotates && !v.AnsweredAt.IsZero() {
+			lines = append(lines, "Last answer from vault "+v.Name+": "+control.Ago(s.now.Sub(v.AnsweredAt).Round(time.Second))+".")
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return append([]string{""}, lines...)
 }
 
 // lastTestLines says when each place last passed a recovery test, after an empty line.

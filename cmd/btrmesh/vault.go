@@ -20,6 +20,7 @@ func vaultCommand() *cli.Command {
 			flags: []cli.Flag{
 				flagAt.define("with a friend's code: `HOST[:PORT]` of their appliance, or of its gateway"),
 				credentialsFlag(),
+				caCertFlag(),
 				flagKeyFile.define("read the recovery key from `FILE`, or create FILE with a new key; this confirms the key"),
 				flagReadData.define("let scheduled checks download everything, which a bucket's provider bills"),
 				flagTakeOver.define("open a vault that another appliance writes, which then stops"),
@@ -60,7 +61,7 @@ func runVaultAdd(s *session) (err error) {
 	if req.Location, err = locationOf(s.arg(1)); err != nil {
 		return err
 	}
-	if req.Credentials, err = s.credentials(); err != nil {
+	if err := s.readServerFiles(&req); err != nil {
 		return err
 	}
 	if req.Key, err = s.keyForAdding(req); err != nil {

@@ -16,6 +16,7 @@ import (
 
 const (
 	flagCredentials textFlag = "credentials"
+	flagCACert      textFlag = "cacert"
 	flagKeyFile     textFlag = "key-file"
 	flagAsOf        textFlag = "as-of"
 	flagReadData    boolFlag = "read-data"
@@ -27,6 +28,10 @@ const maxCredentialsBytes = 16 << 10
 
 func credentialsFlag() cli.Flag {
 	return flagCredentials.define("read the login of a bucket or a REST server from `FILE`")
+}
+
+func caCertFlag() cli.Flag {
+	return flagCACert.define("trust the private CA or self-signed certificate in the PEM `FILE` for that server")
 }
 
 // fileOf returns the content of the file that a flag names. An error omits the path, which may be a secret that was
@@ -56,12 +61,17 @@ func readAtMost(path string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, limit))
 }
 
-// credentials returns the content of --credentials, or "".
-func (s *session) credentials() (string, error) {
-	if !s.given(flagCredentials) {
-		return "", nil
+// readServerFiles adds the contents of --credentials and --cacert to a request.
+func (s *session) readServerFiles(req *control.AddVault) (err error) {
+	if s.given(flagCredentials) {
+		if req.Credentials, err = s.fileOf(flagCredentials); err != nil {
+			return err
+		}
 	}
-	return s.fileOf(flagCredentials)
+	if s.given(flagCACert) {
+		req.CACert, err = s.fileOf(flagCACert)
+	}
+	return err
 }
 
 // recoveryKey reads a key from --key-file, or else from stdin.

@@ -21,6 +21,9 @@ type Local struct {
 	Acquire func(subvolume btrfs.UUID) (release func()) // prevents its deletion; may be nil
 	Changes *ChangeCache                                // may be nil
 
+	// Unreadable is told of each file that Read finds damaged. It may be nil.
+	Unreadable func(ctx context.Context, origin btrfs.UUID, path string)
+
 	snapshots  []Snapshot
 	subvolumes map[btrfs.UUID]subvolume // the readable snapshots, by origin
 }
@@ -179,5 +182,23 @@ func (i interruptible) Write(p []byte) (int, error) {
 
 // Read implements Store.
 func (l *Local) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error {
-	return l.withTree(q.Snapshot, func(tree *filetree.Tree) error { return tree.Send(ctx, q.Path, q.From, sink) })
+	tracked := &trackingSink{Sink: sink, path: q.From.Path}
+	err := l.withTree(q.Snapshot, func(tree *filetree.Tree) error { return tree.Send(ctx, q.Path, q.From, tracked) })
+	if errors.Is(err, filetree.ErrUnreadable) && l.Unreadable != nil {
+		l.Unreadable(ctx, q.Snapshot, tracked.path)
+	}
+	return err
 }
+
+// trackingSink remembers the path of the last entry.
+type trackingSink struct {
+	filetree.Sink
+	path string
+}
+
+func (t *trackingSink) Entry(e filetree.Entry) error {
+	t.path = e.Path
+	return t.Sink.Entry(e)
+}
+
+func (t *trackingSink) Stub(path string) error { return filetree.ReportStub(t.Sink, path) }

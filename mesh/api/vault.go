@@ -18,7 +18,7 @@ import (
 	"btrmesh/mesh/internal/text/view"
 )
 
-// Vaults lists the vaults of this appliance. It sends no request to a bucket.
+// Vaults lists the vaults of this appliance. It asks those that have not answered lately.
 func (a *API) Vaults(ctx context.Context, _ control.None) ([]control.Vault, error) {
 	a.svc.Vaults.Refresh(ctx)
 	return a.knownVaults()
@@ -118,6 +118,9 @@ func (a *API) vaultRequest(req control.AddVault) (resolved vaultpool.Request, er
 	if resolved.Invite != nil && resolved.Invite.Matches(a.Me) {
 		return vaultpool.Request{}, control.Usage("%s created this code. Use it on your friend's appliance.", a.Name())
 	}
+	if resolved.CACert, err = vaultpool.ParseCACert(req.CACert); err != nil {
+		return vaultpool.Request{}, err
+	}
 	if req.Credentials != "" {
 		resolved.Credentials = []byte(req.Credentials)
 	}
@@ -144,7 +147,7 @@ func parseVaultLocation(req control.AddVault) (vaultpool.Location, *certs.Invite
 	case !isCode && req.At != "":
 		return "", nil, control.Usage("--at goes only with the code from a friend.")
 	case !isCode:
-		location, err := vaultpool.ParseLocation(req.Location)
+		location, err := vaultpool.ParseAddress(req.Location, req.Credentials)
 		return location, nil, err
 	}
 	invite, err := parseCode(certs.ForVault, req.Location)
@@ -182,6 +185,11 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 	}
 	if added.Vault != nil && added.Vault.Status().InMemory {
 		warnings = append(warnings, "the vault is in memory, so it does not count as a copy")
+	}
+	if added.Vault != nil && added.ManifestErr == nil {
+		for _, c := range view.BucketConditions(added.Vault) {
+			warnings = append(warnings, strings.TrimSuffix(c.Text, "."))
+		}
 	}
 	if added.ManifestErr != nil {
 		warnings = append(warnings, "the vault can be read, but not written now: "+strings.TrimSuffix(added.ManifestErr.Error(), "."))

@@ -22,7 +22,7 @@ func parseKey(text string) (recoverykey.Key, error) {
 func (a *API) sheetOf(v *vaultpool.Vault) control.VaultSheet {
 	location := v.State().Location
 	return control.VaultSheet{
-		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: view.VaultKind(location),
+		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: view.VaultKind(location), CACert: v.State().CACert,
 		IsBucket: location.Kind() == vaultpool.InBucket, Key: v.Key().Text(),
 	}
 }

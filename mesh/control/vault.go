@@ -13,7 +13,7 @@ const (
 	VaultTakenOver   VaultState = "taken_over"  // another appliance writes it
 	VaultUnconfirmed VaultState = "unconfirmed" // the owner has not entered its key
 	VaultInMemory    VaultState = "in_memory"   // it is on a tmpfs, so it does not count as a copy
-	VaultUnchecked   VaultState = "unchecked"   // its files have not been checked in the last two days
+	VaultUnchecked   VaultState = "unchecked"   // its files have not been checked in the last two days, or since a sign of damage
 )
 
 // VaultKind is a kind of storage for a vault.
@@ -45,6 +45,8 @@ type Vault struct {
 	SizeBytes        *int64   `json:"size_bytes,omitempty"` // of its disk, or its quota at a friend's
 	FreeBytes        *int64   `json:"free_bytes,omitempty"`
 
+	AnsweredAt time.Time `json:"answered_at,omitzero"` // when its storage last answered a request
+
 	CreatedAt time.Time `json:"created_at"`
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 	ReadAt    time.Time `json:"read_at,omitzero"` // when a check last read all of its data
@@ -60,6 +62,7 @@ type AddVault struct {
 	Location    string `json:"location"`              // or the code from a friend
 	At          string `json:"at,omitempty"`          // with a code: the address of the friend's appliance or of its gateway
 	Credentials string `json:"credentials,omitempty"` // the content of the file
+	CACert      string `json:"cacert,omitempty"`      // PEM certificates to trust for its server, besides those of the system
 	Key         string `json:"key,omitempty"`         // confirms a new vault; empty: one is generated
 	ReadData    *bool  `json:"read_data,omitempty"`
 	MustExist   bool   `json:"must_exist,omitempty"`
@@ -91,7 +94,8 @@ type VaultSheet struct {
 	Location  string    `json:"location"`
 	Kind      VaultKind `json:"kind"`
 	IsBucket  bool      `json:"is_bucket"`
-	Key       string    `json:"key,omitempty"` // omitted if the request gave it
+	Key       string    `json:"key,omitempty"`    // omitted if the request gave it
+	CACert    string    `json:"cacert,omitempty"` // as in AddVault
 }
 
 // VaultRequest selects a vault.

@@ -26,6 +26,7 @@ type View struct {
 	There btrfs.Mount // the mount at Path, which may be a different file system
 
 	Evidence VaultEvidence // zero for a btrfs pool
+	StoredOn btrfs.UUID    // the btrfs file system that has the directory of a vault, if any
 	Stall    error         // not nil if the pool is unusable only because it does not answer
 }
 

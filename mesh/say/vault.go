@@ -18,6 +18,11 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 	if sheet.IsBucket {
 		from += " --credentials FILE"
 	}
+	restic := "restic"
+	if sheet.CACert != "" {
+		from += " --cacert FILE"
+		restic += " --cacert FILE"
+	}
 	lines := []string{
 		fmt.Sprintf("RECOVERY SHEET for vault %s of %s", sheet.Vault, sheet.Appliance),
 		"Keep this away from the appliance. Without the key, nobody can read the vault.",
@@ -39,8 +44,8 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 	}
 	lines = append(lines,
 		"Without btrmesh, use restic 0.18 or newer, with the key as its password:",
-		"  "+shell.Command("restic -r %s snapshots", repository),
-		"  "+shell.Command("sudo restic -r %s restore latest --path /SHARE --sparse --target /POOL", repository),
+		"  "+restic+shell.Command(" -r %s snapshots", repository),
+		"  sudo "+restic+shell.Command(" -r %s restore latest --path /SHARE --sparse --target /POOL", repository),
 		"A nested subvolume has a path of its own. Restore it first, then the share around it with --exclude /SHARE/NESTED.",
 		"If restic finds a lock of the lost appliance, add --no-lock.")
 	if sheet.IsBucket {
@@ -49,6 +54,10 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 	if sheet.Kind == control.VaultOnRESTServer {
 		lines = append(lines, "If the server has a login, note that too. Give it to btrmesh with --credentials, "+
 			"and to restic as RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD.")
+	}
+	if sheet.CACert != "" {
+		lines = append(lines, "The file for --cacert has this text. It is no secret, and the server's operator has it too.")
+		lines = append(lines, strings.Split(strings.TrimSpace(sheet.CACert), "\n")...)
 	}
 	return lines
 }

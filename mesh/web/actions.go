@@ -145,6 +145,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 		s.inSetup(built)
 	}
 	joinGroups(r.Form, built.Fields)
+	sessionOf(r.Context()).restoreSecrets(r.Form, built.Fields)
 	f := &formState{form: built, Action: actionURL(r, built), Back: v.url(r)}
 	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
@@ -167,6 +168,9 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 		if !errors.Is(err, errUnconfirmed) {
 			status = control.AsError(err).Status()
 		}
+	}
+	if submitted {
+		sessionOf(ctx).keepSecrets(built.Fields)
 	}
 	f.loadPreview(ctx, invalid)
 	s.write(w, r, "form", status, page{Tab: v.tab, Data: f})

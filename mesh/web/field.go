@@ -34,11 +34,14 @@ type field struct {
 	Group        fieldGroup  // of a field with several inputs
 	Login        *loginInput // of a secretField for the password of the web UI
 	OneOfSeveral bool        // of a secretField that is next to others, so it gets no user name of its own for password managers
+	KeptAs       string      // the token of the keptSecrets that have its input, if any
 
 	read    reader
 	conceal func(string) bool // reports whether input contains a secret; may be nil
 	codes   []string          // API errors that belong to this field
 	edited  bool              // Value differs from the current setting
+
+	survivesError bool // of a secretField; see keptSecrets
 }
 
 type option struct{ Value, Label string }

@@ -165,9 +165,8 @@ func (s *Server) recoverFromDisk(*http.Request) (*form, error) {
 func (s *Server) testRecovery(r *http.Request) (*form, error) {
 	req := control.Recover{Scope: &control.RecoveryScope{Place: param(r, "place")}}
 	fields, err := s.recoveryFields(r.Context(), &req)
-	a := &vaultAccess{}
+	a := &vaultAccess{isOptional: true}
 	location := a.locationField()
-	location.read = into(&a.Location, trimmed)
 	location.Help = "Only to test the vault or backup disk of another appliance. It is not taken over."
 	foreign := append([]*field{location, keyField("", into(&a.Key, trimmed))}, a.credentialFields()...)
 	for _, one := range foreign {

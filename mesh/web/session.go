@@ -30,6 +30,7 @@ type session struct {
 	saved      time.Time                      // the stored value of used; guarded by sessions.mu
 	outcome    atomic.Pointer[outcome]        // result of the last action, shown once
 	invite     atomic.Pointer[control.Invite] // last invite created, including its code; may be nil
+	secrets    atomic.Pointer[keptSecrets]    // may be nil
 	renderings singleflight.Group             // shares page renderings between tabs
 }
 

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"btrmesh/internal/input"
+	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 )
 
@@ -15,16 +16,19 @@ import (
 type vaultAccess struct {
 	control.AddVault
 	accessKey, secretKey, region string
+	endpoint, storageClass       string
+	usesHostStyle                bool
+	isOptional                   bool   // the location may be empty
 	knownLocation                string // for which the daemon has credentials; may be empty
 }
 
-func (a *vaultAccess) isBucket() bool { return strings.HasPrefix(a.Location, "s3:") }
+func (a *vaultAccess) isBucket() bool { return s3.IsAddress(a.Location) }
 
 // locationField must precede the credentialFields, whose rules depend on it.
 func (a *vaultAccess) locationField() *field {
 	return &field{
-		Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, required),
-		Help:    "A directory, such as /mnt/usb/vault, a bucket, such as s3:https://s3.example.org/bucket, or rest:https://HOST/PATH.",
+		Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, trimmed),
+		Help:    "A directory, such as /mnt/usb/vault, the address of a bucket, or rest:https://HOST/PATH.",
 		codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
 		conceal: mayHoldSecret,
 	}
@@ -42,14 +46,53 @@ func (a *vaultAccess) credentialFields() []*field {
 	if a.knownLocation != "" {
 		help += " Leave both empty to keep the credentials of the present location."
 	}
+	hostStyle := checkbox("host-style", "Address the bucket as BUCKET.ENDPOINT", &a.usesHostStyle)
+	hostStyle.Advanced = true
 	return []*field{
-		{Name: "access-key", Label: "Access key", Kind: secretField, OneOfSeveral: true, Help: help, read: into(&a.accessKey, credential)},
-		{Name: "secret-key", Label: "Secret key", Kind: secretField, OneOfSeveral: true, read: a.readSecretKey},
 		{
-			Name: "region", Label: "Region", Advanced: true, read: a.readRegion,
-			Help: "Of a bucket, if its provider requires one.",
+			Name: "endpoint", Label: "Endpoint", read: into(&a.endpoint, credential), conceal: mayHoldSecret,
+			Help: "For a bucket, instead of the location: the provider's server, such as s3.example.org.",
 		},
+		{Name: "bucket", Label: "Bucket", read: a.readBucket, Help: "Its name, which may be followed by /FOLDER."},
+		{
+			Name: "access-key", Label: "Access key", Kind: secretField, OneOfSeveral: true, Help: help,
+			read: into(&a.accessKey, credential), survivesError: true,
+		},
+		{Name: "secret-key", Label: "Secret key", Kind: secretField, OneOfSeveral: true, read: a.readSecretKey, survivesError: true},
+		{
+			Name: "cacert", Label: "CA certificate", Kind: linesField, Advanced: true, read: into(&a.CACert, trimmed),
+			Help:    "For a server with a private or self-signed certificate: the text of the PEM file.",
+			conceal: func(text string) bool { return strings.Contains(text, "PRIVATE KEY") },
+		},
+		{
+			Name: "storage-class", Label: "Storage class", Advanced: true, read: into(&a.storageClass, credential),
+			Help: "For the data in a bucket, such as STANDARD_IA.",
+		},
+		hostStyle,
+		{Name: "region", Label: "Region", Advanced: true, read: a.readRegion, Help: "Of a bucket, if its provider requires one."},
 	}
+}
+
+// readBucket completes the location.
+func (a *vaultAccess) readBucket(_, text string) error {
+	bucket := strings.TrimSpace(text)
+	switch {
+	case bucket == "" && a.endpoint == "":
+		if a.Location == "" && !a.isOptional {
+			return control.Usage("enter a location, or an endpoint and a bucket.")
+		}
+		return nil
+	case bucket == "" || a.endpoint == "":
+		return control.Usage("enter both the endpoint and the bucket, or only a location.")
+	case a.Location != "" && a.Location != a.knownLocation:
+		return control.Usage("enter either a location, or an endpoint and a bucket.")
+	}
+	at, err := s3.JoinAddress(a.endpoint, bucket)
+	if err != nil {
+		return control.Usage("%v.", err)
+	}
+	a.Location = at.String()
+	return nil
 }
 
 func (a *vaultAccess) readSecretKey(what, text string) (err error) {
@@ -69,8 +112,9 @@ func (a *vaultAccess) readRegion(what, text string) (err error) {
 	if a.region, err = credential(what, text); err != nil {
 		return err
 	}
-	if a.region != "" && a.accessKey == "" {
-		return control.Usage("the region is stored with the access key and the secret key. Enter them too.")
+	hasSettings := a.region != "" || a.storageClass != "" || a.usesHostStyle
+	if hasSettings && a.accessKey == "" {
+		return control.Usage("the settings of a bucket are stored with the access key and the secret key. Enter them too.")
 	}
 	return nil
 }
@@ -87,7 +131,7 @@ func credential(_, text string) (string, error) {
 func keyField(help string, read reader) *field {
 	return &field{
 		Name: "key", Label: "Recovery key", Kind: secretField, OneOfSeveral: true, Help: help, read: read,
-		codes: []string{control.CodeKeyNeeded, control.CodeWrongKey},
+		codes: []string{control.CodeKeyNeeded, control.CodeWrongKey}, survivesError: true,
 	}
 }
 
@@ -104,6 +148,12 @@ func (a *vaultAccess) request() control.AddVault {
 	req.Credentials = "AWS_ACCESS_KEY_ID='" + a.accessKey + "'\nAWS_SECRET_ACCESS_KEY='" + a.secretKey + "'\n"
 	if a.region != "" {
 		req.Credentials += "AWS_REGION='" + a.region + "'\n"
+	}
+	if a.storageClass != "" {
+		req.Credentials += "STORAGE_CLASS='" + a.storageClass + "'\n"
+	}
+	if a.usesHostStyle {
+		req.Credentials += "ADDRESSING_STYLE=virtual\n"
 	}
 	return req
 }

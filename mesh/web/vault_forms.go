@@ -110,6 +110,7 @@ func (s *Server) confirmVault(v control.Vault) *form {
 	req := control.ConfirmVault{Vault: v.Name}
 	key := keyField("", into(&req.Key, required))
 	key.OneOfSeveral = false
+	key.survivesError = false
 	return &form{
 		Title: "Confirm the recovery key of " + v.Name, Button: "Confirm key",
 		Intro:  []string{"Type the key from the sheet that you printed or wrote down. The vault counts as a copy only after this."},

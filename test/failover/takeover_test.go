@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -230,5 +231,22 @@ func TestFailback_ContinuesTheReplicaOfARenamedShare(t *testing.T) {
 		a.WantTasks("photos-nas-b photos-raw-nas-b")
 		b.WantReplicas("photos photos/raw")
 		b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "written on nas-b")
+	})
+}
+
+func TestStatus_LeadsFromAnEmptyPoolToTheFailback(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Halt()
+		time.Sleep(time.Minute)
+		b.Succeeds(b.TryFailover(a))
+		a.Start()
+		a.ReplaceDisk()
+		for range 3 {
+			if hints := slices.Concat(a.HintsWith("task restore"), a.HintsWith("btrmesh recover")); len(hints) > 0 {
+				a.T.Errorf("the shares are live on nas-b, but the hints are %q", hints)
+			}
+			a.T.Log(a.HintsWith(""))
+			time.Sleep(10 * time.Second)
+		}
 	})
 }

@@ -224,3 +224,25 @@ func TestFile_NamesReleasedTargetAsNotSearched(t *testing.T) {
 	f.A.Refuses(control.ExitUnreachable, "nas-b: pool tank was not searched: its version", "file", "versions", "photos/other")
 	lab.WantIncrement(t, f.A, f.B, "photos-nas-b", f.Share)
 }
+
+//test:full
+func TestDamage_CountsWhicheverCommandFindsIt(t *testing.T) {
+	t.Parallel()
+	for name, find := range map[string]func(*lab.FileLab){
+		"file on the holder": func(f *lab.FileLab) { f.B.Run("file", "restore", "photos@nas-a/dir/bad", "--to", f.B.Pool.Path()+"/") },
+		"test on the holder": func(f *lab.FileLab) { f.B.Run("recover", "--test") },
+		"test on the source": func(f *lab.FileLab) { f.A.Run("recover", "--test") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := lab.NewFileLab(t, lab.PoolSize)
+			f.Commit(`mkdir dir; head -c 1M /dev/urandom >dir/bad; echo good >dir/good`)
+			f.CorruptReplica("dir/bad", 0)
+			find(f)
+			lab.WantShares("no_copy", f.A, f.B)
+			f.B.Must("file", "restore", "photos@nas-a/dir/good", "--to", f.B.Pool.Path()+"/")
+			if got := lab.ReadText(t, f.B.Pool.Path()+"/good"); got != "good\n" {
+				t.Errorf("the intact file has %q", got)
+			}
+		})
+	}
+}

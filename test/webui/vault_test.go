@@ -196,3 +196,29 @@ func TestWeb_BucketVault(t *testing.T) {
 		}
 	})
 }
+
+func TestWeb_BucketFormKeepsItsInputAfterAnError(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
+		a, server := f.Nodes[0].Browse(), f.StartBucket(s3test.Options{})
+		form := url.Values{
+			"name": {"cloud"}, "endpoint": {"http://" + server.Location.Host}, "bucket": {"typo"},
+			"access-key": {"ACCESS-ID"}, "secret-key": {"SECRET-TEXT"},
+		}
+		for range 2 {
+			page := a.Post("/places?do=add-vault", form).Body.String()
+			if !strings.Contains(page, "typo does not exist") || !strings.Contains(page, `value="typo"`) || strings.Contains(page, "SECRET-TEXT") {
+				a.T.Fatal(page)
+			}
+			for _, box := range regexp.MustCompile(`name="(keep-typed-(.*?))" value="(.*?)" checked`).FindAllStringSubmatch(page, -1) {
+				form.Set(box[1], box[3])
+				form.Set(box[2], "")
+			}
+		}
+		form.Set("bucket", server.Location.Bucket)
+		a.Does("/places", "add-vault", form)
+		stored, err := os.ReadFile(filepath.Join(a.StateDir, "vaults/cloud/credentials"))
+		if form.Get("secret-key") != "" || string(stored) != "AWS_ACCESS_KEY_ID='ACCESS-ID'\nAWS_SECRET_ACCESS_KEY='SECRET-TEXT'\n" {
+			a.T.Errorf("%v stored %q, %v", form, stored, err)
+		}
+	})
+}

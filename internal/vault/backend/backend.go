@@ -4,6 +4,7 @@ package backend
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 )
 
@@ -68,3 +69,6 @@ var (
 	ErrFull        = errors.New("the storage is full")
 	ErrCorrupt     = errors.New("the storage cannot read the file") // a bad sector or checksum; other files are readable
 )
+
+// ErrUntrusted is the ErrUnavailable of a server whose certificate cannot be verified.
+var ErrUntrusted = fmt.Errorf("%w", ErrUnavailable)

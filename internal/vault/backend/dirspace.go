@@ -30,12 +30,24 @@ func (d *Dir) Space(context.Context) (free, total int64, err error) {
 // Reserve implements Disk. It writes random bytes, because not every file system can preallocate, and some compress.
 func (d *Dir) Reserve(ctx context.Context, size int64) error {
 	return d.with(ctx, func(root *os.Root) error {
-		file, err := root.OpenFile(reserveName, os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
-		if err != nil {
-			return err
+		if info, err := root.Stat(reserveName); err == nil && info.Size() >= size {
+			return nil
 		}
-		return errors.Join(extend(file, size), file.Close())
+		err := fillReserve(root, 0, size)
+		isWriteOnce := errors.Is(err, unix.EPERM) || errors.Is(err, unix.ESPIPE) || errors.Is(err, errors.ErrUnsupported)
+		if isWriteOnce { // a mount of object storage can only replace a file
+			return fillReserve(root, os.O_TRUNC, size)
+		}
+		return err
 	})
+}
+
+func fillReserve(root *os.Root, flags int, size int64) error {
+	file, err := root.OpenFile(reserveName, flags|os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
+	if err != nil {
+		return err
+	}
+	return errors.Join(extend(file, size), file.Close())
 }
 
 func extend(file *os.File, size int64) error {

@@ -3,6 +3,7 @@ package rest
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -21,10 +22,11 @@ const usualPatience = 5 * time.Minute
 
 // Config describes a server.
 type Config struct {
-	URL   *url.URL // from ParseLocation
-	Login Login    // zero: none
-	Token string   // a friend's invite, sent until the host knows this guest
-	Dial  Dialer   // nil dials the host of URL, or the proxy that the environment names
+	URL   *url.URL    // from ParseLocation
+	Login Login       // zero: none
+	Token string      // a friend's invite, sent until the host knows this guest
+	Dial  Dialer      // nil dials the host of URL, or the proxy that the environment names
+	TLS   *tls.Config // nil trusts the system's authorities
 }
 
 // Client is a backend.Backend on a REST server. It is safe for concurrent use.
@@ -40,7 +42,7 @@ var _ backend.Backend = (*Client)(nil)
 
 // New returns a Client. It does no I/O.
 func New(c Config) *Client {
-	return &Client{config: c, connections: newConnections(c.Dial), terms: new(atomic.Pointer[Terms]), patience: usualPatience}
+	return &Client{config: c, connections: newConnections(c.Dial, c.TLS), terms: new(atomic.Pointer[Terms]), patience: usualPatience}
 }
 
 // WithPatience returns a Client on the same connections that repeats a failed request for only so long.
@@ -160,6 +162,9 @@ func (c *Client) Remove(ctx context.Context, h backend.Handle) error {
 	err := c.do(ctx, "delete "+h.Path(), request{method: http.MethodDelete, path: pathOf(h)}, discard)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
+	}
+	if _, isFriend := c.Terms(); errors.Is(err, errForbidden) && !isFriend {
+		return fmt.Errorf("%w (%w)", ErrAppendOnly, err)
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"time"
@@ -21,8 +22,9 @@ const (
 )
 
 // newConnections returns a pool of HTTP/1.1 connections. With HTTP/2, a retry could reuse the connection that stalled.
-func newConnections(dial Dialer) *http.Transport {
+func newConnections(dial Dialer, trust *tls.Config) *http.Transport {
 	connections := &http.Transport{
+		TLSClientConfig:        trust,
 		TLSHandshakeTimeout:    time.Minute,
 		IdleConnTimeout:        time.Minute,
 		ExpectContinueTimeout:  5 * time.Second,

@@ -28,6 +28,9 @@ var ErrTurnedAway = fmt.Errorf("%w", backend.ErrDenied)
 
 const turnedAwayPatience = 20 * time.Second
 
+// ErrAppendOnly accompanies backend.ErrDenied if a server accepts the login, but not a deletion.
+var ErrAppendOnly = errors.New("the server is append-only; turn that mode off")
+
 // errForbidden is also the answer to overwriting a file.
 var errForbidden = fmt.Errorf("%w", backend.ErrDenied)
 
@@ -95,7 +98,7 @@ func (c *Client) attempt(ctx context.Context, r request, read func(*http.Respons
 	case errors.Is(err, backend.ErrDenied):
 		return err
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("%w: %s", backend.ErrUnavailable, err.Error())
+		return fmt.Errorf("%w: %s", backend.ErrUntrusted, err.Error())
 	case err != nil:
 		return interrupted(err)
 	}

@@ -3,6 +3,7 @@ package s3
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -32,24 +33,20 @@ var _ backend.Backend = (*Bucket)(nil)
 // Dialer opens a connection, like net.Dialer.DialContext.
 type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
-// New returns the backend for a location. It does no I/O, and never looks for other credentials.
-func New(location Location, login Credentials) (*Bucket, error) {
-	return NewWithDialer(location, login, nil)
-}
-
-// NewWithDialer is like New, but opens its connections with dial unless that is nil.
-func NewWithDialer(location Location, login Credentials, dial Dialer) (*Bucket, error) {
+// New returns the backend for a location. It does no I/O, and never looks for other credentials. dial and trust may be nil.
+func New(location Location, login Credentials, dial Dialer, trust *tls.Config) (*Bucket, error) {
 	if login.reveal == nil {
 		return nil, errors.New("an S3 vault needs credentials")
 	}
 	keys := login.reveal()
-	connections := newConnections(dial)
+	connections := newConnections(dial, trust)
 	client, err := minio.NewCore(location.Host, &minio.Options{
-		Creds:      credentials.NewStaticV4(keys.accessKey, keys.secretKey, keys.token),
-		Secure:     !location.PlainHTTP,
-		Region:     keys.region,
-		Transport:  transport{connections},
-		MaxRetries: 1, // minio-go retries neither a body that was cut off nor for a given time
+		Creds:        credentials.NewStaticV4(keys.accessKey, keys.secretKey, keys.token),
+		Secure:       !location.PlainHTTP,
+		Region:       keys.region,
+		BucketLookup: keys.lookup,
+		Transport:    transport{connections},
+		MaxRetries:   1, // minio-go retries neither a body that was cut off nor for a given time
 	})
 	if err != nil {
 		return nil, fmt.Errorf("set up the S3 client: %w", err)

@@ -343,3 +343,20 @@ func TestBucket_ExplainsTLSFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestBucket_AppliesStorageClassAndAddressingStyle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := s3test.StartInMemory(t, s3test.Options{})
+		server.Credentials += "STORAGE_CLASS=STANDARD_IA\nADDRESSING_STYLE=virtual\n"
+		server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			isData := r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/data/")
+			if class := r.Header.Get("X-Amz-Storage-Class"); r.Host != "bucket.s3.invalid" || (class == "STANDARD_IA") != isData {
+				t.Errorf("%s %s%s has the class %q", r.Method, r.Host, r.URL.Path, class)
+			}
+			r.URL.Path = "/bucket" + r.URL.Path
+			next.ServeHTTP(w, r)
+		})
+		smallVault().save(t, server.Open(t))
+		smallVault().expect(t, server.Open(t))
+	})
+}

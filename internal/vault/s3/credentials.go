@@ -1,10 +1,15 @@
 package s3
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
+
+	"github.com/minio/minio-go/v7"
 )
 
 // MaxCredentialsSize is the largest credentials file, in bytes.
@@ -19,110 +24,117 @@ type Credentials struct {
 // profile is one section of a credentials file.
 type profile struct {
 	accessKey, secretKey, token string
-	region, defaultRegion       string
+	region                      string
+	endpoint, storageClass      string
+	lookup                      minio.BucketLookupType
 }
 
-// ParseCredentials parses an environment file, which also serves restic, or an AWS credentials file that has a
-// single profile or one named "default". It ignores unknown settings. Errors never quote the text.
+// keyNames lists the names of the access key and the secret key, as settingName returns them. The first pair in a file counts.
+var keyNames = [][2]string{
+	{"awsaccesskeyid", "awssecretaccesskey"},
+	{"awsaccesskeyid", "awssecretkey"}, // AWS's rootkey.csv
+	{"accesskeyid", "secretaccesskey"}, // AWS's CSV and JSON, rclone
+	{"accesskey", "secretkey"},         // MinIO, s3cmd
+	{"b2accountid", "b2accountkey"},
+	{"b2applicationkeyid", "b2applicationkey"},
+	{"keyid", "applicationkey"}, // B2's console
+	{"keyid", "secretkey"},      // Garage
+	{"account", "key"},          // rclone for B2
+}
+
+// ParseCredentials parses an environment, INI, CSV or JSON file with one pair of keys, or with a profile named "default".
+// It ignores unknown settings. Errors never quote the text.
 func ParseCredentials(text []byte) (Credentials, error) {
 	if len(text) > MaxCredentialsSize {
 		return Credentials{}, errors.New("the credentials file is larger than 16 KiB")
 	}
-	profiles, err := parseProfiles(strings.TrimPrefix(string(text), "\ufeff"))
+	sections, err := parseSections(strings.TrimPrefix(string(text), "\ufeff"))
 	if err != nil {
 		return Credentials{}, err
 	}
-	chosen, hasDefault := profiles["default"]
-	if !hasDefault {
-		if len(profiles) > 1 {
-			return Credentials{}, errors.New("the credentials file has several profiles, but none named [default]")
-		}
-		for _, only := range profiles {
-			chosen = only
-		}
+	chosen, err := chooseSection(sections)
+	if err != nil {
+		return Credentials{}, err
 	}
-	if chosen.region == "" {
-		chosen.region = chosen.defaultRegion
+	keys, err := chosen.profile()
+	if err != nil {
+		return Credentials{}, err
+	}
+	return Credentials{reveal: func() profile { return keys }}, nil
+}
+
+func chooseSection(sections map[string]section) (section, error) {
+	if chosen, hasDefault := sections[defaultSection]; hasDefault || len(sections) == 0 {
+		return chosen, nil
+	}
+	candidates := slices.Collect(maps.Values(sections))
+	if len(candidates) > 1 {
+		candidates = slices.DeleteFunc(candidates, func(s section) bool {
+			_, secret := s.keys()
+			return secret.value == ""
+		})
+	}
+	if len(candidates) != 1 {
+		return nil, errors.New("the credentials file has several profiles, but none named [default]; keep only the one for this bucket")
+	}
+	return candidates[0], nil
+}
+
+// keys returns the first complete pair, or else at most one key.
+func (s section) keys() (access, secret setting) {
+	for _, names := range keyNames {
+		if s[names[0]] != (setting{}) && s[names[1]] != (setting{}) {
+			return s[names[0]], s[names[1]]
+		}
+		access = cmp.Or(access, s[names[0]])
+	}
+	if access == (setting{}) {
+		return access, s[keyNames[0][1]]
+	}
+	return access, setting{}
+}
+
+func (s section) profile() (profile, error) {
+	access, secret := s.keys()
+	token := cmp.Or(s["awssessiontoken"], s["sessiontoken"])
+	region := cmp.Or(s["awsregion"], s["region"], s["awsdefaultregion"])
+	class, style := s["storageclass"], s["addressingstyle"]
+	if err := cmp.Or(access.err, secret.err, token.err, region.err, class.err, style.err); err != nil {
+		return profile{}, err
+	}
+	p := profile{
+		accessKey: access.value, secretKey: secret.value, token: token.value, region: region.value, storageClass: class.value,
+		endpoint: cmp.Or(s["awsendpointurls3"], s["awsendpointurl"], s["endpointurl"], s["endpoint"], s["hostbase"], s["url"]).value,
 	}
 	switch {
-	case chosen.accessKey == "":
-		return Credentials{}, errors.New("the credentials file does not set AWS_ACCESS_KEY_ID")
-	case chosen.secretKey == "":
-		return Credentials{}, errors.New("the credentials file does not set AWS_SECRET_ACCESS_KEY")
-	case chosen.region != "" && !isIdentifier(chosen.region):
-		return Credentials{}, errors.New("the region in the credentials file is invalid")
+	case style.value == "virtual", s["forcepathstyle"].value == "false":
+		p.lookup = minio.BucketLookupDNS
+	case style.value == "path":
+		p.lookup = minio.BucketLookupPath
+	case style.value != "" && style.value != "auto":
+		return profile{}, errors.New("the addressing style in the credentials file must be auto, path or virtual")
 	}
-	return Credentials{reveal: func() profile { return chosen }}, nil
+	return p, p.check()
 }
 
-// parseProfiles returns the profiles by name. Settings before the first heading belong to "default".
-func parseProfiles(text string) (map[string]profile, error) {
-	profiles := map[string]profile{}
-	section := "default"
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		switch {
-		case line == "" || line[0] == '#' || line[0] == ';':
-		case line[0] == '[' && strings.HasSuffix(line, "]"):
-			section = strings.TrimSpace(line[1 : len(line)-1])
-		default:
-			current := profiles[section]
-			if err := current.set(line); err != nil {
-				return nil, fmt.Errorf("line %d of the credentials file %w", i+1, err)
-			}
-			profiles[section] = current
-		}
+func (p profile) check() error {
+	switch {
+	case p.accessKey == "":
+		return errors.New("the credentials file does not set AWS_ACCESS_KEY_ID or another access key")
+	case p.secretKey == "":
+		return errors.New("the credentials file does not set AWS_SECRET_ACCESS_KEY or another secret key")
+	case p.region != "" && !isIdentifier(p.region):
+		return errors.New("the region in the credentials file is invalid")
+	case p.storageClass != "" && !isIdentifier(p.storageClass):
+		return errors.New("the storage class in the credentials file is invalid")
+	case isArchiveClass(p.storageClass):
+		return errors.New("the storage class is an archive, whose files a vault cannot read")
 	}
-	return profiles, nil
-}
-
-func (p *profile) set(line string) error {
-	name, value, ok := strings.Cut(strings.TrimPrefix(line, "export "), "=")
-	if !ok {
-		return errors.New("is not of the form NAME=VALUE")
-	}
-	var field *string
-	switch strings.ToUpper(strings.TrimSpace(name)) {
-	case "AWS_ACCESS_KEY_ID":
-		field = &p.accessKey
-	case "AWS_SECRET_ACCESS_KEY":
-		field = &p.secretKey
-	case "AWS_SESSION_TOKEN":
-		field = &p.token
-	case "AWS_REGION", "REGION":
-		field = &p.region
-	case "AWS_DEFAULT_REGION":
-		field = &p.defaultRegion
-	default:
-		return nil
-	}
-	value, err := unquote(strings.TrimSpace(value))
-	if err != nil {
-		return err
-	}
-	*field = value
 	return nil
 }
 
-// unquote removes quotes and a trailing comment. It expands nothing.
-func unquote(text string) (string, error) {
-	value, rest, _ := strings.Cut(text, " ")
-	if text != "" && (text[0] == '"' || text[0] == '\'') {
-		var closed bool
-		value, rest, closed = strings.Cut(text[1:], text[:1])
-		if !closed {
-			return "", errors.New("lacks a closing quote")
-		}
-	}
-	rest = strings.TrimSpace(rest)
-	if rest != "" && rest[0] != '#' {
-		return "", errors.New("has text after the value")
-	}
-	if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }) {
-		return "", errors.New("has a character that is not printable ASCII")
-	}
-	return value, nil
-}
+// Endpoint returns the server that the file names, or "".
+func (c Credentials) Endpoint() string { return c.reveal().endpoint }
 
 // String returns a placeholder.
 func (Credentials) String() string { return "[S3 credentials]" }

@@ -27,6 +27,7 @@ type failure struct {
 	class       error // an error of package backend, fs.ErrNotExist or io.ErrUnexpectedEOF
 	sentence    string
 	code        string // S3's error code, if the server sent one
+	status      int    // of the reply, if there was one
 	isTemporary bool
 }
 
@@ -43,6 +44,12 @@ func hasCode(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, failed.code)
 }
 
+// isAbsentSetting reports whether a server says, without an error document, that a bucket lacks a setting. Garage does so.
+func isAbsentSetting(err error) bool {
+	failed, ok := errors.AsType[*failure](err)
+	return ok && failed.code == "" && (failed.status == http.StatusNotFound || failed.status == http.StatusNoContent)
+}
+
 // explain turns an error of minio-go into a failure.
 func (b *Bucket) explain(err error, x *exchange) *failure {
 	if errors.Is(err, errTooShort) {
@@ -57,6 +64,7 @@ func (b *Bucket) explain(err error, x *exchange) *failure {
 		}
 		failed := b.explainReply(reply, x.serverTime)
 		failed.code = reply.Code
+		failed.status = reply.StatusCode
 		return failed
 	}
 	if wrapper, ok := errors.AsType[*url.Error](err); ok {
@@ -70,7 +78,7 @@ func (b *Bucket) explain(err error, x *exchange) *failure {
 func (b *Bucket) explainNetworkError(err error) *failure {
 	host := b.location.Host
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return failf(backend.ErrUnavailable, "the certificate of %s is not trusted: %s", host, b.quote(untrusted.Err.Error()))
+		return failf(backend.ErrUntrusted, "the certificate of %s is not trusted: %s", host, b.quote(untrusted.Err.Error()))
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		return failf(backend.ErrUnavailable, "%s does not use TLS on this port", host)
@@ -141,10 +149,10 @@ func (b *Bucket) explainReply(reply minio.ErrorResponse, serverTime time.Time) *
 	return failed
 }
 
-// isOverQuota knows the replies of Ceph, MinIO and Backblaze B2, since S3 itself has no quota.
+// isOverQuota knows the replies of Ceph, MinIO, Garage and Backblaze B2, since S3 itself has no quota.
 func isOverQuota(reply minio.ErrorResponse) bool {
 	return reply.StatusCode == http.StatusInsufficientStorage || strings.HasSuffix(reply.Code, "QuotaExceeded") ||
-		strings.Contains(strings.ToLower(reply.Message), "storage cap exceeded")
+		strings.Contains(strings.ToLower(reply.Message), "storage cap exceeded") || strings.Contains(reply.Message, "quota is reached")
 }
 
 func explainSkew(host string, serverTime time.Time) *failure {

@@ -27,7 +27,7 @@ type Location struct {
 // ParseLocation parses "s3:https://HOST[:PORT]/BUCKET[/PREFIX]". As in restic, the scheme may be http or absent.
 // Errors never quote the text, because a mistyped location may contain a secret.
 func ParseLocation(text string) (Location, error) {
-	address, err := parseAddress(text)
+	address, err := parseURL(text)
 	if err != nil {
 		return Location{}, err
 	}
@@ -48,7 +48,7 @@ func ParseLocation(text string) (Location, error) {
 	return Location{Host: host, Bucket: segments[0], Prefix: strings.Join(segments[1:], "/"), PlainHTTP: address.Scheme == "http"}, nil
 }
 
-func parseAddress(text string) (*url.URL, error) {
+func parseURL(text string) (*url.URL, error) {
 	errForm := errors.New("an S3 location has the form s3:https://HOST[:PORT]/BUCKET[/PREFIX]")
 	rest, ok := strings.CutPrefix(text, "s3:")
 	switch {

@@ -10,6 +10,9 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"strings"
+
+	"btrmesh/internal/vault/backend"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -30,6 +33,9 @@ func (b *Bucket) put(ctx context.Context, path string, content []byte) (version 
 	sum := md5.Sum(content)
 	checksum := base64.StdEncoding.EncodeToString(sum[:])
 	options := minio.PutObjectOptions{DisableContentSha256: true}
+	if strings.HasPrefix(path, string(backend.Pack)+"/") { // cheaper classes bill small and short-lived files dearly
+		options.StorageClass = b.credentials.reveal().storageClass
+	}
 	err = b.do(ctx, "upload "+path, func(ctx context.Context) error {
 		body := bytes.NewReader(content)
 		info, err := b.client.PutObject(ctx, b.location.Bucket, b.location.key(path), body, body.Size(), checksum, "", options)

@@ -69,7 +69,7 @@ var validCredentials = []struct {
 	{
 		"\ufeff# keys\r\nexport AWS_ACCESS_KEY_ID='id' # mine\r\nexport AWS_SECRET_ACCESS_KEY=\"a #b\"\r\nRESTIC_PASSWORD=ä x\r\n" +
 			"AWS_SESSION_TOKEN=t\r\nAWS_DEFAULT_REGION=eu-1\r\n",
-		profile{accessKey: "id", secretKey: "a #b", token: "t", region: "eu-1", defaultRegion: "eu-1"},
+		profile{accessKey: "id", secretKey: "a #b", token: "t", region: "eu-1"},
 	},
 	{"[nas]\naws_access_key_id = id\naws_secret_access_key = s\nregion = r", profile{accessKey: "id", secretKey: "s", region: "r"}},
 	{

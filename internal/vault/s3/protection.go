@@ -2,7 +2,9 @@ package s3
 
 import (
 	"context"
+	"encoding/xml"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,18 +69,19 @@ const (
 
 // Protection describes how a bucket preserves deleted and overwritten files.
 type Protection struct {
-	Versioning        Versioning
-	Lock              LockMode
-	LockDays          int    // the default retention; 0 without one
-	CanDeleteVersions Answer // with these credentials, including by overriding a governance lock
-	Lifecycle         Lifecycle
+	Versioning        Versioning `json:"versioning"`
+	Lock              LockMode   `json:"lock"`
+	LockDays          int        `json:"lock_days"`           // the default retention; 0 without one
+	CanDeleteVersions Answer     `json:"can_delete_versions"` // with these credentials, including by overriding a governance lock
+	Lifecycle         Lifecycle  `json:"lifecycle"`
 }
 
 // Lifecycle summarizes the lifecycle rules that apply to the vault.
 type Lifecycle struct {
-	IsKnown        bool
-	NoncurrentDays int  // after which deleted files are gone; 0 if they are kept, and billed, forever
-	ExpiresCurrent bool // a rule deletes files that the vault still needs
+	IsKnown         bool `json:"is_known"`
+	NoncurrentDays  int  `json:"noncurrent_days"`  // after which deleted files are gone; 0 if they are kept, and billed, forever
+	ExpiresCurrent  bool `json:"expires_current"`  // a rule deletes files that the vault still needs
+	ArchivesCurrent bool `json:"archives_current"` // a rule moves such files to a class that cannot be read
 }
 
 // ResistsRoot reports whether deleted files remain recoverable after an attacker has used the source's credentials.
@@ -179,12 +182,20 @@ func (b *Bucket) defaultLock(ctx context.Context) (lock LockMode, days int, err 
 
 func (b *Bucket) lifecycle(ctx context.Context) (Lifecycle, error) {
 	var config *lifecycle.Configuration
+	var transitions struct { // minio-go keeps only the last one of each rule
+		Rules []struct {
+			Classes []string `xml:"Transition>StorageClass"`
+		} `xml:"Rule"`
+	}
 	err := b.do(ctx, "read the lifecycle rules", func(ctx context.Context) (err error) {
 		config, err = b.client.GetBucketLifecycle(ctx, b.location.Bucket)
+		if x, ok := ctx.Value(exchangeKey{}).(*exchange); ok && err == nil {
+			return xml.Unmarshal(x.document, &transitions)
+		}
 		return err
 	})
 	switch {
-	case hasCode(err, "NoSuchLifecycleConfiguration"):
+	case hasCode(err, "NoSuchLifecycleConfiguration"), isAbsentSetting(err):
 		return Lifecycle{IsKnown: true}, nil
 	case hasCode(err, "NotImplemented"): // the provider may have rules of its own kind
 		return Lifecycle{}, nil
@@ -192,7 +203,7 @@ func (b *Bucket) lifecycle(ctx context.Context) (Lifecycle, error) {
 		return Lifecycle{}, err
 	}
 	summary := Lifecycle{IsKnown: true}
-	for _, rule := range config.Rules {
+	for i, rule := range config.Rules {
 		if !b.location.isSubjectTo(rule) {
 			continue
 		}
@@ -203,8 +214,16 @@ func (b *Bucket) lifecycle(ctx context.Context) (Lifecycle, error) {
 		if !rule.Expiration.IsDaysNull() || !rule.Expiration.IsDateNull() {
 			summary.ExpiresCurrent = true
 		}
+		if slices.ContainsFunc(transitions.Rules[i].Classes, isArchiveClass) {
+			summary.ArchivesCurrent = true
+		}
 	}
 	return summary, nil
+}
+
+// isArchiveClass reports whether the objects of a storage class must be restored before they can be read.
+func isArchiveClass(class string) bool {
+	return slices.Contains([]string{"GLACIER", "DEEP_ARCHIVE", "COLDARCHIVE", "DEEPCOLDARCHIVE"}, strings.ToUpper(class))
 }
 
 // isSubjectTo reports whether a rule can apply to a file of the vault. Those files have no tags.

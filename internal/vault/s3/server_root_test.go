@@ -9,6 +9,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/lifecycle"
+
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/backend/backendtest"
 	"btrmesh/internal/vault/s3"
@@ -86,4 +89,48 @@ func restic(t *testing.T, server *s3test.Server, args ...string) {
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("restic %v: %v\n%s", args, err, output)
 	}
+}
+
+//test:full
+func TestRealServer_PolicyOfManualKeepsVersions(t *testing.T) {
+	t.Parallel()
+	server := s3test.StartReal(t, versioned)
+	bucket, writer, name := server.Open(t), server.Writer(t), server.Location.Bucket
+	smallVault().save(t, bucket)
+	at := moment()
+	for object := range server.Admin(t).ListObjectsIter(t.Context(), name, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
+		check(t, object.Err)
+		err := writer.RemoveObject(t.Context(), name, object.Key, minio.RemoveObjectOptions{VersionID: object.VersionID})
+		if minio.ToErrorResponse(err).Code != "AccessDenied" {
+			t.Errorf("deleting a version of %s: %v", object.Key, err)
+		}
+		check(t, writer.RemoveObject(t.Context(), name, object.Key, minio.RemoveObjectOptions{}))
+	}
+	if writer.SuspendVersioning(t.Context(), name) == nil {
+		t.Error("the policy allows suspending versioning")
+	}
+	if writer.SetBucketLifecycle(t.Context(), name, &lifecycle.Configuration{Rules: []lifecycle.Rule{expiry("", 1)}}) == nil {
+		t.Error("the policy allows changing the lifecycle rules")
+	}
+	files{}.expect(t, bucket)
+	smallVault().expect(t, asOf(t, bucket, at))
+}
+
+//test:full
+func TestRealServer_Garage(t *testing.T) {
+	t.Parallel()
+	server, fill := s3test.StartGarage(t)
+	backendtest.Suite(t, func(t *testing.T) backend.Backend {
+		t.Helper()
+		own := *server
+		own.Location.Prefix = t.Name()
+		return own.Open(t)
+	})
+	bucket := server.Open(t)
+	check(t, backend.Try(t.Context(), bucket))
+	want := writeRepository(t, bucket)
+	expectReason(t, bucket, false, s3.ReasonVersioningOff)
+	fill()
+	expectError(t, bucket.Save(t.Context(), named(backend.Pack, "more"), []byte("more")), backend.ErrFull, "quota")
+	expectRepository(t, bucket, want)
 }

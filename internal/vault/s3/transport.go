@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -28,8 +29,9 @@ var (
 )
 
 // newConnections returns a pool of HTTP/1.1 connections. With HTTP/2, a retry could reuse the connection that stalled.
-func newConnections(dial Dialer) *http.Transport {
+func newConnections(dial Dialer, trust *tls.Config) *http.Transport {
 	connections := &http.Transport{
+		TLSClientConfig:        trust,
 		DialContext:            dial,
 		TLSHandshakeTimeout:    maxStallLimit,
 		IdleConnTimeout:        time.Minute,
@@ -53,6 +55,7 @@ type exchange struct {
 
 	// These describe the latest request.
 	networkErr error
+	document   []byte    // the reply, unless it is an object's content
 	serverTime time.Time // zero if unknown
 	hasS3Error bool      // the reply is an S3 error document; minio-go invents a code for any other
 }
@@ -108,6 +111,7 @@ func (x *exchange) send(connections http.RoundTripper, request *http.Request) (*
 	if err != nil {
 		return nil, err
 	}
+	x.document = document
 	x.hasS3Error = rootElement(document) == "Error"
 	return response, nil
 }

@@ -189,7 +189,7 @@ func New(a Appliance) *Set {
 	s.Tasks = tasks.New(tasks.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone,
-		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview,
+		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview, Question: s.VaultJobs.Question,
 		MayTakeBack:      s.Source.MayTakeBack,
 		ReversionStopped: func(share btrfs.UUID) error { return s.Recovery.Stopped(share) }, // it is built later
 	})
@@ -207,11 +207,12 @@ func New(a Appliance) *Set {
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
 		Gateways: a.Gateways, RequestRun: s.Source.RequestRun,
 	})
+	noteUnreadable := func(ctx context.Context, found catalog.Unreadable) { s.Verify.NoteUnreadable(ctx, found) } // it is built later
 	s.Files = files.New(files.Deps{
 		Limits: a.Limits,
 		Me:     a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
-		Vaults: s.Vaults, Source: s.Source,
+		Vaults: s.Vaults, Source: s.Source, NoteUnreadable: noteUnreadable,
 	})
 	s.Storage = pooladmin.New(pooladmin.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Source: s.Source,
@@ -220,7 +221,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
 		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
 		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
-		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
+		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs, NoteUnreadable: noteUnreadable,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Limits: a.Limits, Recovery: s.Recovery,

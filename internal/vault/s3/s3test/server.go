@@ -26,34 +26,12 @@ const (
 	writerKey = "S3TESTWRITER"
 )
 
-// minimalPolicy is a bucket policy that allows the writer everything that package s3 does, and nothing that destroys a version.
-// SeaweedFS checks a listing against its prefix, so the first statement also names the objects.
-const minimalPolicy = `{
-  "Version": "2012-10-17",
-  "Statement": [
-    {
-      "Effect": "Allow",
-      "Principal": "arn:aws:iam::*:user/writer",
-      "Action": ["s3:ListBucket", "s3:ListBucketVersions", "s3:GetBucketLocation", "s3:GetBucketVersioning",
-                 "s3:GetBucketObjectLockConfiguration", "s3:GetLifecycleConfiguration"],
-      "Resource": ["arn:aws:s3:::bucket", "arn:aws:s3:::bucket/vault/*"]
-    },
-    {
-      "Effect": "Allow",
-      "Principal": "arn:aws:iam::*:user/writer",
-      "Action": ["s3:GetObject", "s3:GetObjectVersion", "s3:PutObject", "s3:DeleteObject",
-                 "s3:GetObjectRetention", "s3:PutObjectRetention"],
-      "Resource": "arn:aws:s3:::bucket/vault/*"
-    }
-  ]
-}`
-
 // Options configure the bucket of a server.
 type Options struct {
 	Versioning bool
 	Lock       s3.LockMode // s3.LockGovernance or s3.LockCompliance; implies Versioning
 	LockDays   int         // the default retention
-	Restricted bool        // the credentials have the minimal policy, and so cannot delete versions
+	Restricted bool        // the credentials have the manual's policy, and so cannot delete versions
 }
 
 // Server is an S3 server with one empty bucket. It stops at the end of the test.
@@ -78,17 +56,24 @@ func credentialsOf(accessKey string) string {
 	return "AWS_ACCESS_KEY_ID=" + accessKey + "\nAWS_SECRET_ACCESS_KEY=" + SecretKey + "\nAWS_DEFAULT_REGION=" + region + "\n"
 }
 
-// StartReal starts SeaweedFS if the environment variable BTRMESH_TEST_WEED names its program, which requires root.
+// realServers returns the directory with the programs minio, mc and garage, or "".
+func realServers(tb testing.TB) string {
+	tb.Helper()
+	programs := os.Getenv("BTRMESH_TEST_SERVERS")
+	if programs == "" {
+		tb.Log("S3 server: gofakes3; set BTRMESH_TEST_SERVERS to use MinIO and Garage")
+	}
+	return programs
+}
+
+// StartReal starts MinIO if the environment variable BTRMESH_TEST_SERVERS names its directory, which requires root.
 // Otherwise it starts the server of Start.
 func StartReal(tb testing.TB, options Options) *Server {
 	tb.Helper()
-	program := os.Getenv("BTRMESH_TEST_WEED")
-	if program == "" {
-		tb.Log("S3 server: gofakes3; set BTRMESH_TEST_WEED to use SeaweedFS")
-		return &Start(tb, options).Server
+	if programs := realServers(tb); programs != "" {
+		return startMinIO(tb, programs, options)
 	}
-	tb.Log("S3 server: SeaweedFS,", program)
-	return startWeed(tb, program, options)
+	return &Start(tb, options).Server
 }
 
 // Open returns a backend for the server's location.
@@ -98,7 +83,7 @@ func (s *Server) Open(tb testing.TB) *s3.Bucket {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	bucket, err := s3.NewWithDialer(s.Location, login, s.Dial)
+	bucket, err := s3.New(s.Location, login, s.Dial, nil)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -106,8 +91,7 @@ func (s *Server) Open(tb testing.TB) *s3.Bucket {
 	return bucket
 }
 
-// Env returns the administrator's credentials as environment variables, for restic. SeaweedFS refuses restic's
-// streamed uploads from an account whose rights come only from a bucket policy.
+// Env returns the administrator's credentials as environment variables, for restic.
 func (*Server) Env() []string { return strings.Fields(credentialsOf(adminKey)) }
 
 // DeleteAll deletes every object in the bucket, as an attacker would. Versions remain.
@@ -149,6 +133,12 @@ func (s *Server) ExpireVersions(tb testing.TB) {
 func (s *Server) Admin(tb testing.TB) *minio.Client {
 	tb.Helper()
 	return s.clientOf(tb, adminKey)
+}
+
+// Writer returns a client with the credentials of a Restricted server.
+func (s *Server) Writer(tb testing.TB) *minio.Client {
+	tb.Helper()
+	return s.clientOf(tb, writerKey)
 }
 
 func (s *Server) clientOf(tb testing.TB, accessKey string) *minio.Client {

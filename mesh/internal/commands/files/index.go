@@ -325,6 +325,9 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 	for _, e := range entries {
 		store.AddReceived(e.Received, e.Snapshot)
 	}
+	store.Unreadable = func(ctx context.Context, origin btrfs.UUID, path string) {
+		c.NoteUnreadable(ctx, catalog.Unreadable{Pool: pool, Replica: replica, Origin: origin, Path: path})
+	}
 	return inPool(pool, store), pool.Abandoned()
 }
 

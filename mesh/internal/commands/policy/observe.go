@@ -56,7 +56,7 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 			inPool[s.UUID] = true
 		}
 		inv := svc.Inventory.WithHolders(inPool)
-		o.Shares = append(o.Shares, contents.describeShares(inv)...)
+		o.Shares = append(o.Shares, contents.describeShares(inv, svc.Pools.Places())...)
 		o.ReadOnly = append(o.ReadOnly, contents.describeReadOnly()...)
 		for share, deleted := range contents.deleted {
 			if deleted {

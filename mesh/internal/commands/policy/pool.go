@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
@@ -179,13 +181,19 @@ func (c poolContents) describeReadOnly() []placement.Share {
 	return list
 }
 
-func (c poolContents) describeShares(inv *inventory.Inventory) []placement.Share {
+func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.View) []placement.Share {
 	h := newHistory(c.tasks, inv)
 	swaps := swapFiles()
 	var list []placement.Share
 	for _, s := range c.shares {
 		share := c.describe(s.Share)
 		share.Swap = holdsAny(s.Share, swaps)
+		for _, vault := range seq.Filter(places, func(v pools.View) bool { return v.StoredOn == share.Pool }) {
+			share.VaultsBeside = append(share.VaultsBeside, vault.Name)
+			if share.Path != "" && nesting.Contains(share.Path, vault.Path) {
+				share.VaultsInside = append(share.VaultsInside, vault.Name)
+			}
+		}
 		share.ByProduct = h.byProduct(s)
 		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path"
 	"slices"
 	"syscall"
 
@@ -63,7 +65,7 @@ func (x fetcher) obtain(ctx context.Context, copies []storedCopy, how transfer, 
 		}
 		switch {
 		case ctx.Err() == nil && errors.Is(err, places.ErrUnreadable):
-			x.noteDamage(c)
+			x.noteDamage(ctx, c, err)
 			how = inFull
 		case hasArrived || ctx.Err() != nil: // another copy would end in the same way
 			return err
@@ -83,8 +85,15 @@ func isSendFailure(err error) bool {
 	return err != nil && !errors.Is(err, places.ErrUnreadable) && control.AsError(err).Code == control.CodeRunFailed
 }
 
-func (x fetcher) noteDamage(c storedCopy) {
+func (x fetcher) noteDamage(ctx context.Context, c storedCopy, cause error) {
 	x.finder.noteUnreadable(c)
+	isReplicaHere := c.shelf != nil && c.isAtHand() // other holders record what they cannot send
+	if isReplicaHere && !errors.As(cause, new(unreadableError)) {
+		cause = x.readAll(ctx, c.Local)
+	}
+	if damaged, isLocated := errors.AsType[unreadableError](cause); isLocated && isReplicaHere {
+		x.NoteUnreadable(ctx, catalog.Unreadable{Pool: x.pool, Replica: c.shelf.stored.Replica, Origin: c.Origin, Path: damaged.path})
+	}
 	if tasks := c.source.Source.Tasks; len(tasks) > 0 {
 		event.SnapshotDamaged(tasks[0], c.Name).Publish(x.Log)
 	}
@@ -156,11 +165,29 @@ func (x fetcher) readAll(ctx context.Context, snapshot btrfs.UUID) error {
 	x.progress.count(tree.Read)
 	for dir, err := range tree.Directories(ctx, ".") {
 		if errors.Is(err, syscall.EIO) || (err == nil && dir.Damaged) {
-			return places.ErrUnreadable
+			return unreadableError{firstDamaged(ctx, root, cmp.Or(dir.Path, "."))}
 		}
 		if err != nil {
 			return fmt.Errorf("read a local snapshot: %w", err)
 		}
 	}
 	return nil
+}
+
+// unreadableError is a places.ErrUnreadable that locates the damage.
+type unreadableError struct{ path string }
+
+func (unreadableError) Error() string { return places.ErrUnreadable.Error() }
+func (unreadableError) Unwrap() error { return places.ErrUnreadable }
+
+// firstDamaged returns the path of an unreadable entry of a damaged directory, or else that of the directory.
+func firstDamaged(ctx context.Context, root *os.File, dir string) string {
+	const maxEntries = 100_000
+	entries, _ := digest.New(root, 0).Entries(ctx, dir, "", maxEntries) // the directory itself may be unreadable
+	for _, e := range entries {
+		if e.Damaged {
+			return path.Join(dir, e.Name)
+		}
+	}
+	return dir
 }

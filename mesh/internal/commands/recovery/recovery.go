@@ -52,6 +52,8 @@ type Deps struct {
 	Trusts func(member certs.ID) (bool, error)
 	// Files opens a replica for reading single files, until release is called.
 	Files func(ctx context.Context, c inventory.Copy) (location browse.Location, release func())
+	// NoteUnreadable records damage that a read has found.
+	NoteUnreadable func(context.Context, catalog.Unreadable)
 }
 
 // Service is safe for concurrent use.

@@ -75,6 +75,9 @@ func (svc *Service) CheckQueued(name string) error {
 
 // requestRuns requests a run of all tasks or of none. full applies only to the first.
 func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, error) {
+	for _, t := range tasks {
+		svc.Question(t)
+	}
 	requests := make([]RunRequest, len(tasks))
 	_, err := svc.changeAll(tasks, false, func(tx *state.Tx, all []state.Task) error {
 		now := svc.Now()

@@ -57,6 +57,8 @@ type Deps struct {
 	MayTakeBack func(context.Context, state.Task) error
 	// ReversionStopped returns the error that ended the last attempt to revert a subvolume, or nil.
 	ReversionStopped func(share btrfs.UUID) error
+	// Question makes the next run of a task ask its target even if that is a vault and the share is unchanged.
+	Question func(state.Task)
 }
 
 // Service manages the tasks of an appliance. Its methods take exact task names.

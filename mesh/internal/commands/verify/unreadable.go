@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,11 +10,12 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/state"
 )
 
-// MarkUnreadable marks the snapshots of a replica that share the damaged file at which a run for a restore
+// MarkUnreadable marks the snapshots of a replica that share the damaged file at which a run for a restore or a relay
 // has failed. The source may be gone, so no verification would ever find it. Other runs are ignored.
 func (svc *Service) MarkUnreadable(ctx context.Context, run state.Run) error {
 	if run.Side != state.Send || run.State != state.Failed || run.Args["unreadable"] == "" {
@@ -27,7 +29,8 @@ func (svc *Service) MarkUnreadable(ctx context.Context, run state.Run) error {
 		return fmt.Errorf("read task %s: %w", run.Task, err)
 	}
 	file, isInside := strings.CutPrefix(control.UnescapePath(run.Args["path"]), t.Share+"/")
-	if lifecycle.KindOf(t) != lifecycle.Restore || !isInside {
+	sendsReplica := lifecycle.KindOf(t) == lifecycle.Restore || lifecycle.KindOf(t) == lifecycle.Relay
+	if !sendsReplica || !isInside {
 		return nil
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
@@ -39,11 +42,36 @@ func (svc *Service) MarkUnreadable(ctx context.Context, run state.Run) error {
 	if err != nil {
 		return err
 	}
-	for _, sent := range slices.Backward(replica.Snapshots) {
-		if sent.Snapshot == t.Returns {
-			replica.Snapshots = []receive.Received{sent}
-			return svc.trace(ctx, pool, replica, []digest.Difference{{Path: file, What: digest.DamagedHere}})
+	svc.NoteUnreadable(ctx, catalog.Unreadable{Pool: pool, Replica: replica, Origin: cmp.Or(t.Returns, run.SnapshotUUID), Path: file})
+	return nil
+}
+
+// NoteUnreadable marks the snapshots of a replica that share a damaged file. Every command that meets one reports it here,
+// so that the copy stops counting before the next verification.
+func (svc *Service) NoteUnreadable(ctx context.Context, found catalog.Unreadable) {
+	if err := svc.traceUnreadable(context.WithoutCancel(ctx), found); err != nil {
+		svc.Log.Warn("damage not marked", "pool", found.Pool.Name, "share", found.Replica.Share, "err", err)
+	}
+	svc.Inventory.Expire()
+}
+
+func (svc *Service) traceUnreadable(ctx context.Context, found catalog.Unreadable) error {
+	replica := found.Replica
+	snapshots := svc.Catalog.In(found.Pool)
+	for _, read := range slices.Backward(replica.Snapshots) {
+		if read.Snapshot != found.Origin {
+			continue
 		}
+		mark := snapshots.OwnMark(replica, read)
+		isKnown := mark.More || slices.Contains(mark.Files, control.EscapePath(found.Path))
+		if mark.Confirmed && isKnown {
+			return nil
+		}
+		if err := snapshots.MarkInherited(replica); err != nil { // a mark of its own would hide that damage
+			return err
+		}
+		replica.Snapshots = []receive.Received{read}
+		return svc.trace(ctx, found.Pool, replica, []digest.Difference{{Path: found.Path, What: digest.DamagedHere}})
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/pools"
 )
 
 // damageNote names the note that holds the model.Damage of a received snapshot.
@@ -141,4 +142,12 @@ func (p *Pool) MarkInherited(replica receive.Replica) error {
 		}
 	}
 	return nil
+}
+
+// Unreadable is a file that a command could not read from a replica in a local pool.
+type Unreadable struct {
+	Pool    *pools.Pool
+	Replica receive.Replica
+	Origin  btrfs.UUID // of the snapshot
+	Path    string
 }

@@ -47,8 +47,18 @@ func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 		return NotUTF8
 	case isSwap && !names(p, s) && len(tasks) == 0:
 		return Swap
+	case isOnVaultDisk(p, s) && !names(p, s) && !slices.ContainsFunc(tasks, func(t Task) bool { return t.Stored && t.Policy == p.Name }):
+		return OnVaultDisk
 	}
 	return NotSkipped
+}
+
+// isOnVaultDisk reports whether s contains a vault of p, or shares its disk with all targets of p.
+func isOnVaultDisk(p state.Policy, s Share) bool {
+	isInside := func(t state.PolicyTarget) bool { return slices.Contains(s.VaultsInside, t.Pool) }
+	isElsewhere := func(t state.PolicyTarget) bool { return !slices.Contains(s.VaultsBeside, t.Pool) }
+	hasOtherTarget := len(p.Targets) == 0 || slices.ContainsFunc(p.Targets, isElsewhere)
+	return slices.ContainsFunc(p.Targets, isInside) || !hasOtherTarget
 }
 
 // selectShares returns a goal, without tasks, for each share of p. A share that has a task of p stays

@@ -38,6 +38,8 @@ type Share struct {
 	Swap           bool         // it has an active swap file
 	CopiesIn       []btrfs.UUID // pools that already have a snapshot of it
 
+	// VaultsBeside and VaultsInside have the pool names of the vaults on its file system, and of those below its path.
+	VaultsBeside, VaultsInside []string
 	// ByProduct is Restored, Promoted or MovedAside if an operation left the share behind.
 	ByProduct SkipReason
 	// WasRestored is set for any share that btrmesh made from a snapshot, even one that is live now.
@@ -175,6 +177,7 @@ const (
 	NotUTF8               // its name
 	Excluded
 	Swap
+	OnVaultDisk     // it is on the disk of the vault that would receive it
 	Transient       // a container tool creates and deletes it
 	Restored        // a copy beside the original
 	Promoted        // it awaits the task that sends it back

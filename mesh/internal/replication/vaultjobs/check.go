@@ -48,7 +48,10 @@ func (svc *Service) StartCheck(ctx context.Context, v *vaultpool.Vault, req Chec
 		o.CountWith(read.Load)
 		result, err := svc.check(ctx, v, req, read.Store)
 		if ctx.Err() == nil {
-			svc.changeCare(v, func(c *care) { c.checkErr = err })
+			svc.changeCare(v, func(c *care) {
+				c.checkErr = err
+				c.hasTriedCheck = err != nil
+			})
 		}
 		svc.Inventory.Expire()
 		return result, err
@@ -106,15 +109,10 @@ func (svc *Service) examine(ctx context.Context, v *vaultpool.Vault, readAll boo
 		}
 	}
 	found, err := v.Check(ctx, readAll, progress)
-	if err != nil || (found.IsClean() && !readAll) {
+	if err != nil || !readAll {
 		return found, err
 	}
-	return found, v.Update(func(s *vaultpool.State) {
-		s.NeedsCheck = s.NeedsCheck || !found.IsClean()
-		if readAll {
-			s.ReadAt = svc.Now()
-		}
-	})
+	return found, v.Update(func(s *vaultpool.State) { s.ReadAt = svc.Now() })
 }
 
 func (svc *Service) recordCheck(v *vaultpool.Vault, req CheckRequest, result Checked) error {
@@ -124,6 +122,7 @@ func (svc *Service) recordCheck(v *vaultpool.Vault, req CheckRequest, result Che
 	return v.Update(func(s *vaultpool.State) {
 		s.CheckedAt = svc.Now()
 		s.NeedsCheck = false
+		s.IsSuspect = false
 		switch {
 		case result.FoundHarm():
 			s.Harm.At = s.CheckedAt

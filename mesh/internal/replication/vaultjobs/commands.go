@@ -45,6 +45,11 @@ func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, erro
 	if req.MustExist && !req.Location.IsDirectory() { // a recovery follows
 		v.HoldBriefly(ctx)
 	}
+	if result.ManifestErr == nil && !req.MustExist {
+		if _, _, err := v.Protection(ctx); err != nil { // upkeep tries again
+			svc.Log.Warn("settings of a bucket not read", "vault", v.Name(), "err", err)
+		}
+	}
 	svc.Vaults.RequestAttention()
 	return result, svc.rescan(ctx)
 }

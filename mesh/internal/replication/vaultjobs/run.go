@@ -33,6 +33,9 @@ type Session struct {
 
 // Begin opens the vault of a task and lists its replica from the local record.
 func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
+	if err := svc.consult(ctx, t); err != nil {
+		return nil, err
+	}
 	pool, leave, err := svc.Pools.Writable(ctx, t.TargetDisk, t.TargetPool)
 	if err != nil {
 		return nil, err
@@ -42,14 +45,8 @@ func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = v.InDirectory(ctx, func(path string) error {
-		if disk, isOnPool := svc.poolUnder(vaultpool.Location(path)); isOnPool && disk.UUID == t.Pool {
-			return fail.VaultOnSource(path, disk.Name)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
+	if stored := v.State(); stored.StoredOn == t.Pool {
+		return nil, fail.VaultOnSource(string(stored.Location), t.PoolName)
 	}
 	s := &Session{svc: svc, vault: v, task: t}
 	if replica, exists := v.Replica(t.Replica()); exists {
@@ -81,6 +78,9 @@ func (s *Session) IsDamaged() bool {
 
 // Confirm notes that the newest snapshot still equals the share.
 func (s *Session) Confirm(asOf time.Time) error {
+	if err := s.checkTrusted(); err != nil {
+		return err
+	}
 	newest := s.entries[len(s.entries)-1].Received
 	known, err := state.Read(s.svc.Store, s.record)
 	if err != nil {

@@ -21,9 +21,9 @@ const (
 	// maxPruneDelay limits how long an unfinished run postpones a prune, which would delete the data that it has uploaded.
 	maxPruneDelay = 30 * 24 * time.Hour
 
-	// Each request to a bucket is billed.
-	bucketProbeInterval = time.Hour
-	outageProbeInterval = 5 * time.Minute
+	// Each request to a bucket is billed, and each probe of a directory keeps an automount from expiring.
+	sparingProbeInterval = time.Hour
+	outageProbeInterval  = 5 * time.Minute
 )
 
 // care is what this process knows about the upkeep of a vault.
@@ -34,7 +34,8 @@ type care struct {
 	checkErr error
 	pruneErr error
 
-	reclaimedAt time.Time // when a run last pruned leftovers
+	reclaimedAt   time.Time // when a run last pruned leftovers
+	hasTriedCheck bool      // the last check failed, and the owner has requested no run since
 }
 
 func (svc *Service) careOf(v *vaultpool.Vault) care {
@@ -114,12 +115,14 @@ func (svc *Service) ProbeDirectories(ctx context.Context) {
 func isProbeDue(at vaultpool.Location, status vaultpool.Status) bool {
 	since := time.Since(status.ProbedAt)
 	switch {
-	case at.IsDirectory():
+	case at.IsDirectory() && !status.IsAutomounted:
 		return true
 	case status.Problem != nil:
 		return since >= outageProbeInterval
+	case at.Kind() == vaultpool.AtFriend:
+		return since >= upkeepInterval/2 // at every tick, but not at every signal
 	default:
-		return since >= bucketProbeInterval
+		return since >= sparingProbeInterval
 	}
 }
 
@@ -130,12 +133,8 @@ func (svc *Service) upkeep(ctx context.Context, v *vaultpool.Vault) error {
 		return err
 	}
 	failures := []error{v.FinishDeletions(ctx)}
-	if req, isDue := dueCheck(v.State(), tasks, svc.Now()); isDue {
-		checking, err := svc.StartCheck(ctx, v, req)
-		if err == nil {
-			err = checking.Wait(ctx)
-		}
-		failures = append(failures, err)
+	if req, isDue := dueCheck(v.State(), tasks, svc.Now()); isDue || v.IsSuspect() {
+		failures = append(failures, svc.awaitCheck(ctx, v, req))
 	}
 	if isPruneDue(v.State(), v.Status(), svc.careOf(v).isFull, tasks, svc.Now()) {
 		pruning, err := svc.StartPrune(ctx, v, false)
@@ -145,8 +144,9 @@ func (svc *Service) upkeep(ctx context.Context, v *vaultpool.Vault) error {
 		failures = append(failures, err)
 	}
 	if !svc.careOf(v).isFull {
-		failures = append(failures, svc.saveManifest(ctx, v), v.RenewLocks(ctx))
+		failures = append(failures, svc.saveManifest(ctx, v))
 	}
+	failures = append(failures, v.TendBucket(ctx))
 	return errors.Join(failures...)
 }
 

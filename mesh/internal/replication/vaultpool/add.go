@@ -29,6 +29,7 @@ type Request struct {
 	Name        string // empty: the name that an existing vault had on its last appliance
 	Location    Location
 	Credentials []byte
+	CACert      string          // PEM certificates to trust for the server
 	Invite      *certs.Invite   // the code of the friend at Location, if it has not been used
 	Key         recoverykey.Key // zero: the known one, or a new one for a new vault
 	ReadData    *bool           // see State.ReadData; nil leaves it as it is
@@ -88,7 +89,9 @@ func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
 	if req.Location.Kind() == AtFriend && req.Key.IsZero() && req.Invite == nil {
 		return Added{}, errKeyNeeded(req)
 	}
-	storage, err := s.open(access{location: req.Location, credentials: req.Credentials, key: cmp.Or(req.Key, req.newKey), invite: req.Invite})
+	storage, err := s.open(access{
+		location: req.Location, credentials: req.Credentials, caCert: req.CACert, key: cmp.Or(req.Key, req.newKey), invite: req.Invite,
+	})
 	if err != nil {
 		return Added{}, err
 	}
@@ -101,6 +104,9 @@ func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
 	case err != nil:
 		return Added{}, explainAdd(req, err)
 	case exists:
+		if err := tryExisting(ctx, req, storage); err != nil {
+			return Added{}, explainAdd(req, err)
+		}
 		return s.attach(ctx, req, storage)
 	case req.MustExist || s.isTaken(req.Name):
 		return Added{}, s.errNoRepository(req)
@@ -124,6 +130,9 @@ func (s *Set) complete(req Request) (Request, error) {
 	}
 	if req.Key.IsZero() {
 		req.Key = known.key
+	}
+	if req.CACert == "" && req.Location == known.State().Location {
+		req.CACert = known.State().CACert
 	}
 	// Credentials go only to the server for which they were given.
 	if req.Credentials == nil && req.Location == known.State().Location {
@@ -176,8 +185,13 @@ func explainAdd(req Request, err error) error {
 	if req.Location.Kind() == AtFriend {
 		failure.Hints = friendHints
 	}
+	if errors.Is(err, backend.ErrUntrusted) {
+		return failure.Fact("a private or self-signed server needs its CA certificate, which must cover this host name").
+			Fact("give that certificate with --cacert FILE")
+	}
 	if req.Location.Kind() == InBucket && errors.Is(err, backend.ErrDenied) {
-		return failure.Fact("check the credentials, and that the bucket's policy lets them list, read and write; a new policy can take a minute")
+		return failure.Fact("check the credentials, and that the bucket's policy lets them list, read, write and delete; " +
+			"a new policy can take a minute")
 	}
 	return failure
 }
@@ -203,6 +217,9 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 	if err := prepare(ctx, storage); err != nil {
 		return Added{}, explainAdd(req, err)
 	}
+	if err := tryNew(ctx, req.Location, storage); err != nil {
+		return Added{}, explainAdd(req, err)
+	}
 	r, err := repo.Create(ctx, storage, req.Key.Text(), s.newVault(req.Name, staging, state, req.Key, storage).options())
 	if err != nil {
 		return Added{}, explainAdd(req, err)
@@ -220,6 +237,7 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 // newState returns the state of a vault that this appliance does not know yet. A key that the owner gives is confirmed.
 func (s *Set) newState(req Request) State {
 	state := State{Version: stateVersion, Location: req.Location, CreatedAt: s.Now(), RevivedTo: req.AsOf, Epoch: 1}
+	state.CACert = req.CACert
 	state.PrunedAt = state.CreatedAt
 	state.ReadData = req.ReadData != nil && *req.ReadData
 	if !req.Key.IsZero() {

@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 )
 
@@ -262,6 +263,11 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 	state.KeyRevoked = false
 	state.NeedsCheck = true
 	state.RevivedTo = cmp.Or(req.AsOf, state.RevivedTo)
+	state.CACert = req.CACert
+	state.Outage = ""
+	state.Protection = s3.Protection{}
+	state.ExaminedAt = time.Time{}
+	state.LocksProblem = ""
 	state.LocksRenewEvery = 0 // the credentials may allow more
 	if req.ReadData != nil {
 		state.ReadData = *req.ReadData

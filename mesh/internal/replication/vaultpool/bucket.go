@@ -9,41 +9,52 @@ import (
 	"btrmesh/internal/vault/s3"
 )
 
-// Protection asks the server how a bucket preserves deleted files. It returns false for a directory.
+// Protection asks the server how a bucket preserves deleted files, and stores the answer. It returns false for other storage.
 func (v *Vault) Protection(ctx context.Context) (p s3.Protection, isBucket bool, err error) {
 	bucket, isBucket := v.storage.(*s3.Bucket)
 	if !isBucket {
 		return s3.Protection{}, false, nil
 	}
 	p, err = bucket.WithPatience(briefPatience).Protection(ctx)
-	return p, true, v.explain(err)
+	if err != nil {
+		return s3.Protection{}, true, v.explain(err)
+	}
+	return p, true, v.Update(func(s *State) {
+		s.Protection = p
+		s.ExaminedAt = v.set.Now()
+	})
 }
 
-// lockSurveyInterval is the longest time between two looks at a bucket's Object Lock.
-const lockSurveyInterval = 7 * 24 * time.Hour
-
-// RenewLocks extends the Object Lock of a bucket's files when that is due. A bucket's default retention counts from
-// the upload, but old packs stay in use.
-func (v *Vault) RenewLocks(ctx context.Context) error {
+// TendBucket reads the settings of a bucket daily, and extends the Object Lock of its files when that is due. A bucket's
+// default retention counts from the upload, but old packs stay in use.
+func (v *Vault) TendBucket(ctx context.Context) (err error) {
 	bucket, isBucket := v.storage.(*s3.Bucket)
-	state, now := v.State(), v.set.Now()
-	if !isBucket || now.Sub(state.LocksRenewedAt).Abs() < state.LocksRenewEvery {
+	if !isBucket {
 		return nil
 	}
-	protection, err := bucket.Protection(ctx)
-	if err != nil {
-		return v.explain(err)
+	if v.set.Now().Sub(v.State().ExaminedAt).Abs() >= CheckInterval {
+		_, _, err = v.Protection(ctx)
 	}
-	every := lockSurveyInterval
+	return errors.Join(err, v.renewLocks(ctx, bucket))
+}
+
+func (v *Vault) renewLocks(ctx context.Context, bucket *s3.Bucket) error {
+	state, now := v.State(), v.set.Now()
+	every := state.Protection.RenewEvery()
+	if every == 0 || now.Sub(state.LocksRenewedAt).Abs() < min(every, state.LocksRenewEvery) {
+		return nil
+	}
+	_, err := bucket.RenewLocks(ctx, now)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	problem := ""
-	if renewEvery := protection.RenewEvery(); renewEvery > 0 {
-		every = renewEvery
-		_, err = bucket.RenewLocks(ctx, now)
+	if err != nil {
+		problem = err.Error()
+		every = time.Hour
 	}
 	if errors.Is(err, s3.ErrRenewalResetsTimes) || errors.Is(err, backend.ErrDenied) { // retrying soon would not help
-		problem = err.Error()
-	} else if err != nil {
-		return v.explain(err)
+		every = CheckInterval
 	}
 	return v.Update(func(s *State) {
 		s.LocksRenewedAt = now

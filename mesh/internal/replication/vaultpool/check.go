@@ -49,6 +49,10 @@ func (v *Vault) Check(ctx context.Context, readAll bool, progress func(readBytes
 		found.Findings, err = r.Check(ctx, repo.CheckOptions{SampleBlobs: sampleBlobs, ReadAll: readAll, Progress: progress})
 		return err
 	})
+	isHindered := ctx.Err() != nil || errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver)
+	if !found.IsClean() || (err != nil && !isHindered) {
+		v.suspect()
+	}
 	found.Affected = v.localsOf(without(found.Damaged, found.Unindexed...))
 	return found, err
 }

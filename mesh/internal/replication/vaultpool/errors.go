@@ -47,6 +47,10 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
 	case isOutage(err) && state.Location.Kind() == AtFriend:
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), append(slices.Clone(friendHints), check)
+	case errors.Is(err, backend.ErrUntrusted):
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --cacert FILE"}
+	case errors.Is(err, rest.ErrAppendOnly):
+		return fmt.Sprintf("vault %s cannot be used: %v", v.name, rest.ErrAppendOnly), []string{"then: sudo btrmesh sync"}
 	case errors.Is(err, backend.ErrDenied) && !state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --credentials FILE"}
 	}

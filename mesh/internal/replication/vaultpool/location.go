@@ -1,6 +1,7 @@
 package vaultpool
 
 import (
+	"crypto/tls"
 	"path/filepath"
 	"strings"
 	"unicode"
@@ -48,6 +49,27 @@ func ParseLocation(text string) (Location, error) {
 		"or the code from a friend.")
 }
 
+// ParseAddress is like ParseLocation, but also takes the address of a bucket as its provider shows it. The credentials,
+// which may be empty, can supply the endpoint.
+func ParseAddress(text, credentials string) (Location, error) {
+	if len(text) > maxLocationBytes || !s3.IsAddress(text) {
+		return ParseLocation(text)
+	}
+	endpoint := ""
+	if login, err := s3.ParseCredentials([]byte(credentials)); err == nil { // opening the bucket reports the error
+		endpoint = login.Endpoint()
+	} else if strings.Contains(credentials, rest.UserVariable) {
+		return "", control.Usage("the credentials are those of a REST server, whose location has the form rest:https://HOST/PATH.")
+	}
+	bucket, err := s3.ParseAddress(text, endpoint)
+	if err != nil {
+		return "", control.Usage("%v.", err)
+	}
+	return ParseLocation(bucket.String())
+}
+
+func (l Location) isOnServer() bool { return l.Kind() == InBucket || l.Kind() == OnRESTServer }
+
 // IsDirectory reports whether l is a directory of this appliance.
 func (l Location) IsDirectory() bool { return strings.HasPrefix(string(l), "/") }
 
@@ -79,18 +101,23 @@ func (l Location) Kind() Kind {
 type access struct {
 	location    Location
 	credentials []byte
+	caCert      string
 	key         recoverykey.Key // identifies a guest to a friend
 	invite      *certs.Invite   // of a friend who does not know that key yet
 }
 
 // open returns the storage of a vault. It does no I/O.
 func (s *Set) open(a access) (backend.Backend, error) {
+	trust, err := a.trust()
+	if err != nil {
+		return nil, err
+	}
 	kind := a.location.Kind()
 	switch {
 	case kind == InBucket:
-		return s.openBucket(a)
+		return s.openBucket(a, trust)
 	case kind == OnRESTServer:
-		return s.openRESTServer(a)
+		return s.openRESTServer(a, trust)
 	case len(a.credentials) > 0:
 		return nil, control.Usage("only a bucket or a REST server takes credentials.")
 	case kind == AtFriend:
@@ -99,10 +126,10 @@ func (s *Set) open(a access) (backend.Backend, error) {
 	return backend.Watched{Disk: backend.NewDir(string(a.location)), Mount: s.MountAt(string(a.location))}, nil
 }
 
-func (s *Set) openBucket(a access) (backend.Backend, error) {
+func (s *Set) openBucket(a access, trust *tls.Config) (backend.Backend, error) {
 	if len(a.credentials) == 0 {
 		return nil, control.Usage("a bucket needs credentials. Give a file with --credentials.").
-			Fact("it has the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
+			Fact("use the provider's file, or one with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
 	}
 	bucket, err := s3.ParseLocation(string(a.location))
 	if err != nil {
@@ -112,15 +139,15 @@ func (s *Set) openBucket(a access) (backend.Backend, error) {
 	if err != nil {
 		return nil, control.Usage("%v.", err)
 	}
-	return s3.NewWithDialer(bucket, login, s.Dial)
+	return s3.New(bucket, login, s.Dial, trust)
 }
 
-func (s *Set) openRESTServer(a access) (backend.Backend, error) {
+func (s *Set) openRESTServer(a access, trust *tls.Config) (backend.Backend, error) {
 	server, err := rest.ParseLocation(string(a.location))
 	if err != nil {
 		return nil, control.Usage("%v.", err)
 	}
-	config := rest.Config{URL: server, Dial: s.Dial}
+	config := rest.Config{URL: server, Dial: s.Dial, TLS: trust}
 	if len(a.credentials) > 0 {
 		if config.Login, err = rest.ParseLogin(a.credentials); err != nil {
 			return nil, control.Usage("%v.", err)

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
@@ -28,22 +30,41 @@ const (
 
 // Probe finds out whether the vault can be used. It only lists the key files unless they have changed, so that an
 // idle disk can sleep.
-func (v *Vault) Probe(ctx context.Context) {
+func (v *Vault) Probe(ctx context.Context) { v.probeIf(ctx, func(Status) bool { return true }) }
+
+// probeIf is like Probe, if isNeeded still holds once the earlier probes have ended.
+func (v *Vault) probeIf(ctx context.Context, isNeeded func(Status) bool) {
 	done, err := await(ctx, v.probing)
 	if err != nil {
 		return
 	}
 	defer done()
-	err = v.probe(ctx)
+	before := v.Status()
+	if !isNeeded(before) {
+		return
+	}
+	err = v.probe(ctx, before.IsQuestioned())
 	if ctx.Err() != nil {
 		return
 	}
-	v.changeStatus(func(s *Status) { s.ProbedAt = time.Now() })
 	v.setProblem(err)
+	v.changeStatus(func(s *Status) {
+		s.ProbedAt = time.Now()
+		s.answered = before.questions
+		if err == nil {
+			s.AnsweredAt = v.set.Now()
+		}
+	})
 }
 
-func (v *Vault) probe(ctx context.Context) error {
+func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
+	var differs bool
+	var comparing sync.WaitGroup
+	if isQuestioned {
+		comparing.Go(func() { differs = !v.looksUnchanged(ctx) })
+	}
 	keyFiles, err := v.contact(ctx)
+	comparing.Wait()
 	if err != nil {
 		return err
 	}
@@ -53,14 +74,21 @@ func (v *Vault) probe(ctx context.Context) error {
 	problem := v.status.Problem
 	v.keyFiles = keyFiles
 	v.mu.Unlock()
-	if isSame && (problem == nil || isOtherVault(problem)) {
+	if isSame && !differs && (problem == nil || isOtherVault(problem)) {
 		return problem
 	}
 	r, err := v.open(ctx)
 	if err != nil {
 		return err
 	}
-	err = r.Read(ctx, v.reconcile)
+	err = r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
+		if differs {
+			if err := reader.NoticeLostPacks(ctx); err != nil {
+				return err
+			}
+		}
+		return v.reconcile(ctx, reader)
+	})
 	stored := r.StoredBytes()
 	v.changeStatus(func(s *Status) { s.StoredBytes = stored })
 	if err == nil || errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver) { // the storage works
@@ -84,7 +112,32 @@ func (v *Vault) contact(ctx context.Context) (string, error) {
 		return "", cmp.Or(context.Cause(ctx), err)
 	}
 	slices.Sort(names)
+	if err := v.locateDirectory(ctx); err != nil {
+		return "", err
+	}
 	return strings.Join(names, " "), v.measureSpace(ctx)
+}
+
+// locateDirectory updates State.StoredOn and Status.IsAutomounted.
+func (v *Vault) locateDirectory(ctx context.Context) error {
+	var storedOn btrfs.UUID
+	var isAutomounted bool
+	err := v.InDirectory(ctx, func(path string) (err error) {
+		if disk, notBtrfs := btrfs.OpenPool(path); notBtrfs == nil {
+			defer disk.Close() //nolint:errcheck // opened for reading
+			storedOn = disk.UUID()
+		}
+		isAutomounted, err = btrfs.IsAutomounted(path)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	v.changeStatus(func(s *Status) { s.IsAutomounted = isAutomounted })
+	if storedOn == v.State().StoredOn {
+		return nil
+	}
+	return v.Update(func(s *State) { s.StoredOn = storedOn })
 }
 
 // measureSpace updates Status.Space and Status.InMemory. It fails only if the storage hangs.
@@ -115,6 +168,7 @@ func (v *Vault) measureSpace(ctx context.Context) error {
 func (v *Vault) setProblem(problem error) {
 	before := v.View()
 	v.changeStatus(func(s *Status) { s.Problem = problem })
+	v.storeOutage(problem)
 	v.announce(before)
 }
 
@@ -139,9 +193,10 @@ func (v *Vault) View() pools.View {
 		Place: pools.Place{Name: v.PoolName(), Path: string(state.Location)}, UUID: state.poolUUID(), State: control.PoolOpen,
 		Evidence: pools.VaultEvidence{
 			Unconfirmed: !state.IsConfirmed(),
-			Unchecked:   v.set.Now().Sub(state.CheckedAt).Abs() > MaxCheckAge,
+			Unchecked:   v.set.Now().Sub(state.CheckedAt).Abs() > MaxCheckAge || v.IsSuspect(),
 			InMemory:    status.InMemory,
 		},
+		StoredOn: state.StoredOn,
 	}
 	problem := status.Problem
 	switch {

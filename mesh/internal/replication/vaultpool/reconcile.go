@@ -41,7 +41,7 @@ func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 	}
 	hasLoss := r.NeedsCheck()
 	for _, s := range v.allSnapshots() {
-		if gone[s.File] { // and restic has written no file in its place
+		if gone[s.File] && s.Presence != deleting { // and restic has written no file in its place
 			hasLoss = true
 			if err := v.markMissing(s); err != nil {
 				return err

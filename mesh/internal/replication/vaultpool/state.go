@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/vault/format"
+	"btrmesh/internal/vault/s3"
 )
 
 // stateVersion is the format version of vault.json. Fields may be added without raising it.
@@ -21,6 +22,15 @@ type State struct {
 	Location Location  `json:"location"`
 	ReadData bool      `json:"read_data,omitempty"` // scheduled checks may download everything from a bucket
 
+	CACert   string     `json:"cacert,omitempty"`   // PEM certificates to trust for its server
+	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // see pools.View
+
+	AnsweredAt time.Time `json:"answered_at,omitzero"` // Status.AnsweredAt as of the last Update
+	Outage     string    `json:"outage,omitempty"`     // see storeOutage
+
+	Protection s3.Protection `json:"protection,omitzero"`  // of a bucket
+	ExaminedAt time.Time     `json:"examined_at,omitzero"` // when that was read
+
 	CreatedAt   time.Time `json:"created_at"`
 	ConfirmedAt time.Time `json:"confirmed_at,omitzero"` // when the owner entered the key
 	CheckedAt   time.Time `json:"checked_at,omitzero"`
@@ -30,7 +40,8 @@ type State struct {
 	ReadBegunAt    time.Time `json:"read_begun_at,omitzero"`
 	PruneRefusedAt time.Time `json:"prune_refused_at,omitzero"` // because of damage; zero once a snapshot has been deleted since
 
-	NeedsCheck bool `json:"needs_check,omitempty"` // there is a sign of damage
+	NeedsCheck bool `json:"needs_check,omitempty"` // before its usual time
+	IsSuspect  bool `json:"is_suspect,omitempty"`  // there is a sign of damage
 	NeedsPrune bool `json:"needs_prune,omitempty"` // it has been written since the last prune
 	HasDeleted bool `json:"has_deleted,omitempty"` // snapshots have been deleted since the last prune
 	Harm       Harm `json:"harm,omitzero"`
@@ -101,6 +112,7 @@ func (v *Vault) State() State {
 func (v *Vault) Update(change func(*State)) error {
 	defer v.takeTurn()()
 	changed := v.State()
+	changed.AnsweredAt = v.Status().AnsweredAt
 	change(&changed)
 	if err := v.whileOpen(func() error { return writeJSON(filepath.Join(v.dir, stateFile), changed) }); err != nil {
 		return fmt.Errorf("store the state of vault %s: %w", v.name, err)
@@ -109,15 +121,6 @@ func (v *Vault) Update(change func(*State)) error {
 	defer v.mu.Unlock()
 	v.state = changed
 	return nil
-}
-
-// requestCheck makes the next upkeep check the vault.
-func (v *Vault) requestCheck() error {
-	defer v.set.RequestAttention()
-	if v.State().NeedsCheck {
-		return nil
-	}
-	return v.Update(func(s *State) { s.NeedsCheck = true })
 }
 
 // noteWritten records that a prune will have something to do.

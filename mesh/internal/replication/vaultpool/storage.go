@@ -43,3 +43,20 @@ func closeStorage(storage backend.Backend) error {
 	}
 	return nil
 }
+
+// tryNew fails if prepared storage lacks an operation that runs need. A friend's appliance has them all.
+func tryNew(ctx context.Context, at Location, storage backend.Backend) error {
+	if at.Kind() == AtFriend {
+		return nil
+	}
+	return backend.Try(ctx, impatient(storage))
+}
+
+// tryExisting fails if the server of a repository refuses deletions, unless the request may serve a recovery, which only reads.
+func tryExisting(ctx context.Context, req Request, storage backend.Backend) error {
+	mayRecover := req.TakeOver || req.MustExist
+	if mayRecover || req.DryRun || req.Key.IsZero() || !req.Location.isOnServer() {
+		return nil
+	}
+	return backend.TryDeleting(ctx, impatient(storage))
+}

@@ -64,6 +64,11 @@ type Status struct {
 	StoredBytes int64
 	Space       Space
 	InMemory    bool // a restart of the appliance that stores it would erase it
+
+	AnsweredAt    time.Time // by the wall clock; when a probe or a session last succeeded
+	IsAutomounted bool      // its directory is mounted on demand
+
+	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe
 }
 
 // Space is the capacity of a vault's disk in bytes. It is zero for a bucket.
@@ -98,11 +103,12 @@ func (s *Set) load(name string) (*Vault, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	storage, err := s.open(access{location: state.Location, credentials: credentials, key: key})
+	storage, err := s.open(access{location: state.Location, credentials: credentials, caCert: state.CACert, key: key})
 	if err != nil {
 		return nil, err
 	}
 	v := s.newVault(name, dir, state, key, storage)
+	v.status = Status{AnsweredAt: state.AnsweredAt, Problem: storedOutage(state)}
 	if v.records, err = readDir(filepath.Join(dir, recordsDir)); err != nil {
 		return nil, err
 	}
@@ -161,7 +167,7 @@ func (v *Vault) open(ctx context.Context) (*repo.Repository, error) {
 	if v.set.Named(v.name) != v { // two repositories must not share the cache
 		return nil, repo.ErrClosed
 	}
-	r, err := repo.Open(ctx, v.storage, v.key.Text(), v.options())
+	r, err := repo.Open(ctx, v.witnessed(v.storage), v.key.Text(), v.options())
 	if err != nil {
 		return nil, err
 	}
@@ -216,15 +222,7 @@ func (v *Vault) use(ctx context.Context, do func(*repo.Repository) error) error 
 		stored := r.StoredBytes()
 		v.changeStatus(func(s *Status) { s.StoredBytes = stored })
 	}
-	switch {
-	case ctx.Err() != nil:
-	case errors.Is(err, backend.ErrDenied): // reading may still be allowed
-		v.Probe(ctx)
-	case isOutage(err):
-		v.setProblem(err)
-	case err == nil && v.Status().Problem != nil: // the session has outlasted the outage
-		v.startProbe(ctx)
-	}
+	v.noteOutcome(ctx, err)
 	return v.explain(err)
 }
 
@@ -233,15 +231,7 @@ func (v *Vault) read(ctx context.Context, do func(context.Context, *repo.Reader)
 	if v.isVisited {
 		return v.readAsVisitor(ctx, do)
 	}
-	return v.use(ctx, func(r *repo.Repository) error {
-		return r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
-			err := do(ctx, reader)
-			if reader.NeedsCheck() {
-				return errors.Join(err, v.requestCheck())
-			}
-			return err
-		})
-	})
+	return v.use(ctx, func(r *repo.Repository) error { return r.Read(ctx, do) })
 }
 
 // write runs a session that begins by comparing the vault's snapshots with the local record.

@@ -189,6 +189,8 @@ func (s *Set) Open(ctx context.Context, view pools.View, write bool) (*pools.Poo
 	switch {
 	case isUnknown && state.Inherited.IsUnread, write && status.Problem != nil:
 		v.Probe(ctx)
+	case isUnknown && status.Problem != nil: // from before a restart
+		v.ProbeBriefly(ctx)
 	case !isUnknown || !state.Location.IsDirectory(): // a listing does not wait for a bucket
 	case write:
 		v.Probe(ctx)

@@ -37,15 +37,17 @@ func (s *Set) Visit(ctx context.Context, req Request) (*Visit, error) {
 		return nil, control.Errorf(control.CodeKeyNeeded, "the recovery key of the vault at %s is needed.", req.Location)
 	}
 	req.MustExist = true
-	storage, err := s.open(access{location: req.Location, credentials: req.Credentials, key: req.Key, invite: req.Invite})
+	storage, err := s.open(access{location: req.Location, credentials: req.Credentials, caCert: req.CACert, key: req.Key, invite: req.Invite})
 	if err != nil {
 		return nil, err
 	}
 	visit := &Visit{Vault: s.newVault(req.Name, s.dirOf(visitPrefix+rand.Text()), s.newState(req), req.Key, storage)}
 	visit.isVisited = true
 	if err := visit.begin(ctx, req); err != nil {
+		visit.tellWriter(ctx, err)
 		return nil, errors.Join(explainVisit(req, err), visit.Close())
 	}
+	visit.compareWithWriter(ctx)
 	return visit, nil
 }
 
@@ -66,7 +68,7 @@ func (v *Visit) begin(ctx context.Context, req Request) error {
 		return v.set.errNoRepository(req)
 	}
 	options := repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Now: v.set.Now, Visitor: true, ExpectsSession: func() bool { return true }}
-	if v.repository, v.key, err = openTyped(ctx, files, req.Key, options); err != nil {
+	if v.repository, v.key, err = openTyped(ctx, v.witnessed(files), req.Key, options); err != nil {
 		return err
 	}
 	found, err := readContents(ctx, v.repository)
@@ -117,9 +119,10 @@ func explainVisit(req Request, err error) error {
 	return denied.Fact("check the login in --credentials; it needs the rights to list and to read")
 }
 
-// readAsVisitor runs a session that records no finding.
+// readAsVisitor runs a session that changes nothing in the vault.
 func (v *Vault) readAsVisitor(ctx context.Context, do func(context.Context, *repo.Reader) error) error {
 	err := v.opened().Read(ctx, do)
+	v.tellWriter(ctx, err)
 	if isOutage(err) {
 		return &Error{control.AsError(explainVisit(Request{Location: v.State().Location}, err)), err}
 	}

@@ -127,6 +127,7 @@ func (svc *Service) Run(ctx context.Context, req control.DoctorRequest, st contr
 		}
 	}
 	others := seq.Filter(st.Appliances, func(p control.Appliance) bool { return !p.Self })
+	st.Warnings = slices.DeleteFunc(st.Warnings, isExaminedAgain)
 	found := []control.Check{}
 	for _, c := range checks {
 		belongs := func(k control.Condition) bool {

@@ -5,8 +5,12 @@ import (
 
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state"
 )
+
+// dismissibleWarnings are the codes of the warnings that the owner can dismiss like notices.
+var dismissibleWarnings = []string{codeFormerPlace, view.CodeVaultExposed, view.CodeVaultLocks}
 
 func isDismissed(me state.Appliance, c control.Condition) bool {
 	return c.Level == control.Note && slices.ContainsFunc(me.Dismissed, func(d state.Alert) bool {
@@ -25,7 +29,7 @@ func (svc *Service) Notices(conditions []control.Condition) ([]control.Notice, e
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	notices := []control.Notice{}
 	for _, c := range conditions {
-		if c.Level == control.Note || c.Code == codeFormerPlace {
+		if c.Level == control.Note || slices.Contains(dismissibleWarnings, c.Code) {
 			notices = append(notices, control.Notice{Condition: c, Dismissed: isDismissed(me, c)})
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"btrmesh/state"
 )
 
-// codeFormerPlace is the code of the only warning that the owner can dismiss.
 const codeFormerPlace = "place.former"
 
 // formerPlaces warns about each place of a lost appliance that its successor does not use yet. A dismissed one is a notice.

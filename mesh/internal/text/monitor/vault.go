@@ -2,15 +2,18 @@ package monitor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/text/view"
+	"btrmesh/state"
 )
 
 // Codes of the conditions that keep the copies in an available vault from counting.
@@ -19,6 +22,9 @@ const (
 	codeVaultUnchecked   = "vault.unchecked"
 	codeVaultInMemory    = "vault.in_memory"
 )
+
+// CodeVaultSlow is the code of the notice that a vault is late with an answer.
+const CodeVaultSlow = "vault.slow"
 
 // harmShownFor is how long repaired damage is reported, unless the owner checks the vault.
 const harmShownFor = 7 * 24 * time.Hour
@@ -52,7 +58,7 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		list = append(list, view.Condition(codePoolGone, pool.Name, control.Degraded, pool.Hints, "%s.", pool.Problem))
 	}
 	if v.IsSlow() {
-		list = append(list, view.Condition("vault.slow", pool.Name, control.Note, nil, "vault %s has not answered yet.", v.Name()))
+		list = append(list, view.Condition(CodeVaultSlow, pool.Name, control.Note, nil, "vault %s has not answered yet.", v.Name()))
 	}
 	if pool.IsOpen() && pool.Evidence.InMemory {
 		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
@@ -73,6 +79,9 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	checkErr, pruneErr := svc.VaultJobs.Failures(v)
 	if pool.IsOpen() && pool.Evidence.Unchecked && checkErr != nil {
 		add(codeVaultUnchecked, check, "vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr))
+	} else if pool.IsOpen() && v.IsSuspect() {
+		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
+		list[len(list)-1].CanWait = true // the check starts by itself, and reports any harm
 	}
 	if pool.IsOpen() && pruneErr != nil {
 		add("vault.unpruned", shell.Command("sudo btrmesh vault prune %s", v.Name()),
@@ -81,6 +90,32 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
 		add("vault.harmed", "when you have found the cause: "+check, "%s.", describeHarm(v.Name(), harm))
 		list[len(list)-1].Scope.Incident = true
+	}
+	return append(list, svc.bucketConditions(v)...)
+}
+
+// bucketConditions lets the owner accept the weaknesses that some providers cannot avoid. A bucket that never had
+// versions causes only a notice.
+func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
+	list := view.BucketConditions(v)
+	if len(list) == 0 {
+		return nil
+	}
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		svc.Log.Error("dismissed notices not read", "err", err)
+	}
+	_, reason := v.State().Protection.ResistsRoot()
+	isUnversioned := reason == s3.ReasonVersioningOff || reason == s3.ReasonUnknown
+	for i, c := range list {
+		if !slices.Contains(dismissibleWarnings, c.Code) {
+			continue
+		}
+		list[i].Hints = append(list[i].Hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to accept this", c.Code, c.Subject))
+		c.Level = control.Note
+		if isDismissed(me, c) || (c.Code == view.CodeVaultExposed && isUnversioned) {
+			list[i].Level = control.Note
+		}
 	}
 	return list
 }

@@ -108,6 +108,8 @@ func SkipReason(r placement.SkipReason) string {
 		return "its name is not UTF-8"
 	case placement.Swap:
 		return "it holds swap space"
+	case placement.OnVaultDisk:
+		return "it is on the vault's own disk"
 	case placement.Transient:
 		return "it is a container layer"
 	case placement.Restored:

@@ -1,0 +1,58 @@
+package vaultjobs
+
+import (
+	"context"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/state"
+)
+
+// Question makes the next run of a task ask its vault, if it has one, even if the share is unchanged. It does no I/O.
+func (svc *Service) Question(t state.Task) {
+	for _, v := range svc.Vaults.All() {
+		if svc.writesTo(t, v) {
+			v.Question()
+			svc.changeCare(v, func(c *care) { c.hasTriedCheck = false })
+		}
+	}
+}
+
+// consult brings the local record up to date before a run that was requested. A scheduled run causes no request here.
+func (svc *Service) consult(ctx context.Context, t state.Task) error {
+	name, _ := model.VaultOf(t.TargetPool)
+	v := svc.Vaults.Named(name)
+	if v == nil || t.RunRequested.IsZero() {
+		return nil
+	}
+	if err := v.AwaitAnswer(ctx); err != nil {
+		return err
+	}
+	if !v.IsSuspect() || !v.View().IsOpen() || svc.careOf(v).hasTriedCheck {
+		return nil
+	}
+	if err := svc.awaitCheck(ctx, v, CheckRequest{}); err != nil { // new data can still be stored
+		svc.Log.Warn("vault not checked before a run", "vault", v.Name(), "err", err)
+	}
+	return context.Cause(ctx)
+}
+
+func (svc *Service) awaitCheck(ctx context.Context, v *vaultpool.Vault, req CheckRequest) error {
+	checking, err := svc.StartCheck(ctx, v, req)
+	if err != nil {
+		return err
+	}
+	return checking.Wait(ctx)
+}
+
+// checkTrusted fails if a requested run would call a share up to date in a vault that may have lost it.
+func (s *Session) checkTrusted() error {
+	if s.task.RunRequested.IsZero() || !s.vault.IsSuspect() {
+		return nil
+	}
+	name := s.vault.Name()
+	return fail.PoolAbsent("vault "+name+" has missing or unreadable files, and has not passed a check since",
+		[]string{shell.Command("sudo btrmesh vault check %s", name)})
+}

@@ -1,0 +1,116 @@
+//go:build root
+
+package vaults
+
+import (
+	"encoding/pem"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+//test:full
+func TestVault_PrivateCA(t *testing.T) {
+	t.Parallel()
+	bucket := s3test.Start(t, s3test.Options{})
+	for scheme, server := range map[string]string{"": bucket.Location.Host, "rest:": startRclone(t)} {
+		front := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server}))
+		t.Cleanup(front.Close)
+		l := lab.New(t, "nas-a", "nas-b")
+		a, spare, home := l.Nodes[0], l.Nodes[1], t.TempDir()
+		a.Forward(front.Listener.Addr().String())
+		spare.Forward(front.Listener.Addr().String())
+		login := bucket.Credentials + "RESTIC_REST_USERNAME=a\nRESTIC_REST_PASSWORD=b\n"
+		must(t, os.WriteFile(home+"/login", []byte(login), 0o600))
+		must(t, os.WriteFile(home+"/ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw}), 0o600))
+		location := scheme + front.URL + "/bucket"
+		access := []string{location, "--credentials", home + "/login", "--key-file", a.Dir + "/key"}
+		add := slices.Concat([]string{"vault", "add", "cloud"}, access)
+		startWithPhotos(t, a)
+		a.Refuses(exitUnusable, "--cacert FILE", add...)
+		a.Refuses(control.ExitUsage, "PEM", append(add, "--cacert", home+"/login")...)
+		a.Must(append(add, "--cacert", home+"/ca")...)
+		a.Must(add...)
+		a.Must("protect", "--to", "cloud", "--yes")
+		a.Must("sync")
+		must(t, os.WriteFile(home+"/sheet", []byte(a.Must("vault", "sheet", "cloud")), 0o600))
+		a.Kill(syscall.SIGTERM)
+
+		newSheetReader(t, a, home, location, "--credentials", "login", "--cacert", "sheet").wantPhotos()
+		spare.Start()
+		spare.Must(slices.Concat([]string{"recover", "--yes", "--cacert", home + "/sheet", "--from"}, access)...)
+		lab.WantSameShare(t, "photos/raw", a, spare)
+	}
+}
+
+var exitUnusable = control.Errorf(control.CodePoolAbsent, "").Exit
+
+//test:full
+func TestREST_AppendOnlyServerIsRefused(t *testing.T) {
+	t.Parallel()
+	a, address := lab.New(t, "nas-a").Nodes[0], startRclone(t, "--append-only")
+	a.Forward(address)
+	a.Start()
+	a.Refuses(exitUnusable, "append-only", "vault", "add", "server", "rest:http://"+address+"/vault")
+}
+
+//test:full
+func TestDirectory_ReserveGrowsOnAnRcloneMount(t *testing.T) {
+	t.Parallel()
+	store, point := t.TempDir(), t.TempDir()
+	must(t, os.Mkdir(store+"/keys", 0o700))
+	cmd := exec.CommandContext(t.Context(), "rclone", "mount", store, point, "--config", os.DevNull)
+	must(t, cmd.Start())
+	t.Cleanup(func() {
+		_ = cmd.Wait() // the end of the test kills it
+		must(t, syscall.Unmount(point, syscall.MNT_DETACH))
+	})
+	(&lab.Appliance{T: t, Name: "rclone"}).Eventually(lab.Patience, "it is mounted", func() bool {
+		_, err := os.Stat(point + "/keys")
+		return err == nil
+	})
+	dir := backend.NewDir(point)
+	must(t, dir.Prepare())
+	must(t, backend.Try(t.Context(), dir))
+	for _, size := range []int{1000, 1000, 300_000} {
+		must(t, dir.Reserve(t.Context(), int64(size)))
+		if got := len(lab.ReadText(t, store+"/btrmesh-reserve")); got != size {
+			t.Errorf("the reserve has %d bytes, want %d", got, size)
+		}
+	}
+}
+
+//test:full
+func TestProtect_SkipsTheDiskOfItsVault(t *testing.T) {
+	t.Parallel()
+	a := lab.New(t, "nas-a").Nodes[0]
+	a.Shelf = btrfstest.NewPool(t, btrfstest.PoolOptions{Size: lab.PoolSize}).Path()
+	for _, share := range []string{"/backup", "/other"} {
+		lab.MustRun(t, "btrfs", "subvolume", "create", a.Shelf+share)
+	}
+	startWithPhotos(t, a)
+	a.Must("vault", "add", "usb", a.Shelf+"/backup/vault", "--key-file", a.Dir+"/key")
+	if out := a.Must("protect", "--to", "usb", "--yes"); !strings.Contains(out, "the vault's own disk") {
+		t.Errorf("protect does not say what it skips:\n%s", out)
+	}
+	a.Must("sync")
+	lab.WantShares("safe safe", a)
+	newSheetReader(t, a, t.TempDir(), a.Shelf+"/backup/vault").wantPhotos()
+
+	a.Must("protect", "other", "--to", "usb", "--yes")
+	if _, diag, code := a.Run("sync"); code == 0 || !strings.Contains(diag, "lost together") {
+		t.Errorf("a named share on that disk: exit %d, %s", code, diag)
+	}
+}
