@@ -239,14 +239,20 @@ func TestStatus_LeadsFromAnEmptyPoolToTheFailback(t *testing.T) {
 		a.Halt()
 		time.Sleep(time.Minute)
 		b.Succeeds(b.TryFailover(a))
+		b.Write("photos/raw", map[string]string{"two": "away"})
 		a.Start()
 		a.ReplaceDisk()
 		for range 3 {
 			if hints := slices.Concat(a.HintsWith("task restore"), a.HintsWith("btrmesh recover")); len(hints) > 0 {
 				a.T.Errorf("the shares are live on nas-b, but the hints are %q", hints)
 			}
-			a.T.Log(a.HintsWith(""))
 			time.Sleep(10 * time.Second)
 		}
+		if len(a.HintsWith("failback --all --from nas-b")) == 0 {
+			a.T.Errorf("the hints are %q", a.HintsWith(""))
+		}
+		b.HandOverAll(a)
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("photos/raw", "two", "away")
 	})
 }

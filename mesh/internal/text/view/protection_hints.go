@@ -68,6 +68,9 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case health.Undecided:
 		return on(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:
+		if hints := svc.failbackHints(p.Tasks...); len(hints) > 0 {
+			return hints
+		}
 		if svc.IsLostWithDisk(p) {
 			return append(svc.undoHints(p.Tasks...), "sudo btrmesh recover", svc.restoreHint(p))
 		}
@@ -87,7 +90,29 @@ func (svc *Service) shareHints(p health.Protection) []string {
 func (svc *Service) IsLostWithDisk(p health.Protection) bool {
 	hasSnapshots := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
 	isExpected := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Phase == task.Active })
-	return p.Status == health.Deleted && p.Share.Appliance == svc.Me && isExpected && !hasSnapshots && len(p.Copies) > 0
+	isLost := p.Status == health.Deleted && p.Share.Appliance == svc.Me && isExpected && !hasSnapshots
+	return isLost && len(p.Copies) > 0 && len(svc.failbackHints(p.Tasks...)) == 0
+}
+
+// failbackHints returns the way home for a share that is gone from its source and in use on a stand-in, or nil. A restore
+// would lack the work done there.
+func (svc *Service) failbackHints(tasks ...inventory.Task) []string {
+	for _, t := range tasks {
+		if t.Drift != inventory.Deleted || t.StandIn || t.ID.IsZero() || !svc.Members.Has(t.Target) {
+			continue
+		}
+		home := t.Share.Appliance
+		standsIn := func(back inventory.Task) bool {
+			return back.StandIn && back.ID == t.ID && back.Target == home && !back.IsGone() && back.Role == shares.Live
+		}
+		if slices.ContainsFunc(svc.Inventory.ReportOf(t.Target).Tasks, standsIn) {
+			return []string{
+				svc.On(t.Target, shell.Command("sudo btrmesh handover --all --to %s", svc.Peers.NameOf(home))),
+				svc.On(home, shell.Command("sudo btrmesh failback --all --from %s", svc.Peers.NameOf(t.Target))),
+			}
+		}
+	}
+	return nil
 }
 
 // divergedHints returns the commands for a share that has changed since the target of t took it over.

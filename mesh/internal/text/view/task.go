@@ -136,6 +136,9 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if shown.Code != "" {
 		shown.Hints = append(svc.undoHints(scanned), shown.Hints...)
 	}
+	if hints := svc.failbackHints(scanned); len(hints) > 0 && shown.Code != "" {
+		shown.Hints = hints
+	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
