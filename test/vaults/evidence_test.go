@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,9 @@ import (
 
 var accessDenied = s3test.Refuse(http.StatusForbidden, "AccessDenied", "Access Denied")
 
+//test:full
 func TestSync_AsksABucketOnceForAllShares(t *testing.T) {
+	meshtest.SkipIfRace(t)
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
 		for n := range 49 {
 			a.NewShare(fmt.Sprint("share", n), map[string]string{"one": "good"})
@@ -87,6 +90,7 @@ func TestEvidence_FriendIsAskedLikeAMember(t *testing.T) {
 	})
 }
 
+//test:full
 func TestEvidence_FailedReadCountsUntilACheckDisprovesIt(t *testing.T) {
 	commands := map[string]func(*meshtest.Member, control.AddVault){
 		"test":  func(a *meshtest.Member, _ control.AddVault) { a.TryRecoveryTest(control.RecoveryScope{}) },
@@ -163,7 +167,7 @@ func TestStatus_ReportsHarmfulLifecycleRules(t *testing.T) {
 				}))
 				skipDays(a, 1)
 				a.Restart()
-				a.WantWarning(control.Critical, want)
+				wantWarning(a, control.Critical, want)
 				server.Inject(nil)
 				if found := a.FailedChecks("vaults"); len(found) > 0 {
 					a.T.Errorf("doctor finds %+v", found)
@@ -174,6 +178,7 @@ func TestStatus_ReportsHarmfulLifecycleRules(t *testing.T) {
 	}
 }
 
+//test:full
 func TestStatus_ReportsAFailedLockRenewalOfAFullBucket(t *testing.T) {
 	options := s3test.Options{Lock: s3.LockCompliance, LockDays: 4}
 	meshtest.WithBucket(t, options, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
@@ -182,7 +187,7 @@ func TestStatus_ReportsAFailedLockRenewalOfAFullBucket(t *testing.T) {
 		a.Write("photos", map[string]string{"one": "changed"})
 		a.WantSyncFailure("full")
 		skipDays(a, 1)
-		a.WantWarning(control.Degraded, "cannot be renewed")
+		wantWarning(a, control.Degraded, "cannot be renewed")
 		server.Inject(nil)
 		time.Sleep(80 * time.Minute)
 		a.WantCondition("vault.locks_expire", false)
@@ -193,7 +198,7 @@ func TestStatus_ReportsAnExposedBucketUntilThatIsAccepted(t *testing.T) {
 	for level, options := range map[string]s3test.Options{control.Note: {}, control.Degraded: {Versioning: true}} {
 		t.Run(level, func(t *testing.T) {
 			meshtest.WithBucket(t, options, func(a, _ *meshtest.Member, _ *s3test.Fake, _ control.AddVault) {
-				a.WantWarning(level, "could be destroyed")
+				wantWarning(a, level, "could be destroyed")
 				_, err := a.DismissNotice(a.Ctx(), control.DismissNotice{Code: "vault.exposed"})
 				a.Check(err)
 				a.WantCondition("vault.exposed", false)
@@ -217,4 +222,12 @@ func TestAddVault_RefusesStorageThatCannotWork(t *testing.T) {
 			a.T.Errorf("added %+v, %v; want a new vault with a warning about versions", added, err)
 		}
 	})
+}
+
+func wantWarning(m *meshtest.Member, level, words string) {
+	m.T.Helper()
+	all := m.Overview().Warnings
+	if !slices.ContainsFunc(all, func(c control.Condition) bool { return c.Level == level && strings.Contains(c.Text, words) }) {
+		m.T.Errorf("the warnings are %+v, want %s: %q", all, level, words)
+	}
 }

@@ -4,6 +4,8 @@ package vaults
 
 import (
 	"encoding/pem"
+	"net"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -26,12 +28,10 @@ func TestVault_PrivateCA(t *testing.T) {
 	t.Parallel()
 	bucket := s3test.Start(t, s3test.Options{})
 	for scheme, server := range map[string]string{"": bucket.Location.Host, "rest:": startRclone(t)} {
-		front := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server}))
-		t.Cleanup(front.Close)
 		l := lab.New(t, "nas-a", "nas-b")
 		a, spare, home := l.Nodes[0], l.Nodes[1], t.TempDir()
-		a.Forward(front.Listener.Addr().String())
-		spare.Forward(front.Listener.Addr().String())
+		front := serveTLS(a, "127.0.0.1:0", server)
+		serveTLS(spare, front.Listener.Addr().String(), server)
 		login := bucket.Credentials + "RESTIC_REST_USERNAME=a\nRESTIC_REST_PASSWORD=b\n"
 		must(t, os.WriteFile(home+"/login", []byte(login), 0o600))
 		must(t, os.WriteFile(home+"/ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw}), 0o600))
@@ -107,10 +107,26 @@ func TestProtect_SkipsTheDiskOfItsVault(t *testing.T) {
 	}
 	a.Must("sync")
 	lab.WantShares("safe safe", a)
-	newSheetReader(t, a, t.TempDir(), a.Shelf+"/backup/vault").wantPhotos()
+	a.Must("recover", "--test")
 
 	a.Must("protect", "other", "--to", "usb", "--yes")
 	if _, diag, code := a.Run("sync"); code == 0 || !strings.Contains(diag, "lost together") {
 		t.Errorf("a named share on that disk: exit %d, %s", code, diag)
 	}
+}
+
+// serveTLS makes a server of the test available to an appliance, behind a self-signed certificate.
+func serveTLS(a *lab.Appliance, address, server string) *httptest.Server {
+	a.T.Helper()
+	front := &httptest.Server{Config: &http.Server{Handler: httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server})}}
+	err := a.Within(func() (err error) {
+		front.Listener, err = net.Listen("tcp", address)
+		return err
+	})
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	front.StartTLS()
+	a.T.Cleanup(front.Close)
+	return front
 }

@@ -33,17 +33,21 @@ func (d *Dir) Reserve(ctx context.Context, size int64) error {
 		if info, err := root.Stat(reserveName); err == nil && info.Size() >= size {
 			return nil
 		}
-		err := fillReserve(root, 0, size)
+		err := fillReserve(root, size)
+		// A mount of object storage cannot append to a file.
 		isWriteOnce := errors.Is(err, unix.EPERM) || errors.Is(err, unix.ESPIPE) || errors.Is(err, errors.ErrUnsupported)
-		if isWriteOnce { // a mount of object storage can only replace a file
-			return fillReserve(root, os.O_TRUNC, size)
+		if !isWriteOnce {
+			return err
 		}
-		return err
+		if err := removeFile(root, reserveName); err != nil {
+			return err
+		}
+		return fillReserve(root, size)
 	})
 }
 
-func fillReserve(root *os.Root, flags int, size int64) error {
-	file, err := root.OpenFile(reserveName, flags|os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
+func fillReserve(root *os.Root, size int64) error {
+	file, err := root.OpenFile(reserveName, os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
 	if err != nil {
 		return err
 	}

@@ -104,6 +104,14 @@ func TestRealServer_PolicyOfManualKeepsVersions(t *testing.T) {
 		if minio.ToErrorResponse(err).Code != "AccessDenied" {
 			t.Errorf("deleting a version of %s: %v", object.Key, err)
 		}
+		if os.Getenv("BTRMESH_TEST_SERVERS") != "" { // only MinIO applies the policy to a batch
+			batch := make(chan minio.ObjectInfo, 1)
+			batch <- object
+			close(batch)
+			for refusal := range writer.RemoveObjects(t.Context(), name, batch, minio.RemoveObjectsOptions{}) {
+				t.Log(refusal.Err)
+			}
+		}
 		check(t, writer.RemoveObject(t.Context(), name, object.Key, minio.RemoveObjectOptions{}))
 	}
 	if writer.SuspendVersioning(t.Context(), name) == nil {

@@ -81,7 +81,6 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		add(codeVaultUnchecked, check, "vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr))
 	} else if pool.IsOpen() && v.IsSuspect() {
 		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
-		list[len(list)-1].CanWait = true // the check starts by itself, and reports any harm
 	}
 	if pool.IsOpen() && pruneErr != nil {
 		add("vault.unpruned", shell.Command("sudo btrmesh vault prune %s", v.Name()),
