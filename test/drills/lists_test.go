@@ -52,6 +52,7 @@ const (
 	standInDeleted   trouble = "stand-in-deleted"
 	standInLost      trouble = "stand-in-lost"
 	failoverForGood  trouble = "failover-for-good"
+	vaultFilesLost   trouble = "vault-files-lost"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -64,6 +65,7 @@ var (
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
+		vaultFilesLost,
 	}
 )
 
@@ -96,6 +98,11 @@ var impossibilities = []impossibility{
 		setups: []setup{vaultDisk, btrfsDisk, rotatingDisks},
 		twists: []twist{placeHangs},
 		reason: "all places are local disks, and a frozen one would leave unkillable processes after an interrupted test",
+	},
+	{
+		setups:   []setup{quickStart, btrfsDisk, relay},
+		troubles: []trouble{vaultFilesLost},
+		reason:   "there is no vault",
 	},
 }
 

@@ -25,6 +25,7 @@ var troubleScripts = map[trouble]func(*drill){
 	standInDeleted:   (*drill).deleteStandIn,
 	standInLost:      (*drill).loseStandIn,
 	failoverForGood:  (*drill).stayOnStandIn,
+	vaultFilesLost:   (*drill).loseVaultFiles,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
@@ -108,6 +109,15 @@ func (d *drill) loseBackupDisk() {
 		d.replaceDisk(p.host, p.disk)
 		d.do(p.host, "pool", "adopt", p.disk.label)
 	}
+	d.sync()
+}
+
+// loseVaultFiles deletes the index of a vault, which the next sync must notice although no share has changed.
+func (d *drill) loseVaultFiles() {
+	p := d.placesOf(usbVault)[0]
+	d.attach(p)
+	d.sync()
+	d.must(os.RemoveAll(vaultIn(p.disk.dir) + "/index"))
 	d.sync()
 }
 

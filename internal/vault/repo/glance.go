@@ -38,8 +38,19 @@ func (r *Repository) Glance(ctx context.Context, store backend.Backend) (bool, e
 	return hasConfig && hasIndex && hasPacks, err
 }
 
-// NoticeLostPacks sets NeedsCheck if a pack is missing or has the wrong size. Unlike Glance, it cannot be misled by a prune.
-func (s *Reader) NoticeLostPacks(ctx context.Context) error {
+// NoticeLosses sets NeedsCheck if the config, an index file or a pack is missing. Unlike Glance, it cannot be misled by a
+// prune. It does not rely on the listings of its round.
+func (s *Reader) NoticeLosses(ctx context.Context) error {
+	hasConfig, err := s.repo.identity.confirm(ctx, s.repo.store)
+	if err != nil {
+		return err
+	}
+	if !hasConfig {
+		s.repo.health.alarm()
+	}
+	if err := s.repo.index.refresh(ctx, s.codec); err != nil {
+		return err
+	}
 	return s.withView(func(v *view) error {
 		hasPacks, err := listsPacksOf(ctx, s.repo.store, v)
 		if err == nil && !hasPacks {

@@ -146,7 +146,9 @@ func (svc *Service) upkeep(ctx context.Context, v *vaultpool.Vault) error {
 	if !svc.careOf(v).isFull {
 		failures = append(failures, svc.saveManifest(ctx, v))
 	}
-	failures = append(failures, v.TendBucket(ctx))
+	if !mayBeRecovering(v.State(), tasks, svc.Now()) {
+		failures = append(failures, v.TendBucket(ctx))
+	}
 	return errors.Join(failures...)
 }
 
@@ -158,10 +160,14 @@ func (svc *Service) saveManifest(ctx context.Context, v *vaultpool.Vault) error 
 	return v.SaveManifest(ctx, setup)
 }
 
+func mayBeRecovering(s vaultpool.State, tasks []state.Task, now time.Time) bool {
+	return len(tasks) == 0 && now.Sub(s.CreatedAt).Abs() < recoveryHeadStart
+}
+
 // dueCheck decides whether to check a vault. A full read follows the shortest verification interval of its tasks.
 // Absolute values keep a time from a wrong clock from postponing anything for years.
 func dueCheck(s vaultpool.State, tasks []state.Task, now time.Time) (req CheckRequest, isDue bool) {
-	if !s.NeedsCheck && len(tasks) == 0 && now.Sub(s.CreatedAt).Abs() < recoveryHeadStart {
+	if !s.NeedsCheck && mayBeRecovering(s, tasks, now) {
 		return CheckRequest{}, false
 	}
 	isDue = s.NeedsCheck || now.Sub(s.CheckedAt).Abs() >= vaultpool.CheckInterval

@@ -83,7 +83,7 @@ func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 	}
 	err = r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
 		if differs {
-			if err := reader.NoticeLostPacks(ctx); err != nil {
+			if err := reader.NoticeLosses(ctx); err != nil {
 				return err
 			}
 		}
