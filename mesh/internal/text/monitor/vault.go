@@ -80,7 +80,8 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	if pool.IsOpen() && pool.Evidence.Unchecked && checkErr != nil {
 		add(codeVaultUnchecked, check, "vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr))
 	} else if pool.IsOpen() && v.IsSuspect() {
-		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
+		add(codeVaultUnchecked, check,
+			"vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
 	}
 	if pool.IsOpen() && pruneErr != nil {
 		add("vault.unpruned", shell.Command("sudo btrmesh vault prune %s", v.Name()),
@@ -88,7 +89,11 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	}
 	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
 		add("vault.harmed", "when you have found the cause: "+check, "%s.", describeHarm(v.Name(), harm))
-		list[len(list)-1].Scope.Incident = true
+		harmed := &list[len(list)-1]
+		harmed.Scope.Incident = true
+		if isExcused {
+			harmed.Hints = slices.Insert(harmed.Hints, 0, "first plug in "+svc.Name()+":"+pool.Name)
+		}
 	}
 	return append(list, svc.bucketConditions(v)...)
 }
