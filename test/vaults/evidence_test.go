@@ -167,7 +167,7 @@ func TestStatus_ReportsHarmfulLifecycleRules(t *testing.T) {
 				}))
 				skipDays(a, 1)
 				a.Restart()
-				wantWarning(a, control.Critical, want)
+				wantInStatus(a, control.Critical, want)
 				server.Inject(nil)
 				if found := a.FailedChecks("vaults"); len(found) > 0 {
 					a.T.Errorf("doctor finds %+v", found)
@@ -187,7 +187,7 @@ func TestStatus_ReportsAFailedLockRenewalOfAFullBucket(t *testing.T) {
 		a.Write("photos", map[string]string{"one": "changed"})
 		a.WantSyncFailure("full")
 		skipDays(a, 1)
-		wantWarning(a, control.Degraded, "cannot be renewed")
+		wantInStatus(a, control.Degraded, "cannot be renewed")
 		server.Inject(nil)
 		time.Sleep(80 * time.Minute)
 		a.WantCondition("vault.locks_expire", false)
@@ -198,7 +198,7 @@ func TestStatus_ReportsAnExposedBucketUntilThatIsAccepted(t *testing.T) {
 	for level, options := range map[string]s3test.Options{control.Note: {}, control.Degraded: {Versioning: true}} {
 		t.Run(level, func(t *testing.T) {
 			meshtest.WithBucket(t, options, func(a, _ *meshtest.Member, _ *s3test.Fake, _ control.AddVault) {
-				wantWarning(a, level, "could be destroyed")
+				wantInStatus(a, level, "could be destroyed")
 				_, err := a.DismissNotice(a.Ctx(), control.DismissNotice{Code: "vault.exposed"})
 				a.Check(err)
 				a.WantCondition("vault.exposed", false)
@@ -224,7 +224,7 @@ func TestAddVault_RefusesStorageThatCannotWork(t *testing.T) {
 	})
 }
 
-func wantWarning(m *meshtest.Member, level, words string) {
+func wantInStatus(m *meshtest.Member, level, words string) {
 	m.T.Helper()
 	all := m.Overview().Warnings
 	if !slices.ContainsFunc(all, func(c control.Condition) bool { return c.Level == level && strings.Contains(c.Text, words) }) {
