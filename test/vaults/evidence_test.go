@@ -216,6 +216,10 @@ func TestAddVault_RefusesStorageThatCannotWork(t *testing.T) {
 			_, err := a.AddVault(a.Ctx(), add)
 			meshtest.WantError(a.T, err, control.CodePoolAbsent, want)
 		}
+		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "cloud", Location: "s3://bucket/path", Credentials: server.Credentials})
+		if err == nil || !strings.Contains(strings.Join(control.AsError(err).Facts, "\n"), "endpoint is missing") {
+			a.T.Errorf("got %v for a bucket without its endpoint", err)
+		}
 		server.Inject(nil)
 		added, err := a.AddVault(a.Ctx(), add)
 		if err != nil || !added.Created || added.Sheet.Location != "s3:http://s3.invalid/bucket/a" || len(added.Warnings) != 1 {

@@ -74,7 +74,8 @@ func locationAt(server *url.URL, path string) (Location, error) {
 func parseBucketOnly(text, path string, server *url.URL) (Location, error) {
 	first, rest, _ := strings.Cut(path, "/")
 	looksLikeHost := strings.ContainsAny(first, ".:") || first == "localhost" || first == server.Host
-	isResticForm := strings.HasPrefix(text, "s3:") && looksLikeHost && rest != "" // s3://HOST/BUCKET
+	mayBeHost := looksLikeHost || server.Host == ""                           // without an endpoint, only that reading can work
+	isResticForm := strings.HasPrefix(text, "s3:") && mayBeHost && rest != "" // s3://HOST/BUCKET
 	switch {
 	case isResticForm && (server.Host == "" || strings.EqualFold(server.Host, first)):
 		return ParseLocation(text)

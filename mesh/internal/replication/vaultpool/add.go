@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/certs"
@@ -184,6 +185,9 @@ func explainAdd(req Request, err error) error {
 	failure := control.Errorf(control.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
 	if req.Location.Kind() == AtFriend {
 		failure.Hints = friendHints
+	}
+	if at, notBucket := s3.ParseLocation(string(req.Location)); notBucket == nil && !strings.ContainsAny(at.Host, ".:") {
+		failure = failure.Fact("if %s is the bucket, the provider's endpoint is missing; write s3:https://ENDPOINT/BUCKET", at.Host)
 	}
 	if errors.Is(err, backend.ErrUntrusted) {
 		return failure.Fact("a private or self-signed server needs its CA certificate, which must cover this host name").

@@ -87,6 +87,9 @@ func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 				return err
 			}
 		}
+		if v.State().Inherited.IsUnread { // the manifest of the takeover follows in this round
+			return v.reconcileOnce(ctx, reader)
+		}
 		return v.reconcile(ctx, reader)
 	})
 	stored := r.StoredBytes()
