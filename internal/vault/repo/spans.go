@@ -2,7 +2,6 @@ package repo
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"btrmesh/internal/vault/format"
@@ -11,12 +10,13 @@ import (
 // spanLimits say how many unwanted bytes a request may read in order to save another request.
 type spanLimits struct {
 	size, gap int64 // bytes
+	freeGap   int64 // a gap of so many bytes is read whatever percent says
 	percent   int64 // the size of a span in relation to that of its blobs
 }
 
 var (
 	forUpkeep     = spanLimits{size: packSize, gap: 64 << 10, percent: 400}
-	fewRequests   = spanLimits{size: packSize / 2, gap: 1 << 20, percent: math.MaxInt32}
+	fewRequests   = spanLimits{size: packSize / 2, gap: 1 << 20, freeGap: 320 << 10, percent: 300}
 	littleTraffic = spanLimits{size: packSize / 2, gap: 1 << 20, percent: 120}
 )
 
@@ -45,7 +45,8 @@ func spansOf(pack format.Pack, limits spanLimits) []span {
 			gap := int64(next.Offset) - entries[count-1].End()
 			size := next.End() - int64(entries[0].Offset)
 			wanted += int64(next.Length)
-			if gap < 0 || gap > limits.gap || size > min(limits.size, wanted*limits.percent/100) {
+			isWasteful := gap > limits.gap || gap > limits.freeGap && 100*size > wanted*limits.percent
+			if gap < 0 || size > limits.size || isWasteful {
 				break
 			}
 		}
