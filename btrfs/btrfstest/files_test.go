@@ -64,7 +64,8 @@ func TestDraft_RejectsUnsupportedCommands(t *testing.T) {
 	path := []byte("a")
 	for _, c := range []sendstream.Command{
 		{Type: sendstream.CmdSymlink, Path: path, Target: path},
-		{Type: sendstream.CmdClone, Path: path, ClonePath: path},
+		{Type: sendstream.CmdClone, Path: path, ClonePath: []byte("missing")},
+		{Type: sendstream.CmdClone, Path: path, ClonePath: path, CloneLen: 2},
 		{Type: sendstream.CmdLink, Path: path, Target: path},
 		{Type: sendstream.CmdUnlink, Path: []byte("missing")},
 		{Type: sendstream.CmdWrite, Path: []byte("missing"), Data: path},
@@ -74,6 +75,22 @@ func TestDraft_RejectsUnsupportedCommands(t *testing.T) {
 		if err := newDraft(files{"a": "x"}).apply(&c); err == nil {
 			t.Errorf("%v %q was applied", c.Type, c.Path)
 		}
+	}
+}
+
+func TestDraft_ClonesFromTheBase(t *testing.T) {
+	d := newDraft(files{"a": "abcd"})
+	path := []byte("a")
+	for _, c := range []sendstream.Command{
+		{Type: sendstream.CmdWrite, Path: path, Data: []byte("wxyz")},
+		{Type: sendstream.CmdClone, Path: path, FileOffset: 2, ClonePath: path, CloneOffset: 1, CloneLen: 2},
+	} {
+		if err := d.apply(&c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := d.files()["a"]; got != "wxbc" {
+		t.Errorf("got %q, want wxbc", got)
 	}
 }
 

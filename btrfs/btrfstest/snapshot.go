@@ -14,12 +14,39 @@ import (
 
 // Snapshot takes a source snapshot, like [btrfs.Pool.Snapshot].
 func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at time.Time) (btrfs.Snapshot, error) {
+	job := &btrfs.SnapshotJob{Share: share, Task: task}
+	f.SnapshotAll(ctx, []*btrfs.SnapshotJob{job}, at)
+	return job.Snapshot, job.Err
+}
+
+// SnapshotAll gives the snapshots of several shares one name, like [btrfs.Pool.SnapshotAll].
+func (f *Fake) SnapshotAll(ctx context.Context, jobs []*btrfs.SnapshotJob, at time.Time) {
+	crowded := f.hasNameInSecond(jobs, at)
+	for _, job := range jobs {
+		job.Snapshot, job.Err = f.takeSnapshot(ctx, job.Share, job.Task, at, crowded)
+	}
+}
+
+// hasNameInSecond reports whether the share or the task of any job has a snapshot from the same second as at.
+func (f *Fake) hasNameInSecond(jobs []*btrfs.SnapshotJob, at time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range f.sources {
+		isRelated := func(job *btrfs.SnapshotJob) bool { return s.ShareUUID == job.Share.UUID || s.HeldBy(job.Task) }
+		if s.Time.Unix() == at.Unix() && slices.ContainsFunc(jobs, isRelated) {
+			return true
+		}
+	}
+	return false
+}
+
+func (f *Fake) takeSnapshot(ctx context.Context, share btrfs.Share, task string, at time.Time, crowded bool) (btrfs.Snapshot, error) {
 	return call(ctx, f, OpSnapshot, func() (btrfs.Snapshot, error) {
 		v, err := f.share("snapshot share", share)
 		if err != nil {
 			return btrfs.Snapshot{}, err
 		}
-		name, at := f.snapshotName(share, task, at.UTC())
+		name, at := f.snapshotName(share, at.UTC(), crowded)
 		copied := f.add(&volume{parent: v.uuid, readOnly: true, files: maps.Clone(v.files), nested: f.nestedIn(f.nameOf(v))})
 		if share.Received {
 			copied.received = v.origin()
@@ -45,13 +72,10 @@ func cloneSnapshot(s *btrfs.Snapshot) btrfs.Snapshot {
 	return c
 }
 
-// snapshotName returns the name and time of a new snapshot. It uses whole seconds for the first
-// snapshot of a share in that second, and otherwise the next unused millisecond.
-func (f *Fake) snapshotName(share btrfs.Share, task string, at time.Time) (string, time.Time) {
+// snapshotName returns the name and time of a new snapshot. It uses whole seconds unless that
+// second is crowded, and otherwise the next unused millisecond.
+func (f *Fake) snapshotName(share btrfs.Share, at time.Time, crowded bool) (string, time.Time) {
 	when := at.Truncate(time.Second)
-	crowded := slices.ContainsFunc(f.sources, func(s *btrfs.Snapshot) bool {
-		return (s.ShareUUID == share.UUID || s.HeldBy(task)) && s.Time.Truncate(time.Second).Equal(when)
-	})
 	if crowded || share.Received {
 		when = at.Truncate(time.Millisecond)
 	}
@@ -135,11 +159,4 @@ func (f *Fake) Foreign(context.Context, func(btrfs.Snapshot) bool) ([]btrfs.Snap
 // never deduplicated.
 func (f *Fake) IsAsTaken(_ context.Context, s btrfs.Snapshot) (bool, error) {
 	return s.CTransID <= s.OTransID, nil
-}
-
-// SnapshotAll mirrors [btrfs.Pool.SnapshotAll].
-func (f *Fake) SnapshotAll(ctx context.Context, jobs []*btrfs.SnapshotJob, at time.Time) {
-	for _, job := range jobs {
-		job.Snapshot, job.Err = f.Snapshot(ctx, job.Share, job.Task, at)
-	}
 }
