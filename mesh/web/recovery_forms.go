@@ -166,9 +166,8 @@ func (s *Server) testRecovery(r *http.Request) (*form, error) {
 	req := control.Recover{Scope: &control.RecoveryScope{Place: param(r, "place")}}
 	fields, err := s.recoveryFields(r.Context(), &req)
 	a := &vaultAccess{isOptional: true}
-	location := a.locationField()
-	location.Help = "Only to test the vault or backup disk of another appliance. It is not taken over."
-	foreign := append([]*field{location, keyField("", into(&a.Key, trimmed))}, a.credentialFields()...)
+	foreign := slices.Concat(a.locationFields(), []*field{keyField("", into(&a.Key, trimmed))}, a.credentialFields())
+	foreign[0].Help = "Only to test the vault or backup disk of another appliance. It is not taken over."
 	for _, one := range foreign {
 		one.Advanced = true
 	}

@@ -24,13 +24,21 @@ type vaultAccess struct {
 
 func (a *vaultAccess) isBucket() bool { return s3.IsAddress(a.Location) }
 
-// locationField must precede the credentialFields, whose rules depend on it.
-func (a *vaultAccess) locationField() *field {
-	return &field{
-		Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, trimmed),
-		Help:    "A directory, such as /mnt/usb/vault, the address of a bucket, or rest:https://HOST/PATH.",
-		codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
-		conceal: mayHoldSecret,
+// locationFields must precede the credentialFields, whose rules depend on them. They also precede a keyField, because
+// browsers take a text field between two secrets for the start of another form.
+func (a *vaultAccess) locationFields() []*field {
+	return []*field{
+		{
+			Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, trimmed),
+			Help:    "A directory, such as /mnt/usb/vault, the address of a bucket, or rest:https://HOST/PATH.",
+			codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
+			conceal: mayHoldSecret,
+		},
+		{
+			Name: "endpoint", Label: "Endpoint", read: into(&a.endpoint, credential), conceal: mayHoldSecret,
+			Help: "For a bucket, instead of the location: the provider's server, such as s3.example.org.",
+		},
+		{Name: "bucket", Label: "Bucket", read: a.readBucket, Help: "Its name, which may be followed by /FOLDER."},
 	}
 }
 
@@ -49,11 +57,6 @@ func (a *vaultAccess) credentialFields() []*field {
 	hostStyle := checkbox("host-style", "Address the bucket as BUCKET.ENDPOINT", &a.usesHostStyle)
 	hostStyle.Advanced = true
 	return []*field{
-		{
-			Name: "endpoint", Label: "Endpoint", read: into(&a.endpoint, credential), conceal: mayHoldSecret,
-			Help: "For a bucket, instead of the location: the provider's server, such as s3.example.org.",
-		},
-		{Name: "bucket", Label: "Bucket", read: a.readBucket, Help: "Its name, which may be followed by /FOLDER."},
 		{
 			Name: "access-key", Label: "Access key", Kind: secretField, OneOfSeveral: true, Help: help,
 			read: into(&a.accessKey, credential), survivesError: true,

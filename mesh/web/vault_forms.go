@@ -33,7 +33,7 @@ func (s *Server) addVault(*http.Request) (*form, error) {
 			"A vault keeps encrypted copies of your shares on any disk or in an S3 bucket. It needs no second appliance.",
 			"Mount the disk or create the bucket first. Next, you get a recovery sheet with the key.",
 		},
-		Fields: slices.Concat([]*field{name, a.locationField(), key}, a.credentialFields(), []*field{takeOver}),
+		Fields: slices.Concat([]*field{name}, a.locationFields(), []*field{key}, a.credentialFields(), []*field{takeOver}),
 		submit: func(ctx context.Context) (outcome, error) {
 			if a.Key == "" { // a new vault has nothing to read, and its sheet must follow
 				return add(ctx, nil)
@@ -62,7 +62,7 @@ func vaultAdded(change control.VaultChange) outcome {
 
 func (s *Server) changeVault(v control.Vault) *form {
 	a := &vaultAccess{AddVault: control.AddVault{Name: v.Name, MustExist: true}, knownLocation: v.Location}
-	fields := append([]*field{a.locationField()}, a.credentialFields()...)
+	fields := append(a.locationFields(), a.credentialFields()...)
 	if isRemote(v) {
 		fields = append(fields, readDataField(v.ReadData, &a.ReadData))
 	}
@@ -275,7 +275,7 @@ func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
 			"If an attacker has emptied the vault, set “As of” under the advanced settings.",
 			s.API.Name() + " takes the vault over. If the previous appliance still runs, it stops writing the vault.",
 		},
-		Fields: slices.Concat([]*field{a.locationField(), keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf, incomplete}),
+		Fields: slices.Concat(a.locationFields(), []*field{keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf, incomplete}),
 		submit: func(ctx context.Context) (outcome, error) {
 			result, err := s.jobs.run(ctx, "Opening the vault", open)
 			result.Hints = nil // only the result of a job in the background needs a button to go on

@@ -52,7 +52,7 @@ func TestVaultAccess_Credentials(t *testing.T) {
 		},
 	} {
 		a := &vaultAccess{knownLocation: c.known}
-		f := formState{form: &form{Fields: append([]*field{a.locationField()}, a.credentialFields()...)}}
+		f := formState{form: &form{Fields: append(a.locationFields(), a.credentialFields()...)}}
 		err := f.parse(url.Values{"location": {c.location}, "access-key": {c.access}, "secret-key": {c.secret}, "region": {c.region}}, true)
 		if (err != nil) != c.isRefused {
 			t.Errorf("%s: %v", name, err)
