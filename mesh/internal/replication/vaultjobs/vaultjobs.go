@@ -56,7 +56,6 @@ type Service struct {
 	mu         sync.Mutex
 	cares      map[string]care   // by vault
 	filledWith map[string]uint64 // by task: the transaction of the snapshot for which a run last tried to make room
-
 }
 
 // New returns a Service.
