@@ -83,6 +83,7 @@ var layers = map[string][]string{
 	"btrfs/internal/memo":     {},
 	"btrfs/internal/property": {},
 	"internal/nesting":        {"btrfs"},
+	"internal/wording":        {"internal/nesting"},
 	"internal/filetree":       {"btrfs"},
 	"internal/browse": {
 		"btrfs", "btrfs/receive", "certs", "internal/filetree", "internal/nesting", "mesh/control",
@@ -265,7 +266,7 @@ func TestLayers(t *testing.T) {
 		}
 		// Any package may use these.
 		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes",
-			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall")
+			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall", "internal/wording")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}

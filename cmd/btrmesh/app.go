@@ -174,9 +174,9 @@ func (l leaf) action(c *cli.Context) error {
 	}
 	defer stop()
 	if l.from {
-		return s.runWithFrom(l.run)
+		return s.namedError(s.runWithFrom(l.run))
 	}
-	return l.run(s)
+	return s.namedError(l.run(s))
 }
 
 // isVariadic reports whether the last argument may be repeated, as in SHARE... or [SHARE...].

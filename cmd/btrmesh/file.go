@@ -59,7 +59,7 @@ func runFileVersions(s *session) error {
 	return s.listFiles(a.Head, a.Raw, newTable(titles, a.Value, func(v control.FileVersion) row {
 		return row{cells: []cell{
 			textCell(v.Snapshot), s.at(v.ModifiedAt), s.fileSize(v.File), s.ago(v.TakenAt),
-			textCell(strings.Join(v.Locations, ", ")),
+			s.placeCell(strings.Join(v.Locations, ", ")),
 		}}
 	}), "No versions.")
 }

@@ -100,7 +100,9 @@ func (s *session) fileRestoreLines(r control.FileRestore) []string {
 	if r.ResumedBytes > 0 {
 		figures = append(figures, s.Units.Size(r.ResumedBytes)+" kept from an interrupted restore")
 	}
-	if r.ClonedBytes > 0 {
+	if r.ClonedBytes > 0 && s.out.terminal {
+		figures = append(figures, s.Units.Size(r.ClonedBytes)+" without using new space")
+	} else if r.ClonedBytes > 0 {
 		figures = append(figures, s.Units.Size(r.ClonedBytes)+" reflinked")
 	}
 	lines := []string{"✓ Restored " + what + ": " + strings.Join(figures, ", ") + "."}

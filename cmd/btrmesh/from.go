@@ -18,7 +18,10 @@ func followOrRead[Req, Resp any](
 	s *session, r control.Route[Req, Resp], handler diskHandler[Req, Resp], req Req, fn func(control.Answer[Resp]) error,
 ) error {
 	if !s.readsBackup() {
-		return control.Follow(s.ctx, s.client, r, req, fn)
+		return control.Follow(s.ctx, s.client, r, req, func(a control.Answer[Resp]) error {
+			s.answeredBy(a.Head)
+			return fn(a)
+		})
 	}
 	if s.backup == nil { // all pages of a list use one, so the key is asked for once
 		backup, err := s.openBackup()

@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -97,6 +96,7 @@ func confirmAndChangeShares[Req any](s *session, route control.Route[Req, contro
 	var plan control.ShareOperation
 	err := control.Follow(s.ctx, s.client, route, req(control.Dry{DryRun: true}), func(a control.Answer[control.ShareOperation]) error {
 		plan = a.Value
+		s.answeredBy(a.Head)
 		return nil
 	})
 	if err != nil {
@@ -105,31 +105,13 @@ func confirmAndChangeShares[Req any](s *session, route control.Route[Req, contro
 	hasWork := slices.ContainsFunc(plan.Shares, func(c control.ShareChange) bool { return c.Error == nil && !c.Unchanged })
 	switch {
 	case hasWork:
-		if err := s.agree(s.ShareOperation(plan, true)...); err != nil {
+		if err := s.agree(s.ShareOperation(plan, true)); err != nil {
 			return err
 		}
 	case plan.Error != nil:
 		return plan.Error
 	}
 	return changeShares(s, route, req(s.dry))
-}
-
-// agree shows lines and asks whether to go on.
-func (s *session) agree(lines ...string) error {
-	if !s.interactive() {
-		return fail.NeedsYes(s.line.Command.Name)
-	}
-	if _, err := s.err.w.Write([]byte(plain(lines...) + "Type yes to go on: ")); err != nil {
-		return err
-	}
-	typed, err := s.typed()
-	if err != nil {
-		return err
-	}
-	if !strings.EqualFold(strings.TrimSpace(typed), "yes") {
-		return fail.NotConfirmed("yes")
-	}
-	return nil
 }
 
 // changeShares follows an operation on shares, or its dry run, and prints the result.
@@ -139,6 +121,7 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 	err := control.Follow(s.ctx, s.client, route, req, func(a control.Answer[control.ShareOperation]) error {
 		before := last
 		last = a.Value
+		s.answeredBy(a.Head)
 		isWaiting := strings.Contains(last.Step, "waiting") && last.Step == before.Step
 		switch {
 		case s.json:

@@ -74,7 +74,8 @@ func (s *session) policyLines(done string) func(control.PolicyChange) []string {
 
 func runPolicyAdd(s *session) error {
 	return ask(s, control.RoutePolicyAdd, s.policyRequest(s.dry), func(c control.PolicyChange) []string {
-		return s.policyLines("added; it selects " + control.Count(int64(len(c.Policy.Selected)), "share"))(c)
+		selected, _ := s.Selected(c.Policy)
+		return s.policyLines("added; it selects " + control.Count(selected, "share"))(c)
 	})
 }
 
@@ -102,17 +103,12 @@ func runPolicyRemove(s *session) error {
 	return ask(s, control.RoutePolicyRemove, req, s.policyLines("removed"))
 }
 
-func policyState(p control.Policy) string {
+func (s *session) policyState(p control.Policy) string {
 	if !p.Enabled {
 		return "disabled"
 	}
-	met := 0
-	for _, share := range p.Selected {
-		if share.Copies >= p.WantedCopies() && share.Shortage == "" {
-			met++
-		}
-	}
-	return fmt.Sprintf("met for %d of %s", met, control.Count(int64(len(p.Selected)), "share"))
+	selected, met := s.Selected(p)
+	return fmt.Sprintf("met for %d of %s", met, control.Count(selected, "share"))
 }
 
 func runPolicyList(s *session) error {
@@ -120,8 +116,8 @@ func runPolicyList(s *session) error {
 		"No policies. Add one: sudo btrmesh policy add everything --all --copies 1 --every 5m",
 		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "STATE"}, func(p control.Policy) row {
 			return row{false, []cell{
-				textCell(p.Name), textCell(say.Selection(p)), textCell(say.Targets(p)),
-				s.scheduleCell(p.TaskSettings), textCell(policyState(p)),
+				textCell(p.Name), textCell(say.Selection(p)), textCell(s.Targets(p)),
+				s.scheduleCell(p.TaskSettings), textCell(s.policyState(p)),
 			}}
 		})
 }
@@ -138,10 +134,10 @@ func runPolicyShow(s *session) error {
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}
-		facts = slices.Concat(facts, say.Holders(p, nil), say.Shortages(p.Selected), say.Skipped(p))
+		facts = slices.Concat(facts, s.Holders(p, nil), say.Shortages(p.Selected), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
 		first := fmt.Sprintf("%s   %s → %s   %s   %s",
-			p.Name, say.Selection(p), say.Targets(p), say.Schedule(p.TaskSettings), policyState(p))
+			p.Name, say.Selection(p), s.Targets(p), say.Schedule(p.TaskSettings), s.policyState(p))
 		return append([]string{first}, factLines(facts)...)
 	})
 }

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -53,17 +51,7 @@ func (s *session) confirmProtect(p control.Protected) error {
 	if len(p.Archived) > 0 || p.Prunes.MayDelete() {
 		return s.confirm("policy", p.Policy.Name, preview...)
 	}
-	if _, err := fmt.Fprintf(s.err.w, "%sContinue? [y/N] ", plain(preview...)); err != nil {
-		return err
-	}
-	typed, err := s.typed()
-	if err != nil {
-		return err
-	}
-	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(typed))) {
-		return control.Errorf(control.CodeNotConfirmed, "not confirmed. Nothing was changed.")
-	}
-	return nil
+	return s.agree(preview)
 }
 
 func (s *session) protectedLines(p control.Protected) []string {

@@ -82,7 +82,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 		return unsearched(a.Value.Gaps)
 	}
 	if s.interactive() && !s.has(flagYes) {
-		if err := s.confirm("appliance", a.Appliance, "This carries out the plan on "+a.Appliance+"."); err != nil {
+		if err := s.agree([]string{"This carries out the plan on " + a.Appliance + "."}, a.Appliance); err != nil {
 			return err
 		}
 	}
@@ -103,8 +103,8 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if done.Warning != "" {
 		warnings = append([]string{done.Warning}, warnings...)
 	}
-	return s.say("✓ Recovered %s. Replication resumes now.%s",
-		control.Count(int64(len(a.Value.Shares)), "share"), say.Prefixed(" Warning: ", strings.Join(warnings, "; ")))
+	recovered := each(a.Value.Shares, func(share control.RecoveredShare) string { return share.Pool + ":" + share.Share })
+	return s.say("✓ Recovered %s. Replication resumes now.%s", s.CountShares(recovered), say.Prefixed(" Warning: ", strings.Join(warnings, "; ")))
 }
 
 func testRecovery(s *session, req control.Recover) error {

@@ -13,6 +13,7 @@ import (
 func call[Req, Resp any](s *session, r control.Route[Req, Resp], req Req) (control.Answer[Resp], error) {
 	a, err := control.Call(s.ctx, s.client, r, req)
 	s.now = a.Time
+	s.answeredBy(a.Head)
 	return a, err
 }
 

@@ -160,6 +160,7 @@ func follow[Req, Item any](
 	bar := progressBar{session: s}
 	err = control.Follow(s.ctx, s.client, r, req, func(a control.Answer[Item]) error {
 		last = a.Value
+		s.answeredBy(a.Head)
 		if s.json {
 			return s.raw(a.Raw)
 		}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -111,14 +112,14 @@ func (s *session) raw(line []byte) error { return s.print(string(line) + "\n") }
 func (s *session) say(format string, args ...any) error { return s.block(fmt.Sprintf(format, args...)) }
 
 // block prints lines to stdout.
-func (s *session) block(lines ...string) error { return s.print(plain(lines...)) }
+func (s *session) block(lines ...string) error { return s.print(s.named(plain(lines...))) }
 
 // note prints lines to stderr unless --quiet is set.
 func (s *session) note(lines ...string) error {
 	if s.has(flagQuiet) {
 		return nil
 	}
-	_, err := io.WriteString(s.err.w, plain(lines...))
+	_, err := io.WriteString(s.err.w, s.named(plain(lines...)))
 	return err
 }
 
@@ -167,13 +168,32 @@ func (s *session) interactive() bool {
 	return terminal && s.err.terminal
 }
 
-// confirm prints lines and requires the user to type name. noun is the kind of object, such as "appliance". It
+// agree prints lines and asks whether to go on with a change that loses no data. It also takes any of names for a yes, because
+// earlier releases asked for them. It fails without a terminal.
+func (s *session) agree(lines []string, names ...string) error {
+	if !s.interactive() {
+		return fail.NeedsYes(s.line.Command.Name)
+	}
+	if _, err := fmt.Fprintf(s.err.w, "%sContinue? [y/N] ", s.named(plain(lines...))); err != nil {
+		return err
+	}
+	typed, err := s.typed()
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(append(names, "y", "yes"), strings.ToLower(strings.TrimSpace(typed))) {
+		return control.Errorf(control.CodeNotConfirmed, "not confirmed. Nothing was changed.")
+	}
+	return nil
+}
+
+// confirm prints lines and requires the user to type name before a change that is hard to undo. noun is the kind of object, such as "appliance". It
 // fails without a terminal.
 func (s *session) confirm(noun, name string, lines ...string) error {
 	if !s.interactive() {
 		return fail.NeedsYes(s.line.Command.Name)
 	}
-	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name (%s) to confirm: ", plain(lines...), noun, control.Plain(name)); err != nil {
+	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name (%s) to confirm: ", s.named(plain(lines...)), noun, control.Plain(name)); err != nil {
 		return err
 	}
 	typed, err := s.typed()

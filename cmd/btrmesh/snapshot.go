@@ -60,7 +60,7 @@ func runSnapshotList(s *session) error {
 		for _, held := range snap.Copies {
 			rows = append(rows, row{false, []cell{
 				textCell(snap.Name), s.at(snap.TakenAt), files, written,
-				textCell(held.Appliance + ":" + held.Pool), textCell(s.KeptBy(held)),
+				s.placeCell(held.Appliance + ":" + held.Pool), textCell(s.KeptBy(held)),
 			}})
 		}
 	}

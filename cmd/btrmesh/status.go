@@ -64,11 +64,11 @@ func (s *session) status() error {
 		err = s.block(warningLines(a.Value.Warnings, "")...)
 	case len(a.Value.Shares) > 0 && !s.has(flagVerbose):
 		gaps := each(a.Silent, func(one control.Silence) string { return say.Silence(one, a.Time) })
-		err = cmp.Or(s.print(s.shareSummary(a.Value)), s.note(gaps...))
+		err = cmp.Or(s.print(s.named(s.shareSummary(a.Value))), s.note(gaps...))
 	case s.out.terminal && !s.has(flagVerbose):
-		err = s.print(s.summary(a.Value))
+		err = s.print(s.named(s.summary(a.Value)))
 	default:
-		err = s.print(s.overview(a.Value, a.Silent))
+		err = s.print(s.named(s.overview(a.Value, a.Silent)))
 	}
 	if code := a.Value.Exit(); err == nil && s.has(flagCheck) && code != control.ExitOK {
 		return exitError(code)
@@ -97,7 +97,8 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 	sent := each(st.Send, func(t control.Task) string { return string(t.State) })
 	elsewhere := each(st.MeshTasks, func(t control.MeshTask) string { return string(t.State) })
 	if len(st.Protection) > 0 {
-		section("SHARES  "+say.Tally(len(st.Protection), "share", nil), s.protectionTable(st), "")
+		names := each(st.Protection, func(p control.Protection) string { return p.Appliance + ":" + p.Pool + ":" + p.Share })
+		section("SHARES  "+s.CountShares(names), s.protectionTable(st), "")
 	}
 	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
 		newTable([]string{"NAME", "=STATE", "ADDRESS", "=RTT", "=VERSION", "=LAST SEEN", "PATH"}, st.Appliances,
@@ -115,8 +116,8 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 		newTable([]string{"TASK", "SHARE", "TARGET", ">EVERY", ">LAG", "STATE"}, st.Send, func(t control.Task) row {
 			state := strings.Join(append([]string{s.Outlook(t, s.now)}, s.Bounds(t.TaskSettings)...), ", ")
 			return row{false, []cell{
-				textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
-				durationCell(t.LagSeconds), coloured(state, t.State),
+				textCell(t.Name), textCell(t.Share), s.placeCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
+				durationCell(t.LagSeconds), coloured(s.named(state), t.State),
 			}}
 		}), first)
 	section("RECEIVE  "+say.Tally(len(st.Receive), "replica", nil),
@@ -141,8 +142,8 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 			newTable([]string{"APPLIANCE", "TASK", "TARGET", ">EVERY", ">LAG", "STATE", "=AS OF"}, st.MeshTasks,
 				func(t control.MeshTask) row {
 					return row{false, []cell{
-						textCell(t.Appliance), textCell(t.Name), textCell(say.Destination(t.Task)), s.scheduleCell(t.TaskSettings),
-						durationCell(t.LagSeconds), coloured(s.Task(t.Task), t.State), s.asOf(t.AsOf),
+						textCell(t.Appliance), textCell(t.Name), s.placeCell(say.Destination(t.Task)), s.scheduleCell(t.TaskSettings),
+						durationCell(t.LagSeconds), coloured(s.named(s.Task(t.Task)), t.State), s.asOf(t.AsOf),
 					}}
 				}), "")
 	}
@@ -206,7 +207,7 @@ func (s *session) protectionTable(st control.Status) *table {
 			state := coloured(strings.ReplaceAll(p.State, "_", " "), colours[p.Level])
 			return row{false, []cell{
 				textCell(p.Share), textCell(p.Appliance), state, intCell(p.IntactCopies),
-				textCell(say.Copies(p, s.now)),
+				s.placeCell(say.Copies(p, s.now)),
 			}}
 		})
 }

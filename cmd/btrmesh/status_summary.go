@@ -36,7 +36,7 @@ func (s *session) summary(st control.Status) string {
 		shown = places[:room-1] // the last line counts the others
 	}
 	table := newTable([]string{"PLACE", ">SHARES", ">LAG", ">FREE", "STATE"}, shown, func(p say.Place) row {
-		return row{false, []cell{textCell(p.Name), intCell(p.Shares), durationCell(p.LagSeconds), s.bytes(p.FreeBytes), coloured(p.Text, p.State)}}
+		return row{false, []cell{s.placeCell(p.Name), intCell(p.Shares), durationCell(p.LagSeconds), s.bytes(p.FreeBytes), coloured(p.Text, p.State)}}
 	})
 	text := s.headline(st, head) + "\n" + table.text(s.out, true)
 	if rest := places[len(shown):]; len(rest) > 0 {
@@ -170,7 +170,7 @@ func (s *session) copiesTable(share control.ShareStatus, copies []control.Copy) 
 				oldest = s.at(p.OldestAt)
 			}
 		}
-		t.rows = append(t.rows, row{false, []cell{textCell(appliance + ":" + pool), durationCell(age), count, oldest, state}})
+		t.rows = append(t.rows, row{false, []cell{s.placeCell(appliance + ":" + pool), durationCell(age), count, oldest, state}})
 	}
 	isSource := func(p control.PlaceSpan) bool { return p.Appliance == share.Appliance && p.Pool == share.Pool }
 	if slices.ContainsFunc(share.Places, isSource) {

@@ -63,3 +63,27 @@ func TestShareSummary_OffersProtectionOnlyForAShareThatHasNotMoved(t *testing.T)
 		}
 	}
 }
+
+func TestSummary_UsesTheOwnersWordsOnlyOnATerminal(t *testing.T) {
+	st := control.Status{
+		Node:    control.Node{Appliance: "nas-a"},
+		Verdict: control.Verdict{Text: "both replicated shares are safe", Headline: "the replicated share is safe"},
+	}
+	for _, share := range []string{"photos", "photos/raw"} {
+		copies := []control.Copy{{Appliance: "nas-a", Pool: "vault/cloud", State: control.CopyIntact}}
+		st.Protection = append(st.Protection, control.Protection{Appliance: "nas-a", Pool: "tank", Share: share, Copies: copies})
+	}
+	terminal := &session{out: screen{terminal: true, width: 80}}
+	terminal.answeredBy(control.Head{Appliance: "nas-a"})
+	if text := terminal.summary(st); !strings.HasPrefix(text, st.Verdict.Headline) || !strings.Contains(text, "\n    cloud       1 ") {
+		t.Errorf("on a terminal:\n%s", text)
+	}
+	piped := new(session)
+	piped.answeredBy(control.Head{Appliance: "nas-a"})
+	text := piped.overview(st, nil)
+	for _, want := range []string{st.Verdict.Text, "SHARES  2 shares", "nas-a:vault/cloud"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("piped output lacks %q:\n%s", want, text)
+		}
+	}
+}

@@ -99,7 +99,7 @@ func runTaskList(s *session) error {
 			limit = s.rate(new(float64(t.LimitBytesPerSecond)))
 		}
 		return row{false, []cell{
-			textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
+			textCell(t.Name), textCell(t.Share), s.placeCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
 			textCell(enabled),
 			s.last(t.Last), durationCell(t.LagSeconds), coloured(s.Task(t), t.State), limit, textCell(t.Window),
 		}}

@@ -3,11 +3,13 @@ package main
 import (
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/shell"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -84,7 +86,7 @@ func runVaultAdd(s *session) (err error) {
 
 func (s *session) addedVaultLines(c control.VaultChange) []string {
 	v := c.Vault
-	headline := "✓ Opened vault " + v.Name + ", which has " + control.Count(int64(len(v.Shares)), "share") + "."
+	headline := "✓ Opened vault " + v.Name + ", which has " + s.CountShares(v.Shares) + "."
 	switch {
 	case c.Created:
 		headline = "✓ Created vault " + v.Name + "."
@@ -164,8 +166,10 @@ func runVaultList(s *session) error {
 		for _, w := range v.Warnings {
 			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints, func(hint string) string { return "  hint: " + hint }))
 		}
+		shares := intCell(int64(len(v.Shares)))
+		shares.text = strconv.Itoa(len(wording.Shares(v.Shares)))
 		return row{false, []cell{
-			textCell(v.Name), textCell(v.Location), textCell(string(v.State)), intCell(int64(len(v.Shares))), intCell(v.Snapshots),
+			textCell(v.Name), textCell(v.Location), textCell(string(v.State)), shares, intCell(v.Snapshots),
 			intCell(v.DamagedSnapshots), s.bytes(&v.StoredBytes), s.bytes(v.FreeBytes), s.ago(v.CheckedAt),
 		}}
 	})

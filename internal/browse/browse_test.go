@@ -270,3 +270,25 @@ func TestResolve_PrefersLongestAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestList_FindsDeletedFilesInAllFolders(t *testing.T) {
+	f := newFixture(t, "mkdir -p a/b/gone c; touch a/b/gone/1 a/b/gone/2 a/b/one a/b/stays c/two")
+	f.shell(f.share, "mkdir -p a/b c; touch a/b/stays")
+	for _, limit := range []int{0, 1} {
+		req := control.ListFiles{Path: "photos", Deleted: true, Recursive: true, Limit: limit}
+		var got []string
+		for isFirst := true; isFirst || req.After != ""; isFirst = false {
+			list, err := f.List(t.Context(), req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, e := range list.Entries {
+				got = append(got, e.Path)
+			}
+			req.After = list.Next
+		}
+		if want := []string{"a/b/gone", "a/b/one", "c/two"}; !slices.Equal(got, want) {
+			t.Errorf("pages of %d have %q, want %q", limit, got, want)
+		}
+	}
+}

@@ -2,10 +2,6 @@ package browse
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
-	"path"
 	"slices"
 
 	"btrmesh/internal/filetree"
@@ -33,6 +29,8 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 		switch {
 		case req.Deleted && !dir.Entry.IsDir():
 			err = control.Usage("%s is not a directory.", h.subject())
+		case req.Deleted && req.Recursive:
+			found, err = h.deletedBelow(ctx, snapshots, at == nil, children.After, limit+1)
 		case req.Deleted:
 			found, err = h.deleted(ctx, snapshots, children, limit+1)
 		case dir.Entry.IsDir():
@@ -40,7 +38,7 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 		default:
 			found = []sighting{dir}
 		}
-		if err == nil && dir.Entry.IsDir() {
+		if err == nil && dir.Entry.IsDir() && (!req.Deleted || !req.Recursive) {
 			parts := h.parts(snapshots, false, nesting.Options{Newest: isLatest(req.At) && !req.Deleted, AcceptDamage: true})
 			if req.Deleted {
 				parts = slices.DeleteFunc(parts, func(p *part) bool { return h.isPresent(p.Path) })
@@ -56,32 +54,6 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 		}
 		return list, err
 	})
-}
-
-// isPresent reports whether the place of a part is occupied now, or cannot be checked.
-func (h *history) isPresent(name string) bool {
-	if h.share.Dir == "" {
-		return true
-	}
-	_, err := os.Lstat(path.Join(h.share.Dir, name))
-	return !errors.Is(err, fs.ErrNotExist)
-}
-
-// deleted returns up to limit paths that the snapshots have and the present state lacks.
-func (h *history) deleted(ctx context.Context, snapshots []*snapshot, r filetree.Range, limit int) ([]sighting, error) {
-	q := SearchQuery{Range: r, Limit: maxMatches}
-	past, present := h.cursor(q, snapshots...), h.cursor(q, h.present())
-	var found []sighting
-	for len(found) < limit {
-		before, now, err := nextPair(ctx, past, present)
-		if before == nil && now == nil {
-			return found, err
-		}
-		if now == nil {
-			found = append(found, *before)
-		}
-	}
-	return found, nil
 }
 
 // Find returns one page of the paths that match a pattern in any snapshot.

@@ -28,6 +28,7 @@ type Message struct {
 	Time      time.Time `json:"time"`
 	Shares    []string  `json:"shares,omitempty"` // that the problem affects
 	Urgent    bool      `json:"urgent,omitempty"` // it has a high priority although it is not critical
+	Link      string    `json:"link,omitempty"`   // of the web UI, if other computers can open it
 
 	id control.CauseID
 }
@@ -43,13 +44,21 @@ func (m Message) Title() string {
 	return m.Appliance + ": " + m.Text
 }
 
-// Body returns the title followed by the hints.
+// Body returns the title followed by the hints and the link.
 func (m Message) Body() string {
 	lines := []string{m.Title(), ""}
 	for _, hint := range m.Hints {
 		lines = append(lines, "  "+hint)
 	}
-	return strings.TrimSpace(strings.Join(lines, "\n")) + "\n"
+	return strings.TrimSpace(strings.Join(lines, "\n")) + m.linkText() + "\n"
+}
+
+// linkText returns the paragraph that ends a message with a link, or "".
+func (m Message) linkText() string {
+	if m.Link == "" {
+		return ""
+	}
+	return "\n\n" + m.Link
 }
 
 // hasHighPriority reports whether m is sent during quiet hours and should wake its reader.

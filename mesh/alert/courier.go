@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -32,6 +33,7 @@ type courier struct {
 type pass struct {
 	ledger    *ledger
 	appliance string
+	link      string
 	isHeld    func(Message) bool // selects the messages that wait for the end of quiet hours or of a snooze
 	deadline  time.Time
 	progress  func() // called after each delivery
@@ -83,6 +85,12 @@ func (c *courier) plan(p pass, over bool) []batch {
 func (c *courier) deliver(ctx context.Context, p pass, b batch) error {
 	m := b.message
 	m.Appliance = p.appliance
+	if !m.Over {
+		m.Link = p.link
+	}
+	if c.channel.isReadByPeople() {
+		m.Text = wording.Places(p.appliance, m.Text)
+	}
 	if err := c.send(ctx, m, p.deadline); err != nil {
 		c.failures[b.covers[0].id]++
 		c.log.Warn("alert not delivered", "channel", c.channel.name, "what", m.Text, "err", err)

@@ -15,21 +15,22 @@ func (m Message) chatText() string {
 	return m.fit(func(title string) string { return title }, func(hint string) string { return "  " + hint })
 }
 
-// fit formats the title and the hints as valid UTF-8 of at most maxChatBytes. It omits the hints that
+// fit formats the title, the hints and the link as valid UTF-8 of at most maxChatBytes. It omits the hints that
 // do not fit, because a part of a command is not safe to paste.
 func (m Message) fit(formatTitle, formatHint func(string) string) string {
 	const omitted = "\n…"
 	valid := func(text string) string { return strings.ToValidUTF8(strings.TrimSpace(text), "\uFFFD") }
-	text := truncate(formatTitle(valid(m.Title())), maxChatBytes-len(omitted))
+	room := maxChatBytes - len(omitted) - len(m.linkText())
+	text := truncate(formatTitle(valid(m.Title())), room)
 	separator := "\n\n"
 	for _, hint := range m.Hints {
 		longer := text + separator + formatHint(valid(hint))
-		if len(longer) > maxChatBytes-len(omitted) {
-			return text + omitted
+		if len(longer) > room {
+			return text + omitted + m.linkText()
 		}
 		text, separator = longer, "\n"
 	}
-	return text
+	return text + m.linkText()
 }
 
 // heading returns the short title of a push notification.
@@ -63,6 +64,9 @@ func encodeNtfy(_ *url.URL, m Message) (payload, error) {
 		priority = "high"
 	}
 	header := http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "Title": {m.heading()}, "Priority": {priority}}
+	if m.Link != "" {
+		header.Set("Click", m.Link)
+	}
 	return payload{header, []byte(m.chatText())}, nil
 }
 

@@ -68,3 +68,19 @@ func TestTeller_RetriesWithNewSettings(t *testing.T) {
 		t.Errorf("a removed channel still causes %v", warning)
 	}
 }
+
+func TestAlert_HasLinkAndPlaceNames(t *testing.T) {
+	const link = "https://nas-a.lan:8485/"
+	url, received := startWebServer(t)
+	long := poolFull
+	long.Text = "the copies on nas-a:vault/cloud are late" + strings.Repeat(".", 3000)
+	teller := tellerWithStore(t, alert.Config{Ntfy: url + "/topic"})
+	teller.Link = func() string { return link }
+	tell(t, teller, long)
+	r := only(t, received)
+	wantText(t, r.header.Get("Click"), link)
+	wantText(t, r.body, "the copies on cloud are late")
+	if !strings.HasSuffix(r.body, "\n"+link) || len(r.body) > 2000 {
+		t.Errorf("the body is too long or lacks the link: %q", r.body)
+	}
+}

@@ -31,6 +31,9 @@ type Teller struct {
 	// heartbeat and no alert is resolved.
 	Stale func() bool
 
+	// Link, if not nil, returns the URL of the web UI for alerts, or "".
+	Link func() string
+
 	// Now is the wall clock. If it is nil, the clock of the system applies.
 	Now func() time.Time
 
@@ -122,6 +125,9 @@ func (t *Teller) runCouriers(ctx context.Context, c settings, isHeld func(Messag
 	})
 
 	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), isHeld: isHeld, deadline: time.Now().Add(passDuration), progress: notify}
+	if t.Link != nil {
+		p.link = t.Link()
+	}
 	var sending sync.WaitGroup
 	for name, courier := range t.couriersFor(c) {
 		sending.Go(func() {

@@ -157,6 +157,7 @@ func (a *API) Node() (control.Node, error) {
 // verdict adds the facts about this appliance to the headline.
 func verdict(assessed []health.Protection, conditions []control.Condition, st control.Status, shares []control.Share) control.Verdict {
 	v := view.Verdict(assessed)
+	v.Headline = view.Headline(assessed)
 	if len(assessed) == 0 && slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Code == monitor.CodeHandedOver }) {
 		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
 	}

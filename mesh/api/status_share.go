@@ -99,14 +99,17 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 		}
 		return concerns(c.Subject, c.Level) || slices.ContainsFunc(st.Protection, isAffected) || slices.ContainsFunc(st.Send, hasMoved)
 	})
-	st.Verdict = view.Verdict(seq.Filter(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
+	assessed := seq.Filter(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
 		return has(a.Peers.NameOf(p.Share.Appliance), p.PoolName, p.Name)
-	}))
+	})
+	st.Verdict = view.Verdict(assessed)
 	switch {
 	case len(st.Protection) == 0:
 		st.Verdict.Text = shares[0].Share + " is not replicated"
 	case st.Verdict.Level == "" && len(shares) == 1 && st.Protection[0].Share == shares[0].Share:
 		st.Verdict.Text = shares[0].Share + " is safe"
+	default:
+		st.Verdict.Headline = view.Headline(assessed)
 	}
 	for _, share := range shares {
 		parts := seq.Filter(st.Protection, func(p control.Protection) bool { return contains(share, p.Appliance, p.Pool, p.Share) })

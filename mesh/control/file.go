@@ -29,6 +29,10 @@ type ListFiles struct {
 	Limit   int    `query:"limit"` // 0: DefaultFilePage
 
 	Compare bool `query:"compare"` // set Since in the entries of a directory
+
+	// Recursive extends Deleted to all directories and subvolumes below Path. It omits the content of a deleted directory, and
+	// without At the states that a rollback has rejected.
+	Recursive bool `query:"recursive"`
 }
 
 // FindFiles requests one page of the matching names below Path in all snapshots.

@@ -85,6 +85,9 @@ type Verdict struct {
 	WithoutTask     []string  `json:"without_task,omitempty"`      // local shares without a task, as POOL:SHARE
 	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica or of a file
 	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks
+
+	// Headline is like Text, but counts a nested subvolume as a part of its share. It is empty if that makes no difference.
+	Headline string `json:"headline,omitempty"`
 }
 
 // The results of a check.

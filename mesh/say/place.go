@@ -2,15 +2,17 @@ package say
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
 // Place sums up the copies in one pool.
 type Place struct {
 	Name       string        // APPLIANCE:POOL
-	Shares     int64         // that have or should have a copy there
+	Shares     int64         // that have or should have a copy there, each with its nested subvolumes
 	State      control.State // the worst of its copies, for colouring
 	Text       string        // "ok", "offline" or "10 ok, 2 sending"
 	LagSeconds *float64      // the age of its oldest copy
@@ -21,26 +23,25 @@ const stateOffline control.State = "offline"
 
 // Places returns the places that hold copies or are the target of a local task, those with a problem first.
 func Places(st control.Status) []Place {
-	type share struct{ appliance, pool, name string }
-	states := map[string]map[share]control.State{}
+	states := map[string]map[subvolume]control.State{}
 	lags := map[string]*float64{}
-	note := func(place string, of share, state control.State) {
+	note := func(place string, of subvolume, state control.State) {
 		if states[place] == nil {
-			states[place] = map[share]control.State{}
+			states[place] = map[subvolume]control.State{}
 		}
 		states[place][of] = state
 	}
 	for _, p := range st.Protection {
 		for _, c := range p.Copies {
 			place := c.Appliance + ":" + c.Pool
-			note(place, share{p.Appliance, p.Pool, p.Share}, copyState(c))
+			note(place, subvolume{p.Appliance, p.Pool, p.Share}, copyState(c))
 			if c.AgeSeconds != nil && (lags[place] == nil || *c.AgeSeconds > *lags[place]) {
 				lags[place] = c.AgeSeconds
 			}
 		}
 	}
 	for _, t := range st.Send {
-		of := share{st.Node.Appliance, t.Pool, t.Share}
+		of := subvolume{st.Node.Appliance, t.Pool, t.Share}
 		known := states[Destination(t)][of]
 		// The copy of a relay is listed under the original share.
 		if t.Enabled && !t.LocalOnly && !t.Relay && (known == "" || known == control.StateOK) {
@@ -77,14 +78,20 @@ func copyState(c control.Copy) control.State {
 	return control.StateOK
 }
 
-func summarize[Share comparable](states map[Share]control.State) Place {
-	var words []string
-	for _, state := range states {
-		words = append(words, string(state))
-	}
-	slices.SortFunc(words, func(a, b string) int {
+type subvolume struct{ appliance, pool, name string }
+
+// summarize gives each share the worst state of its subvolumes.
+func summarize(states map[subvolume]control.State) Place {
+	worstFirst := func(a, b string) int {
 		return cmp.Or(urgency(control.State(b))-urgency(control.State(a)), cmp.Compare(a, b))
-	})
+	}
+	identify := func(s subvolume) (string, string) { return s.appliance + ":" + s.pool, s.name }
+	var words []string
+	for _, parts := range wording.ByShare(slices.Collect(maps.Keys(states)), identify) {
+		worst := slices.MinFunc(parts, func(a, b subvolume) int { return worstFirst(string(states[a]), string(states[b])) })
+		words = append(words, string(states[worst]))
+	}
+	slices.SortFunc(words, worstFirst)
 	place := Place{Shares: int64(len(words)), State: control.State(words[0]), Text: Counts(words)}
 	if words[0] == words[len(words)-1] {
 		place.Text = words[0]

@@ -21,7 +21,7 @@ func Targets(p control.Policy) string {
 
 // PolicyChange lists the effects of a change to a policy.
 func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
-	facts := slices.Concat(Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
+	facts := slices.Concat(s.Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
 	facts = append(facts, archivedTasks(c.Archived)...)
 	if c.Prunes != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
@@ -102,7 +102,7 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 
 // SuccessorEffects lists what the choice of a successor changes besides adding tasks.
 func SuccessorEffects(d control.Drain) (facts []control.Fact) {
-	const lasting = ", even if you stop the drain later"
+	const lasting = ", even if you stop the move later"
 	if d.TrustsSuccessor {
 		facts = append(facts, control.Fact{Name: "trust", Text: "all policies may then put copies on " + d.Successor + lasting})
 	}

@@ -13,10 +13,10 @@ const maxListedCopies = 12
 
 // Protected describes a policy and the effects of creating or extending it.
 func (s Style) Protected(p control.Protected) []control.Fact {
-	selected := control.Count(int64(len(p.Policy.Selected)), "share")
+	selected, _ := s.Selected(p.Policy)
 	facts := []control.Fact{
-		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), selected)},
-		{Name: "copies", Text: Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
+		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), control.Count(selected, "share"))},
+		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
 		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
 	}
 	change := p.PolicyChange
@@ -38,18 +38,18 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 // placementTotals sums up the new copies in each place.
 func (s Style) placementTotals(list []control.Placement) []control.Fact {
 	var places []string
-	counts := map[string]int64{}
+	shares := map[string][]string{}
 	bytes := map[string]int64{}
 	for _, p := range list {
 		if !slices.Contains(places, p.Target) {
 			places = append(places, p.Target)
 		}
-		counts[p.Target]++
+		shares[p.Target] = append(shares[p.Target], p.Share)
 		bytes[p.Target] += p.EstimateBytes
 	}
 	var facts []control.Fact
 	for _, place := range places {
-		text := fmt.Sprintf("%s → %s, ~%s", control.Count(counts[place], "share"), place, s.Units.Size(bytes[place]))
+		text := fmt.Sprintf("%s → %s, ~%s", s.CountShares(shares[place]), place, s.Units.Size(bytes[place]))
 		facts = append(facts, control.Fact{Name: "copy", Text: text})
 	}
 	return facts

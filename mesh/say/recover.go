@@ -93,7 +93,7 @@ func (s Style) recoveredShare(share control.RecoveredShare) string {
 
 // policyRule describes everything that a policy does.
 func (s Style) policyRule(p control.Policy) string {
-	parts := []string{"copy " + Selection(p) + " to " + Targets(p)}
+	parts := []string{"copy " + Selection(p) + " to " + s.Targets(p)}
 	if p.ReplaceAfterSeconds > 0 {
 		parts = append(parts, "replace a target after "+control.Duration(time.Duration(p.ReplaceAfterSeconds)*time.Second))
 	}

@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -32,7 +33,7 @@ func (s Style) RestorePlan(p *control.RestorePlan) []string {
 		if part.SizeBytes > 0 {
 			size = s.Units.Size(part.SizeBytes)
 		}
-		write(part.Share, taken, cmp.Or(part.From, "-"), size, PartAction(part))
+		write(part.Share, taken, cmp.Or(wording.Places(s.Owner, part.From), "-"), size, PartAction(part))
 	}
 	_ = table.Flush()
 	return append(strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n"), s.restoreSpace(p)...)
@@ -83,14 +84,15 @@ func (s Style) TestedPlace(p control.TestedPlace) string {
 	if len(p.Failures) > 0 {
 		return p.Place + " did not pass."
 	}
-	var shares, bytes int64
+	var shares []string
+	var bytes int64
 	for _, part := range cmp.Or(p.Restore, &control.RestorePlan{}).Parts {
 		if part.Snapshot != "" {
-			shares++
+			shares = append(shares, part.Pool+":"+part.Share)
 			bytes += part.SizeBytes
 		}
 	}
-	return fmt.Sprintf("%s passed: restored and discarded %s, %s.", p.Place, control.Count(shares, "share"), s.Units.Size(bytes))
+	return fmt.Sprintf("%s passed: restored and discarded %s, %s.", p.Place, s.CountShares(shares), s.Units.Size(bytes))
 }
 
 // LastRecoveryTest continues the name of a place.

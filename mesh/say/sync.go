@@ -30,10 +30,10 @@ func (s Style) Synced(result control.Sync) []string {
 	}
 	var lines []string
 	for _, place := range places {
-		count := control.Count(int64(len(shares[place])), "share")
+		count := s.CountShares(shares[place])
 		switch {
 		case !result.Done:
-			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(shares[place]), place))
+			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(s.shares(shares[place])), place))
 		case bytes[place] == 0:
 			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date.", place, count))
 		default:

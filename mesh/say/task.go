@@ -1,6 +1,7 @@
 package say
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -136,8 +137,11 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 		return nil
 	}
 	lines := []string{v.Text}
+	if s.Owner != "" {
+		lines[0] = cmp.Or(v.Headline, v.Text)
+	}
 	if len(v.WithoutTask) > 0 {
-		lines = append(lines, "not replicated: "+firstNames(v.WithoutTask))
+		lines = append(lines, "not replicated: "+firstNames(s.shares(v.WithoutTask)))
 	}
 	if !v.RestoreTestedAt.IsZero() {
 		lines = append(lines, "last restore test "+control.Ago(now.Sub(v.RestoreTestedAt)))

@@ -155,6 +155,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	if submitted && invalid != nil {
 		status = http.StatusBadRequest
 	} else if submitted {
+		s.jobs.closeSuccesses()
 		result, err := f.run(ctx, r.PostFormValue("confirmed"))
 		s.Log.Info("web UI action", "do", action, "path", r.URL.Path, "login", sessionOf(ctx).name, "err", err)
 		if err == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/model"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -95,9 +96,10 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 		}
 	}
 	newest := b[0]
-	shares := newest.Share
-	if len(bytes) > 1 {
-		shares = l.Count(int64(len(bytes)), "share")
+	names := wording.Shares(slices.Collect(maps.Keys(bytes)))
+	shares := names[0]
+	if len(names) > 1 {
+		shares = l.Count(int64(len(names)), "share")
 	}
 	places := someNames(slices.Sorted(maps.Keys(peers)))
 	h := happening{At: newest.Ended, Text: runSentence(newest, shares, places), Note: l.describeAmounts(bytes), URL: "/send"}

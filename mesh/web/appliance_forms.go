@@ -115,19 +115,19 @@ func (s *Server) drain(r *http.Request) (*form, error) {
 		return s.locale().describeMoves(progress), err
 	}
 	return &form{
-		Title: "Drain " + req.Appliance, Button: "Apply",
+		Title: "Move the copies from " + req.Appliance, Button: "Apply",
 		Intro: []string{
 			"This appliance copies its shares elsewhere, then stops sending to " + req.Appliance + ". No copy is deleted.",
-			"If you stop draining, nothing moves back: the new tasks continue, and policies that name the new place keep it.",
+			"If you stop this, nothing moves back: the new tasks continue, and policies that name the new place keep it.",
 		},
-		Fields:  []*field{checkbox("undo", "Stop draining and allow copies there again", &req.Undo)},
+		Fields:  []*field{checkbox("undo", "Stop moving, and allow copies there again", &req.Undo)},
 		preview: func(ctx context.Context) ([]control.Fact, error) { return drain(ctx, dryRun) },
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := drain(ctx, control.Dry{})
 			if req.Undo {
-				return done("Stopped draining %s.", req.Appliance), err
+				return done("Copies may go to %s again.", req.Appliance), err
 			}
-			return outcome{Notice: "Draining " + req.Appliance, next: replaceURL(req.Appliance)}, err
+			return outcome{Notice: "Moving the copies from " + req.Appliance, next: replaceURL(req.Appliance)}, err
 		},
 	}, nil
 }
@@ -145,7 +145,7 @@ func (s *Server) trust(r *http.Request) (*form, error) {
 	notice := "Policies may put copies on " + req.Appliance
 	f := &form{
 		Title: "Trust " + req.Appliance + "?", Button: "Trust",
-		Intro:   []string{"Policies and drains may then put copies of your shares there. Its administrator can read them."},
+		Intro:   []string{"Policies may then put copies of your shares there. Its administrator can read them."},
 		preview: func(ctx context.Context) ([]control.Fact, error) { return trust(ctx, dryRun) },
 		submit: func(ctx context.Context) (outcome, error) {
 			facts, err := trust(ctx, control.Dry{})

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"btrmesh/mesh/control"
@@ -30,6 +31,12 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 			return outcome{}, last.Error
 		}
 		result := outcome{Notice: "Everything was copied"}
+		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
+		if len(last.Disabled) > 0 || slices.ContainsFunc(last.Copies, isAway) {
+			result.Notice = "The sync has finished"
+		} else if s.hasUrgentProblem() {
+			return result, nil // the details would push its card down
+		}
 		for _, line := range s.style().Synced(last) {
 			result.Details = append(result.Details, strings.TrimPrefix(line, "✓ "))
 		}
@@ -41,4 +48,8 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 			return s.jobs.runAs(ctx, &job{Title: "Syncing " + which}, work)
 		},
 	}, nil
+}
+
+func (s *Server) hasUrgentProblem() bool {
+	return slices.ContainsFunc(s.API.Conditions(), func(c control.Condition) bool { return c.Scope.Urgent || c.Level == control.Critical })
 }

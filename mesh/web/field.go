@@ -34,6 +34,7 @@ type field struct {
 	Group        fieldGroup  // of a field with several inputs
 	Login        *loginInput // of a secretField for the password of the web UI
 	OneOfSeveral bool        // of a secretField that is next to others, so it gets no user name of its own for password managers
+	IsLegible    bool        // of a secretField that is copied from paper, and therefore shown while it is typed
 	KeptAs       string      // the token of the keptSecrets that have its input, if any
 
 	read    reader
@@ -41,7 +42,7 @@ type field struct {
 	codes   []string          // API errors that belong to this field
 	edited  bool              // Value differs from the current setting
 
-	survivesError bool // of a secretField; see keptSecrets
+	survivesError bool // of input that no page repeats; see keptSecrets
 }
 
 type option struct{ Value, Label string }

@@ -32,7 +32,7 @@ func (s *session) restoreSecrets(values url.Values, fields []*field) {
 func (s *session) keepSecrets(fields []*field) {
 	kept := &keptSecrets{token: rand.Text(), values: map[string]string{}}
 	for _, f := range fields {
-		if f.survivesError && f.Value != "" {
+		if f.survivesError && f.Value != f.Shown() {
 			kept.values[f.Name] = f.Value
 			f.KeptAs = kept.token
 		}

@@ -45,8 +45,7 @@ type fileBrowser struct {
 	of       subject
 	Snapshot *control.FileSnapshot // nil if all were searched
 	Rows     []fileRow
-	Folders  []location // in which more files may have been deleted
-	Next     string     // URL of the following rows
+	Next     string // URL of the following rows
 	Error    *control.Error
 }
 
@@ -92,7 +91,7 @@ func (s *Server) listFiles(ctx context.Context, b *fileBrowser) (after string, e
 		list, err = s.API.FindFiles(ctx, control.FindFiles{Path: address, Pattern: b.Find, After: b.after, Limit: filesPerPage})
 	} else {
 		list, err = s.API.ListFiles(ctx, control.ListFiles{
-			Path: address, At: b.At, Deleted: b.Deleted, Compare: !b.Deleted, After: b.after, Limit: filesPerPage,
+			Path: address, At: b.At, Deleted: b.Deleted, Recursive: b.Deleted, Compare: !b.Deleted, After: b.after, Limit: filesPerPage,
 		})
 	}
 	if err != nil {
@@ -109,21 +108,7 @@ func (s *Server) listFiles(ctx context.Context, b *fileBrowser) (after string, e
 		}
 		b.Rows = append(b.Rows, row)
 	}
-	if b.Deleted {
-		b.Folders, err = s.remainingFolders(ctx, b.Folder())
-	}
-	return list.Next, err
-}
-
-// remainingFolders lists the subfolders that still exist, among the first entries of a folder.
-func (s *Server) remainingFolders(ctx context.Context, in location) (folders []location, err error) {
-	list, err := s.API.ListFiles(ctx, control.ListFiles{Path: in.address(), At: in.At, Compare: true})
-	for _, entry := range list.Entries {
-		if entry.Type == control.FileDirectory && entry.Since != control.FileDeleted && len(folders) < filesPerPage {
-			folders = append(folders, in.In(path.Join(in.Path, entry.Name), in.At))
-		}
-	}
-	return folders, err
+	return list.Next, nil
 }
 
 func (s *Server) listChanges(ctx context.Context, b *fileBrowser) (after string, err error) {

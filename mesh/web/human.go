@@ -20,7 +20,9 @@ type locale struct {
 	Self string // the name of this appliance
 }
 
-func (s *Server) style() say.Style { return say.Style{Zone: s.Zone(), Units: control.SI} }
+func (s *Server) style() say.Style {
+	return say.Style{Zone: s.Zone(), Units: control.SI, Owner: s.API.Name()}
+}
 
 func (s *Server) locale() locale {
 	return locale{Style: s.style(), Now: s.API.Now(), Self: s.API.Name()}

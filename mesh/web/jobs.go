@@ -20,7 +20,8 @@ import (
 const jobWait = 2 * time.Second
 
 // job is an action that outlives its request, so that a closed tab or a proxy's timeout does not
-// abort it. Every page shows its progress, and then its result until the user closes it.
+// abort it. Every page shows its progress, and then its result: a plain success once, and any other until the user
+// closes it.
 type job struct {
 	ID, Title   string
 	Cancellable bool
@@ -31,6 +32,7 @@ type job struct {
 	cancel    context.CancelCauseFunc
 	bytes     atomic.Int64
 	result    atomic.Pointer[jobResult]
+	wasShown  atomic.Bool                       // a page has been loaded with its result
 	operation atomic.Pointer[control.Operation] // that it follows
 }
 
@@ -62,6 +64,9 @@ func (j *job) Tone() tone {
 		return good
 	}
 }
+
+// isPlainSuccess reports whether the job has ended and needs no further attention.
+func (j *job) isPlainSuccess() bool { return j.Tone() == good && j.Operation().Warning == "" }
 
 // follow records the progress of an operation and returns its error.
 func (j *job) follow(o control.Operation) error {
@@ -159,6 +164,25 @@ func (js *jobs) list() []*job {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	return slices.Clone(js.all)
+}
+
+// listForNewPage is like list for a page that the user opens. It closes the successes that an earlier page was loaded with.
+func (js *jobs) listForNewPage() []*job {
+	for _, j := range js.list() {
+		if j.isPlainSuccess() && j.wasShown.Swap(true) {
+			js.close(j.ID)
+		}
+	}
+	return js.list()
+}
+
+// closeSuccesses makes room for the result of another action.
+func (js *jobs) closeSuccesses() {
+	for _, j := range js.list() {
+		if j.isPlainSuccess() {
+			js.close(j.ID)
+		}
+	}
 }
 
 // close forgets a job if it has ended.

@@ -138,3 +138,25 @@ func TestJobs_SlowJobOutlivesRequest(t *testing.T) {
 		})
 	}
 }
+
+func TestJobs_SuccessIsShownOnOnePage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		js := newJobs(t, newStore(t))
+		for _, failure := range []error{nil, errJobCancelled} {
+			if _, err := js.run(t.Context(), "Restoring", func(context.Context, *job) (outcome, error) {
+				time.Sleep(time.Minute)
+				return done("Restored."), failure
+			}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		js.listForNewPage() // a page shows them running
+		time.Sleep(time.Minute)
+		if shown := js.listForNewPage(); len(shown) != 2 {
+			t.Errorf("the first page after their end shows %d results", len(shown))
+		}
+		if shown := js.listForNewPage(); len(shown) != 1 || shown[0].Tone() != bad {
+			t.Errorf("the next page shows %d results, want only the failure", len(shown))
+		}
+	})
+}

@@ -46,3 +46,12 @@ func sheetURL(vault string) string { return vaultURL(vault) + "/sheet" }
 func (s *Server) redirect(w http.ResponseWriter, r *http.Request, to string) {
 	http.Redirect(w, r, s.Settings.BasePath+to, http.StatusSeeOther)
 }
+
+// RemoteURL returns the address of the overview, or "" if only this machine can open it.
+func (s *Server) RemoteURL() string {
+	access, err := s.access()
+	if err != nil || isLocal(access.Listen) { // the command "web url" reports the error
+		return ""
+	}
+	return access.URL
+}

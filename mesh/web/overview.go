@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -89,22 +90,17 @@ func (l locale) verdictOf(st control.Status) verdict {
 			Summary: "A share is safe once its first copy is complete. Later copies send only the changes.",
 		}
 	}
-	v := verdict{Tone: levelTones[st.Verdict.Level], Title: headline(st.Verdict.Text)}
+	v := verdict{Tone: levelTones[st.Verdict.Level], Title: headline(cmp.Or(st.Verdict.Headline, st.Verdict.Text))}
 	if st.Verdict.Level == "" {
 		v.Title = capital(v.Title)
 		v.Summary = l.safeSummary(st)
 	}
-	var unsafe []string
-	for _, p := range st.Protection {
-		if p.Level != "" {
-			unsafe = append(unsafe, p.Share)
-		}
-	}
+	unsafe := sharesWhere(st.Protection, isAtRisk)
 	switch {
 	case len(unsafe) == 1:
 		v.Title = unsafe[0] + " is at risk"
 	case len(unsafe) > 1:
-		v.Title = l.Number(int64(len(unsafe))) + " of " + l.Count(int64(len(st.Protection)), "share") + " are at risk"
+		v.Title = l.Number(int64(len(unsafe))) + " of " + l.Count(countShares(st.Protection), "share") + " are at risk"
 		v.Summary = "This concerns " + someNames(unsafe) + "."
 	}
 	return v
@@ -119,8 +115,8 @@ func (l locale) safeSummary(st control.Status) string {
 	}
 	switch {
 	case len(counts) == 0 || slices.Min(counts) == 0:
-	case len(counts) == 1:
-		sentences = append(sentences, "It has "+currentCopies(counts[0])+".")
+	case countShares(st.Protection) == 1:
+		sentences = append(sentences, "It has "+currentCopies(slices.Min(counts))+".")
 	default:
 		sentences = append(sentences, "Each has at least "+currentCopies(slices.Min(counts))+".")
 	}
@@ -133,8 +129,13 @@ func (l locale) safeSummary(st control.Status) string {
 	if !next.IsZero() {
 		sentences = append(sentences, "The next copy starts "+l.When(next)+".")
 	}
-	if n := len(unprotectedShares(st)); n > 0 {
-		sentences = append(sentences, "Not protected: "+l.Count(int64(n), "other share")+".")
+	unprotected := unprotectedShares(st)
+	others := max(0, countShares(slices.Concat(st.Protection, unprotected))-countShares(st.Protection))
+	switch {
+	case others > 0:
+		sentences = append(sentences, "Not protected: "+l.Count(others, "other share")+".")
+	case len(unprotected) > 0:
+		sentences = append(sentences, "Not protected: "+someNames(sharesWhere(unprotected, func(control.Protection) bool { return true }))+".")
 	}
 	return strings.Join(sentences, " ")
 }

@@ -68,7 +68,7 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 		card.Advice = "The shares are safe for now, but will not stay so if this persists."
 	}
 	if len(c.Alarms) > 0 {
-		l.describeMassChange(&card, st.Node.Appliance)
+		l.describeMassChange(&card, st)
 	}
 	if c.Code == codeOffline {
 		card.Links = offlineLinks(c.Subject, st)
@@ -79,13 +79,20 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 // offlineLinks returns what the owner can do about an appliance that is off on purpose, or for good.
 func offlineLinks(appliance string, st control.Status) []causeLink {
 	links := []causeLink{{"Snooze its alerts…", link("/alerts", "do", "snooze", "only-appliance", appliance)}}
-	if slices.ContainsFunc(st.Receive, func(r control.Replica) bool { return r.Source == appliance && r.State != control.StatePromoted }) {
-		links = append(links, causeLink{"Fail over…", link("/", "do", "failover", "from", appliance)})
+	held := slices.IndexFunc(st.Receive, func(r control.Replica) bool { return r.Source == appliance && r.State != control.StatePromoted })
+	if held >= 0 {
+		return append(links,
+			causeLink{"Fail over…", link("/", "do", "failover", "from", appliance)},
+			causeLink{"It is lost…", link("/places", "do", "replace", "lost", st.Receive[held].SourceID.String())})
+	}
+	if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Target == appliance }) {
+		links = append(links, causeLink{"Copy to another place instead…", replaceURL(appliance)})
 	}
 	return links
 }
 
-func (l locale) describeMassChange(card *causeCard, self string) {
+func (l locale) describeMassChange(card *causeCard, st control.Status) {
+	self := st.Node.Appliance
 	pending := seq.Filter(card.Alarms, func(a control.Alarm) bool { return !a.Reversed })
 	source := card.Alarms[0].Source
 	if source == self && !slices.ContainsFunc(card.Alarms, func(a control.Alarm) bool { return a.Holder == self }) {
@@ -99,9 +106,9 @@ func (l locale) describeMassChange(card *causeCard, self string) {
 	}
 	shares := worstPerShare(pending, self)
 	first := slices.MinFunc(pending, func(a, b control.Alarm) int { return a.TakenAt.Compare(b.TakenAt) })
-	which := l.Count(int64(len(shares)), "share")
-	if len(shares) == 1 {
-		which = shares[0].Share
+	which := shares[0].Share
+	if len(shares) > 1 {
+		which = l.nameAlarmed(shares, st.Protection)
 	}
 	if source != self {
 		which += " on " + source
@@ -119,6 +126,25 @@ func (l locale) describeMassChange(card *causeCard, self string) {
 		Safe: "The restore points from before the change are pinned on " + strings.Join(slices.Compact(holders), " and ") +
 			". The earliest is from " + l.When(first.TakenAt) + ".",
 	}
+}
+
+// nameAlarmed counts the shares in which subvolumes have alarms, or names the only one.
+func (l locale) nameAlarmed(alarmed []lostFiles, all []control.Protection) string {
+	var subvolumes []control.Protection
+	for _, a := range alarmed {
+		subvolumes = append(subvolumes, control.Protection{Appliance: a.Source, Pool: a.Pool, Share: a.Share, Level: control.Degraded})
+	}
+	for _, p := range all { // the shares around them
+		isAlarmed := func(a lostFiles) bool { return a.Source == p.Appliance && a.Pool == p.Pool && a.Share == p.Share }
+		if !slices.ContainsFunc(alarmed, isAlarmed) {
+			subvolumes = append(subvolumes, control.Protection{Appliance: p.Appliance, Pool: p.Pool, Share: p.Share})
+		}
+	}
+	names := sharesWhere(subvolumes, isAtRisk)
+	if len(names) == 1 {
+		return names[0]
+	}
+	return l.Count(int64(len(names)), "share")
 }
 
 // firstAcknowledgement returns the index of the first hint that ends an alarm, or else the number of hints.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/seq"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -75,11 +76,17 @@ type overviewShare struct {
 	tasks []control.Task
 }
 
+func (s overviewShare) identify() (pool, name string) { return identifyProtection(s.Protection) }
+
+func (s overviewShare) key() string {
+	return s.Appliance + ":" + s.Pool + ":" + s.Share + " " + s.ShareUUID.String()
+}
+
 func (l locale) shareTableOf(st control.Status) (table shareTable) {
 	shares := overviewShares(st)
 	shown := shares
 	if len(shares) > maxOverviewRows {
-		var rest []overviewShare
+		var rest [][]overviewShare
 		shown, rest = worstShares(shares)
 		table.Groups = groupShares(rest, st.Node.Appliance)
 		for _, g := range table.Groups[min(len(table.Groups), maxGroupRows):] {
@@ -149,8 +156,9 @@ func overviewShares(st control.Status) (list []overviewShare) {
 	return list
 }
 
-// worstShares splits off the shares with the worst problems. Both results keep their order.
-func worstShares(all []overviewShare) (worst, rest []overviewShare) {
+// worstShares splits off the subvolumes with the worst problems. rest has the parts of each share that they do not belong to.
+// Both results keep their order.
+func worstShares(all []overviewShare) (worst []overviewShare, rest [][]overviewShare) {
 	chosen := map[int]bool{}
 	for _, level := range []string{control.Critical, control.Degraded} {
 		for i, s := range all {
@@ -159,20 +167,26 @@ func worstShares(all []overviewShare) (worst, rest []overviewShare) {
 			}
 		}
 	}
+	isShown := map[string]bool{}
 	for i, s := range all {
 		if chosen[i] {
 			worst = append(worst, s)
-		} else {
-			rest = append(rest, s)
+			isShown[s.key()] = true
+		}
+	}
+	for _, parts := range wording.ByShare(all, overviewShare.identify) {
+		if !slices.ContainsFunc(parts, func(part overviewShare) bool { return isShown[part.key()] }) {
+			rest = append(rest, parts)
 		}
 	}
 	return worst, rest
 }
 
 // groupShares sums up shares by policy or source, those with problems first.
-func groupShares(shares []overviewShare, self string) []shareGroup {
+func groupShares(shares [][]overviewShare, self string) []shareGroup {
 	groups := map[string]shareGroup{}
-	for _, s := range shares {
+	for _, parts := range shares {
+		s := parts[0]
 		g := shareGroup{Name: "Without a policy", URL: "/shares", Tone: good}
 		switch {
 		case s.Appliance != self:
@@ -186,7 +200,7 @@ func groupShares(shares []overviewShare, self string) []shareGroup {
 		}
 		g = cmp.Or(groups[g.Name], g)
 		g.Shares++
-		if s.Level != "" {
+		if slices.ContainsFunc(parts, func(part overviewShare) bool { return isAtRisk(part.Protection) }) {
 			g.NotSafe++
 			g.Tone = warn
 		}

@@ -18,15 +18,19 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// parseTemplates returns the template of each view, combined with the layout and the shared parts.
-func parseTemplates(basePath string, roots webRoots) map[string]*template.Template {
+// parseTemplates returns the template of each view, combined with the layout and the shared parts. plain rewords
+// the sentences of the daemon.
+func parseTemplates(basePath string, roots webRoots, plain func(string) string) map[string]*template.Template {
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
 		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
 		"vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
 		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark,
 		"destination": say.Destination, "silence": say.Silence,
-		"headline": headline, "sentence": sentence, "capital": capital, "join": strings.Join,
+		"plain": plain, "capital": capital, "join": strings.Join,
+		"headline":   func(text string) string { return headline(plain(text)) },
+		"sentence":   func(text string) string { return sentence(plain(text)) },
+		"aboutInput": sentence, // it may quote what the user has to type
 	}).ParseFS(templates, "templates/frame.html", "templates/parts/*.html"))
 	all := map[string]*template.Template{}
 	names, _ := fs.Glob(templates, "templates/*.html") // fails only for a malformed pattern
@@ -107,11 +111,12 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	if p.Node, err = s.API.Node(); err != nil {
 		s.Log.Error("cannot render page", "page", name, "err", err)
 	}
-	if _, isOpen := w.(*buffer); !isOpen && p.Tab != "" {
-		p.Outcome = sessionOf(r.Context()).outcome.Swap(nil)
-	}
 	if p.Tab != "" {
 		p.Jobs = s.jobs.list()
+		if _, isOpen := w.(*buffer); !isOpen {
+			p.Outcome = sessionOf(r.Context()).outcome.Swap(nil)
+			p.Jobs = s.jobs.listForNewPage()
+		}
 		p.Operations = s.otherOperations(p.Jobs)
 	}
 	var body bytes.Buffer

@@ -13,7 +13,7 @@ func testRoots(appliance string) string {
 func render(t *testing.T, name string, p page) string {
 	t.Helper()
 	var out strings.Builder
-	if err := parseTemplates("", testRoots)[name].ExecuteTemplate(&out, "frame", &p); err != nil {
+	if err := parseTemplates("", testRoots, strings.Clone)[name].ExecuteTemplate(&out, "frame", &p); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()

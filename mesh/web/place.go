@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -33,6 +35,8 @@ type storagePlace struct {
 	Pools  []control.Pool
 	Out    int // shares that this appliance sends to it
 	In     int // shares that this appliance holds for it
+
+	Held int64 // shares in a vault of another appliance
 }
 
 // IsAppliance reports whether the place is a member of the mesh.
@@ -86,16 +90,17 @@ func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 				find(pool.Name).addPool(pool)
 			}
 		}
+		sent := map[string][]control.Task{} // by pool
 		for _, t := range st.Send {
 			if t.Enabled && t.Target == a.Name {
-				find(t.TargetPool).Out++
+				sent[t.TargetPool] = append(sent[t.TargetPool], t)
 			}
 		}
-		for _, r := range st.Receive {
-			if r.Source == a.Name && !a.Self {
-				own[0].In++
-			}
+		for pool, tasks := range sent {
+			find(pool).Out += countSent(tasks)
 		}
+		received := seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == a.Name && !a.Self })
+		own[0].In = len(wording.ByShare(received, func(r control.Replica) (string, string) { return r.Pool, r.Share }))
 	}
 	return places
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/model"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -13,14 +14,10 @@ import (
 
 // Place names the holder of the copies in a pool: its appliance, or the vault that the pool stands for.
 func (l locale) Place(appliance, pool string) string {
-	vault, isVault := model.VaultOf(pool)
-	switch {
-	case !isVault:
-		return appliance
-	case appliance == l.Self:
-		return vault
+	if vault, isVault := model.VaultOf(pool); isVault {
+		return wording.Vault(l.Self, appliance, vault)
 	}
-	return vault + " of " + appliance
+	return appliance
 }
 
 // PlaceMark is like Place, and adds the icon of a vault.

@@ -102,23 +102,24 @@ func summarizePlaces(places []storagePlace) string {
 	return text
 }
 
-// peerLink counts the shares that one of the other appliances sends to another.
+// peerLink counts the shares that one of the other appliances sends to another, or to its vault.
 type peerLink struct {
 	placemap.Link // by name
 	shares        int64
 }
 
 func peerLinksIn(st control.Status) (links []peerLink) {
-	counts := map[placemap.Link]int64{}
+	tasks := map[placemap.Link][]control.Task{}
 	for _, t := range st.MeshTasks {
-		if t.Enabled && t.Target != st.Node.Appliance && t.Target != t.Appliance {
-			counts[placemap.Link{From: t.Appliance, To: t.Target}]++
+		l := placemap.Link{From: t.Appliance, To: locale{}.Place(t.Target, t.TargetPool)}
+		if t.Enabled && t.Target != st.Node.Appliance && l.To != l.From {
+			tasks[l] = append(tasks[l], t.Task)
 		}
 	}
-	for _, l := range slices.SortedFunc(maps.Keys(counts), func(a, b placemap.Link) int {
+	for _, l := range slices.SortedFunc(maps.Keys(tasks), func(a, b placemap.Link) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
 	}) {
-		links = append(links, peerLink{l, counts[l]})
+		links = append(links, peerLink{l, int64(countSent(tasks[l]))})
 	}
 	return links
 }
@@ -135,6 +136,9 @@ func mapOf(shape placemap.Shape, places []storagePlace, links []peerLink) *place
 			nodes[i].Site = "Away"
 		case p.Vault != nil && isRemote(*p.Vault):
 			nodes[i].Site = "Internet"
+		case p.IsVault() && !p.Host.Self:
+			nodes[i].ID = p.Name
+			nodes[i].Writer = p.Host.Name
 		case p.IsVault():
 		case !p.Host.Self:
 			nodes[i].Note = "Disk of " + p.Host.Name
@@ -188,7 +192,7 @@ func (l locale) placeNotes(p storagePlace, links []peerLink) []string {
 		notes = append(notes, "Last seen "+l.Ago(p.Host.LastSeenAt))
 	}
 	if p.Host.Draining {
-		notes = append(notes, "Being replaced; takes no new copies")
+		notes = append(notes, "Its copies are being moved; takes no new ones")
 	}
 	var targets []string
 	for _, link := range links {

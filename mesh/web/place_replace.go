@@ -127,7 +127,7 @@ func (s *Server) replaceTarget(r *http.Request) (*form, error) {
 		to.Options = append(to.Options, option{a.Name, a.Name})
 	}
 	return &form{
-		Title: "Replace " + old.Name, Button: "Start copying", Fields: []*field{to},
+		Title: "Move the copies from " + old.Name, Button: "Start copying", Fields: []*field{to},
 		Intro: []string{
 			"Each share is copied to the new place first. " + old.Name + " keeps receiving it until that copy is confirmed.",
 			"Nothing is deleted. The new copies start from the present state: older restore points stay on " + old.Name + ".",
@@ -153,6 +153,7 @@ func (s *Server) replaceTarget(r *http.Request) (*form, error) {
 func (l locale) describeMoves(drain control.Drain) []control.Fact {
 	const listed = 10
 	var total int64
+	var moved []string
 	var moves, problems []control.Fact
 	for _, share := range drain.Shares {
 		if share.State == control.DrainBlocked {
@@ -161,10 +162,11 @@ func (l locale) describeMoves(drain control.Drain) []control.Fact {
 	}
 	for _, p := range drain.Placed {
 		total += p.EstimateBytes
+		moved = append(moved, p.Share)
 		moves = append(moves, control.Fact{Name: "moves", Text: fmt.Sprintf("%s to %s, about %s", p.Share, p.Target, l.Amount(p.EstimateBytes))})
 	}
 	details := slices.Concat(problems, moves)
-	facts := []control.Fact{{Name: "to copy", Text: l.Count(int64(len(moves)), "share") + ", about " + l.Amount(total)}}
+	facts := []control.Fact{{Name: "to copy", Text: l.CountShares(moved) + ", about " + l.Amount(total)}}
 	facts = append(facts, say.SuccessorEffects(drain)...)
 	facts = append(facts, details[:min(len(details), listed)]...)
 	if len(details) > listed {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 )
 
@@ -82,18 +83,18 @@ func remoteVaultPools(appliance string, st control.Status) (pools []string) {
 // remoteVaultPlace describes a vault of another appliance by the copies that it reports there.
 func remoteVaultPlace(host control.Appliance, pool string, st control.Status) storagePlace {
 	p := storagePlace{Kind: vaultPlace, Name: locale{}.Place(host.Name, pool), Host: host, pool: pool}
+	isHere := func(c control.Copy) bool { return c.Appliance == host.Name && c.Pool == pool }
+	held := seq.Filter(st.Protection, func(share control.Protection) bool { return slices.ContainsFunc(share.Copies, isHere) })
+	p.Held = countShares(held)
 	var copies []control.Copy
-	for _, share := range st.Protection {
-		for _, c := range share.Copies {
-			if c.Appliance == host.Name && c.Pool == pool {
-				copies = append(copies, c)
-			}
-		}
+	for _, share := range held {
+		copies = append(copies, seq.Filter(share.Copies, isHere)...)
 	}
 	state := standing{idle, "No copy yet"}
 	switch {
 	case host.State != control.Online:
-		state = standing{idle, "Unknown"}
+		state = standing{warn, "Offline"} // as its copies are
+		p.Absent = true
 	case slices.ContainsFunc(copies, func(c control.Copy) bool { return c.Offline }):
 		state = vaultStanding(control.VaultUnavailable)
 		p.Absent = true

@@ -40,14 +40,8 @@ type shortage struct {
 type keptPoints struct{ Where, Outlook, Rules string }
 
 // IsComplete reports whether a share has all the copies that the policy wants.
-func (p shownPolicy) IsComplete(share control.PolicyShare) bool { return hasAllCopies(p.Policy, share) }
-
-func hasAllCopies(p control.Policy, share control.PolicyShare) bool {
+func (p shownPolicy) IsComplete(share control.PolicyShare) bool {
 	return share.Copies >= p.WantedCopies() && share.Shortage == ""
-}
-
-func completeShares(p control.Policy) int {
-	return len(seq.Filter(p.Selected, func(share control.PolicyShare) bool { return hasAllCopies(p, share) }))
 }
 
 func (l locale) showPolicy(p control.Policy) shownPolicy {
@@ -68,8 +62,9 @@ func (l locale) policyStanding(policies ...control.Policy) (tone, string) {
 	enabled := seq.Filter(policies, func(p control.Policy) bool { return p.Enabled })
 	var selected, lacking int64
 	for _, p := range enabled {
-		selected += int64(len(p.Selected))
-		lacking += int64(len(p.Selected) - completeShares(p))
+		all, complete := l.Selected(p)
+		selected += all
+		lacking += all - complete
 	}
 	switch {
 	case len(policies) == 0:

@@ -110,7 +110,7 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 	e, fields := newPolicyEditor(control.Policy{
 		To:                  choices.proposedTargets(),
 		Copies:              int64(max(1, min(choices.acceptingAppliances(), proposedCopies))),
-		ReplaceAfterSeconds: proposedReplaceAfterSeconds, TaskSettings: defaultSettings(false),
+		ReplaceAfterSeconds: proposedReplaceAfterSeconds, TaskSettings: proposeFor(choices.proposedTargets(), defaultSettings(false)),
 	}, choices)
 	name := &field{
 		Name: "name", Label: "Policy name", Value: proposedPolicyName(existing), Advanced: len(existing) == 0, read: into(&e.req.Name, required),
@@ -119,7 +119,7 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
 		req := e.request(dry)
 		if req.Set.EverySeconds == nil && req.Set.Schedule == nil {
-			req.Set.EverySeconds = new(int64(defaultEverySeconds))
+			req.Set.EverySeconds = new(e.settings.current.EverySeconds)
 		}
 		return s.API.AddPolicy(ctx, req)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -34,7 +35,7 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 			lacking[share.Shortage] = append(lacking[share.Shortage], share.Share)
 		}
 	}
-	slices.Sort(selected)
+	selected = slices.Sorted(slices.Values(wording.Shares(selected)))
 	protects := l.Count(int64(len(selected)), "share")
 	if len(selected) > 0 {
 		protects += ": " + someNames(selected)
@@ -50,7 +51,7 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 	if len(change.Archived) > 0 {
 		facts = append(facts, control.Fact{Name: "stops", Text: someNames(change.Archived) + ". The copies are kept."})
 	}
-	return slices.Concat(facts, skippedFacts(p), l.retentionFacts(p.TaskSettings, false))
+	return slices.Concat(facts, skippedFacts(p), l.retentionFacts(p.TaskSettings, false), vaultIntervalFacts(p.To, p.TaskSettings))
 }
 
 // placementFacts lists the new copies by place.
@@ -62,7 +63,7 @@ func (l locale) placementFacts(placed []control.Placement) (facts []control.Fact
 		bytes[p.Target] += p.EstimateBytes
 	}
 	for _, place := range slices.Sorted(maps.Keys(shares)) {
-		text := fmt.Sprintf("%s to %s, about %s", someNames(shares[place]), l.Target(place), l.Amount(bytes[place]))
+		text := fmt.Sprintf("%s to %s, about %s", someNames(wording.Shares(shares[place])), l.Target(place), l.Amount(bytes[place]))
 		facts = append(facts, control.Fact{Name: "new copies", Text: text})
 	}
 	return facts

@@ -22,15 +22,18 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 		current = proposal.Policy.TaskSettings
 		hasPolicy = !proposal.Created
 	}
-	settings := editSettings(current, false)
-	fields := settings.collapsed()
 	choices, err := s.policyChoices(r.Context())
 	if err != nil {
 		return nil, err
 	}
+	var fields []*field
 	if len(choices.vaults) > 0 {
-		fields = slices.Insert(fields, 0, protectTargetField(choices, hasPolicy, &req.To))
+		target := protectTargetField(choices, hasPolicy, &req.To)
+		fields = append(fields, target)
+		current = proposeFor([]string{cmp.Or(param(r, "to"), target.Value)}, current)
 	}
+	settings := editSettings(current, false)
+	fields = append(fields, settings.collapsed()...)
 	protect := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
 		req.Set = settings.settings().FullPatch() // an edit may lead to another policy, with other defaults
 		req.Dry = dry

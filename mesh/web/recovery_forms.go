@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/browse"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -62,7 +63,7 @@ func (s *Server) joinAsSuccessor(r *http.Request) (*form, error) {
 	}
 	f.Title = "Recover from another appliance"
 	f.Button = "Pair and show the plan"
-	f.Intro = []string{"On the appliance that has the copies, open Places and choose “It is lost”. That gives you the invitation."}
+	f.Intro = []string{"On the appliance that has the copies, choose “It is lost” on the overview. That gives you the invitation."}
 	f.Fields = slices.DeleteFunc(f.Fields, func(one *field) bool { return one.Name == "receive_into" })
 	join := f.submit
 	f.submit = func(ctx context.Context) (outcome, error) {
@@ -105,9 +106,7 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 		p, err := s.recoveryPlan(ctx, req)
 		f.Previewed = adoptionsOf(p)
 		preview := s.locale().previewOf(p.Restore, append(say.NewerSnapshots(p), p.Warnings...)...)
-		for _, step := range s.style().RecoverySteps(p) {
-			preview.Steps = append(preview.Steps, strings.TrimSpace(step))
-		}
+		s.locale().addRecoverySteps(preview, p)
 		return preview, err
 	}
 	f.submit = func(ctx context.Context) (outcome, error) {
@@ -121,6 +120,56 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 		})
 	}
 	return f, err
+}
+
+// addRecoverySteps describes what a recovery does besides restoring the shares in the table.
+func (l locale) addRecoverySteps(preview *restorePreview, p control.RecoveryPlan) {
+	var present, copied []string
+	for _, share := range p.Shares {
+		switch {
+		case share.Problem != "":
+			preview.Cautions = append(preview.Cautions, share.Share+" cannot be recovered: "+share.Problem)
+			continue
+		case share.From == "":
+			present = append(present, share.Share)
+		}
+		if len(share.Tasks) > 0 {
+			copied = append(copied, share.Share)
+		}
+	}
+	step := func(format string, args ...any) { preview.Steps = append(preview.Steps, fmt.Sprintf(format, args...)) }
+	if len(present) > 0 {
+		step("Already here, and left unchanged: %s.", someNames(wording.Shares(present)))
+	}
+	if len(copied) > 0 {
+		step("Copying resumes for %s.", someNames(wording.Shares(copied)))
+	}
+	for _, disk := range p.Adopts {
+		step("The disk at %s is used as pool %s from now on.", disk.Path, disk.Pool)
+	}
+	for _, name := range p.Policies {
+		var rule string
+		if i := slices.IndexFunc(p.PolicyRules, func(policy control.Policy) bool { return policy.Name == name }); i >= 0 {
+			rule = " " + l.describeRule(p.PolicyRules[i])
+		}
+		step("The policy %s comes back.%s", name, rule)
+	}
+}
+
+// describeRule states everything that a policy does, because it comes from another machine's records.
+func (l locale) describeRule(p control.Policy) string {
+	shown := l.showPolicy(p)
+	text := fmt.Sprintf("%s. %s, %s. Each copy keeps %s.", shown.Selection, shown.Targets, l.Every(p.TaskSettings), describeKeep(p.KeepTarget))
+	usual := describeSettings(defaultSettings(false), false)
+	for _, setting := range describeSettings(p.TaskSettings, false) {
+		if !slices.Contains(usual, setting) && setting.Text != describeKeep(p.KeepTarget) {
+			text += " " + setting.Name + ": " + setting.Text + "."
+		}
+	}
+	if !p.Enabled {
+		text += " It is switched off."
+	}
+	return text
 }
 
 func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*field, error) {
@@ -143,7 +192,7 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 	case len(p.Gaps) > 0:
 		return p, control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
 	}
-	return p, control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the copies, " +
+	return p, control.Usage("there is nothing to recover. First choose “It is lost” on each appliance that holds the copies, " +
 		"or choose Recover from a vault.")
 }
 

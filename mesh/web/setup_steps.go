@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/seq"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -193,21 +194,14 @@ func (f setupFacts) pool() setupStep {
 
 // ownCopies counts the shares of this appliance that have a task or policy, and those of them that have an intact copy.
 func (f setupFacts) ownCopies() (shares, copied int64) {
-	for _, p := range f.status.Protection {
-		if p.Appliance != f.status.Node.Appliance {
-			continue
-		}
-		shares++
-		if p.IntactCopies > 0 {
-			copied++
-		}
-	}
-	return shares, copied
+	own := seq.Filter(f.status.Protection, func(p control.Protection) bool { return p.Appliance == f.status.Node.Appliance })
+	uncopied := sharesWhere(own, func(p control.Protection) bool { return p.IntactCopies == 0 })
+	return countShares(own), countShares(own) - int64(len(uncopied))
 }
 
 func (f setupFacts) protect() setupStep {
 	step := setupStep{Name: protectStep, Title: "Protect your shares", Icon: "shield", State: stepToDo}
-	unprotected := int64(len(f.status.Verdict.WithoutTask))
+	unprotected := int64(len(wording.Shares(f.status.Verdict.WithoutTask)))
 	shares, copied := f.ownCopies()
 	switch {
 	case !f.hasShares():

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"btrmesh/mesh/control"
@@ -32,6 +33,10 @@ var problemWords = map[string]string{
 // problemOf returns the badge of a share that is not safe.
 func problemOf(p control.Protection) (word string, t tone) {
 	word = cmp.Or(problemWords[p.State], capital(strings.ReplaceAll(p.State, "_", " ")))
+	lacksPart := len(p.Omits) > 0 || slices.ContainsFunc(p.Copies, func(c control.Copy) bool { return c.State == control.CopyIncomplete })
+	if p.State == "incomplete" && !lacksPart { // its copies are whole, and a nested subvolume has a problem of its own
+		word = "Partly at risk"
+	}
 	if p.State == "pending" && p.Level != control.Critical {
 		return word, busy
 	}

@@ -127,7 +127,7 @@ func TestShares_FoldsSearchesAndFilters(t *testing.T) {
 	all[600].Protection = &control.Protection{State: "late", Level: control.Degraded}
 	all = append(all, heldShare("music", "nas-b"))
 	for query, want := range map[string][]string{
-		"":                 {"All (1001)", "share-000", "and 1 nested", "share-049", "1 to 50 of 501"},
+		"":                 {"All (501)", "share-000", "and 1 nested", "share-049", "1 to 50 of 501"},
 		"page=11":          {"Copies held here", "music", "501 to 501"},
 		"q=share-250/":     {">share-250/inner<", "Protect share-250/inner", "1 to 1 of 1"},
 		"show=problems":    {"share-300", "Late"},

@@ -1,10 +1,13 @@
 package web
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"btrmesh/internal/seq"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -63,14 +66,18 @@ func (s *Server) shares(r *http.Request) (any, error) {
 }
 
 func sharesPageOf(r *http.Request, all []subject) sharesPage {
-	shown := sharesPage{Total: len(all)}
+	all = withoutOwnCopies(all)
+	shares := wording.ByShare(all, func(of subject) (string, string) {
+		return fmt.Sprint(of.Replica != nil, of.SourceID, of.Pool), of.Share
+	})
+	shown := sharesPage{Total: len(shares)}
 	selected := all
 	for _, filter := range shareFilters {
-		matches := seq.Filter(all, filter.selects)
+		matches := seq.Filter(shares, func(parts []subject) bool { return slices.ContainsFunc(parts, filter.selects) })
 		shown.Filters = append(shown.Filters, filterChoice{filter, len(matches)})
 		if filter.Value == r.FormValue("show") {
 			shown.Show = filter.Value
-			selected = matches
+			selected = seq.Filter(all, filter.selects)
 		}
 	}
 	rows := treeOf(selected)
@@ -84,6 +91,20 @@ func sharesPageOf(r *http.Request, all []subject) sharesPage {
 	markNamesakes(rows)
 	shown.paged = paginate(r, rows, func(row shareRow) string { return row.Address + "\n" + row.Share + "\n" + row.Standing().Word })
 	return shown
+}
+
+// withoutOwnCopies omits the copies in local disks and vaults that the row of their share shows already.
+func withoutOwnCopies(all []subject) []subject {
+	isShown := map[string]bool{}
+	for _, of := range all {
+		if of.Replica != nil || of.Protection == nil {
+			continue
+		}
+		for _, c := range of.Protection.Copies {
+			isShown[c.Replica] = isShown[c.Replica] || c.Appliance == of.Source
+		}
+	}
+	return seq.Filter(all, func(of subject) bool { return of.Replica == nil || !isShown[of.Address] })
 }
 
 // treeOf indents each subject below the one that it is nested in, if the list has that.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -21,7 +22,7 @@ type newTask struct {
 
 func (n *newTask) request(dry control.Dry) control.AddTask {
 	req := n.AddTask
-	req.TaskSettings = n.settings.patch.Apply(task.Settings{EverySeconds: defaultEverySeconds})
+	req.TaskSettings = n.settings.patch.Apply(task.Settings{EverySeconds: n.settings.current.EverySeconds})
 	req.NoVerify, req.Dry = n.settings.patch.DisablesVerify(), dry
 	return req
 }
@@ -34,8 +35,11 @@ func (s *Server) addTask(r *http.Request) (*form, error) {
 	n := &newTask{AddTask: control.AddTask{Pool: param(r, "pool")}}
 	target := &field{
 		Name: "to", Label: "Target", Kind: selectField, Options: targets, read: into(&n.To, verbatim),
-		Help:  "An appliance grants access on its Pools page.",
+		Help:  "An appliance gives access on its Pools page.",
 		codes: []string{control.CodeSelfTarget, control.CodePeerUnreachable, control.CodePoolNotFound, control.CodeNotGranted},
+	}
+	if len(targets) > 0 {
+		n.To = cmp.Or(param(r, "to"), targets[0].Value) // until the field is read
 	}
 	nested := checkbox("recursive", "Include nested subvolumes", &n.recursive)
 	return s.newTaskForm(r.Context(), "Add replication task", n, target, nested)
@@ -55,7 +59,7 @@ func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, targ
 	if err != nil {
 		return nil, err
 	}
-	n.settings = editSettings(defaultSettings(n.LocalOnly), n.LocalOnly)
+	n.settings = editSettings(proposeFor([]string{n.To}, defaultSettings(n.LocalOnly)), n.LocalOnly)
 	share := &field{
 		Name: "share", Label: "Share", Kind: selectField, Options: shares, read: into(&n.Share, verbatim),
 		codes: []string{control.CodeShareNotFound, control.CodeTaskExists, control.CodeShareHandedOver},
@@ -81,7 +85,8 @@ func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, e
 		return nil, err
 	}
 	facts, err := s.describePlan(change.Plan)
-	return append(facts, s.locale().retentionFacts(n.settings.settings(), n.LocalOnly)...), err
+	settings := n.settings.settings()
+	return slices.Concat(facts, s.locale().retentionFacts(settings, n.LocalOnly), vaultIntervalFacts([]string{n.To}, settings)), err
 }
 
 func (s *Server) createTask(ctx context.Context, n *newTask) (outcome, error) {

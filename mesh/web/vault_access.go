@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/input"
 	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -32,7 +33,7 @@ func (a *vaultAccess) locationFields() []*field {
 			Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, trimmed),
 			Help:    "A directory, such as /mnt/usb/vault, the address of a bucket, or rest:https://HOST/PATH.",
 			codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
-			conceal: mayHoldSecret,
+			conceal: mayHoldSecret, survivesError: true,
 		},
 		{
 			Name: "endpoint", Label: "Endpoint", read: into(&a.endpoint, credential), conceal: mayHoldSecret,
@@ -133,7 +134,7 @@ func credential(_, text string) (string, error) {
 
 func keyField(help string, read reader) *field {
 	return &field{
-		Name: "key", Label: "Recovery key", Kind: secretField, OneOfSeveral: true, Help: help, read: read,
+		Name: "key", Label: "Recovery key", Kind: secretField, IsLegible: true, Help: help, read: read,
 		codes: []string{control.CodeKeyNeeded, control.CodeWrongKey}, survivesError: true,
 	}
 }
@@ -159,6 +160,29 @@ func (a *vaultAccess) request() control.AddVault {
 		req.Credentials += "ADDRESSING_STYLE=virtual\n"
 	}
 	return req
+}
+
+// warnOfTakeover returns the warn function of a form that may take a vault over, or return it to an earlier state.
+func (s *Server) warnOfTakeover(a *vaultAccess) func(context.Context) ([]string, error) {
+	return func(ctx context.Context) ([]string, error) {
+		if !a.TakeOver {
+			return nil, nil
+		}
+		trial := *a
+		trial.Dry = dryRun
+		found, err := s.sendVaultAccess(ctx, &trial)
+		if err != nil || found.PreviousOwner == "" && a.AsOf == "" {
+			return nil, err
+		}
+		warnings := []string{"This will " + found.Plan.Would + "."}
+		if shares := wording.Shares(found.Vault.Shares); len(shares) > 0 {
+			warnings = append(warnings, "It holds "+someNames(shares)+". The newest restore point is from "+s.locale().When(found.LastWrittenAt)+".")
+		}
+		if found.PreviousOwner != "" {
+			warnings = append(warnings, "For a drill, cancel and choose “Test a recovery” under Places. That only reads the vault.")
+		}
+		return warnings, nil
+	}
 }
 
 // sendVaultAccess submits the input. Its error omits the advice about flags, for which the forms have fields.

@@ -34,6 +34,7 @@ func (s *Server) addVault(*http.Request) (*form, error) {
 			"Mount the disk or create the bucket first. Next, you get a recovery sheet with the key.",
 		},
 		Fields: slices.Concat([]*field{name}, a.locationFields(), []*field{key}, a.credentialFields(), []*field{takeOver}),
+		warn:   s.warnOfTakeover(a),
 		submit: func(ctx context.Context) (outcome, error) {
 			if a.Key == "" { // a new vault has nothing to read, and its sheet must follow
 				return add(ctx, nil)
@@ -84,7 +85,7 @@ func (s *Server) changeVault(v control.Vault) *form {
 		return result, nil
 	}
 	return &form{
-		Title: "Credentials and location of " + v.Name, Button: "Save", Fields: append(fields, takeOver),
+		Title: "Credentials and location of " + v.Name, Button: "Save", Fields: append(fields, takeOver), warn: s.warnOfTakeover(a),
 		Intro:  []string{"This moves no data. A new location must hold the files of this vault already."},
 		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Opening vault "+v.Name, change) },
 	}
@@ -109,7 +110,6 @@ func readDataField(current bool, to **bool) *field {
 func (s *Server) confirmVault(v control.Vault) *form {
 	req := control.ConfirmVault{Vault: v.Name}
 	key := keyField("", into(&req.Key, required))
-	key.OneOfSeveral = false
 	key.survivesError = false
 	return &form{
 		Title: "Confirm the recovery key of " + v.Name, Button: "Confirm key",
@@ -269,13 +269,13 @@ func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
 		return result, nil
 	}
 	return &form{
-		Title: "Recover from a vault", Button: "Take over the vault",
+		Title: "Recover from a vault", Button: "Open the vault",
 		Intro: []string{
-			"Enter the location and the key from the recovery sheet. You see the shares before anything is restored.",
+			"Enter the location and the key from the recovery sheet. You see what the vault holds before anything changes.",
 			"If an attacker has emptied the vault, set “As of” under the advanced settings.",
-			s.API.Name() + " takes the vault over. If the previous appliance still runs, it stops writing the vault.",
 		},
 		Fields: slices.Concat(a.locationFields(), []*field{keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf, incomplete}),
+		warn:   s.warnOfTakeover(a),
 		submit: func(ctx context.Context) (outcome, error) {
 			result, err := s.jobs.run(ctx, "Opening the vault", open)
 			result.Hints = nil // only the result of a job in the background needs a button to go on

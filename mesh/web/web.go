@@ -82,7 +82,7 @@ func New(c Config) *Server {
 		Config: c, sessions: sessions{now: c.API.Now, store: c.API.Store}, jobs: jobs{now: c.API.Now, store: c.API.Store, log: c.Log},
 		moves: make(chan chan error), started: make(chan struct{}),
 	}
-	s.templates = sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath, s.webRoot) })
+	s.templates = sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath, s.webRoot, s.plain) })
 	stored, err := state.Read(c.API.Store, (*state.Tx).Web)
 	if err != nil {
 		c.Log.Warn("web UI sessions and jobs not read", "err", err)

@@ -46,7 +46,7 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	a.protectAll(t)
 	page := openBrowser(t, b)
 	page.logIn(a)
-	page.waitForText("All 5 replicated shares are safe")
+	page.waitForText("All 4 replicated shares are safe")
 	page.checkLayout("overview")
 
 	eachDocument(attacked, func(name string) {
@@ -55,7 +55,8 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	})
 	a.write(t, "music/new.ogg", "a good change")
 	page.press("Sync all now")
-	page.waitForText("Many files in 4 shares were rewritten or deleted")
+	page.waitForText("3 of 4 shares are at risk")
+	page.waitForText("Many files in 3 shares were rewritten or deleted")
 	page.waitForText("You still have your files as they were")
 	page.checkLayout("overview-incident")
 	page.click("See what changed")
@@ -88,11 +89,11 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	page.click("Sync all now")
 	page.waitForText("Everything was copied")
 	page.click("This was me…", "End the warning")
-	page.waitForText("All 5 replicated shares are safe")
+	page.waitForText("All 4 replicated shares are safe")
 	page.click("End the warning… on nas-b")
 	page.waitForText("End the warning on nas-b?")
 	b.wantStored(t, "replica list", "mass_change")
 	page.press("End the warning")
-	page.waitForText("Ended the warning about 4 shares")
+	page.waitForText("Ended the warning about documents from nas-a, home from nas-a, photos from nas-a")
 	b.wantStored(t, "replica list", "!mass_change")
 }

@@ -55,7 +55,10 @@ func playVaultAndRecovery(t *testing.T, checkPage pageCheck) {
 	checkPage(owner, "vault-recover")
 	owner.set("Location", location)
 	owner.set("Recovery key", key)
-	owner.submit("Take over the vault")
+	owner.click("Open the vault")
+	owner.waitForText("It holds documents")
+	checkPage(owner, "vault-takeover")
+	owner.submit("Confirm")
 	owner.waitForText("Took over vault usb from nas-a")
 	if owner.text("h1") != "Recover onto nas-b" { // on a busy machine, the job has moved to the background
 		owner.clickIn("#jobs", "Recover…")

@@ -88,7 +88,7 @@ func (l lab) replaceAndRecover() {
 	holder.waitForText("This page may be incomplete")
 
 	replace := func(successor string) {
-		holder.click("Appliances", "Replace…")
+		holder.click("Appliances", "Name the successor…")
 		holder.fill("Lost appliance", "nas-a")
 		holder.fill("Successor", successor)
 		holder.click("Replace")
@@ -104,7 +104,7 @@ func (l lab) replaceAndRecover() {
 	successor.wantStored(l.t, "recover --dry-run", "home/inner")
 	page := holder.newTab(successor)
 	page.click("Appliances", "Recover…")
-	page.waitForText("home-inner-nas-b")
+	page.waitForText("Copying resumes for")
 	page.checkLayout("recover")
 	page.submit("Recover")
 	page.waitForText("Recovered the shares")

@@ -74,7 +74,6 @@ func TestWeb_VaultIsNoPool(t *testing.T) {
 		time.Sleep(time.Minute)
 		user := a.Browse()
 		needsBtrfs := regexp.MustCompile(`do=(promote|reverse|handover$|(allow|deny).*vault|failover&from)`)
-		refusal := regexp.MustCompile(`<p class="problem">.*?</p>`) // the daemon words these for the command line too
 		seen := map[string]bool{"/": true}
 		for todo := []string{"/"}; len(todo) > 0; todo = todo[1:] {
 			path := todo[0]
@@ -83,7 +82,7 @@ func TestWeb_VaultIsNoPool(t *testing.T) {
 			if answer.Code != http.StatusOK && (answer.Code != http.StatusConflict || !strings.Contains(path, "do=")) {
 				a.T.Errorf("%s: %d %s", path, answer.Code, meshtest.Text(a.T, page))
 			}
-			if text := meshtest.Text(a.T, refusal.ReplaceAllString(page, "")); strings.Contains(text, "vault/usb") {
+			if text := meshtest.Text(a.T, page); strings.Contains(text, "vault/usb") {
 				a.T.Errorf("%s shows the pool name of the vault: %s", path, text)
 			}
 			if strings.Contains(page, v.Key) != (path == "/vaults/usb/sheet") {
@@ -108,6 +107,27 @@ func TestWeb_VaultIsNoPool(t *testing.T) {
 	})
 }
 
+// previewTakeover posts a form, and returns the one that a browser would post to confirm it.
+func previewTakeover(b *meshtest.Browser, form url.Values, texts ...string) url.Values {
+	b.T.Helper()
+	form.Del("confirmed")
+	page := b.Post("/?do=recover-vault", form).Body.String()
+	for _, text := range append(texts, "Nothing has changed yet") {
+		if !strings.Contains(page, text) {
+			b.T.Fatalf("the preview lacks %q: %s", text, meshtest.Text(b.T, page))
+		}
+	}
+	next := maps.Clone(form)
+	next.Set("confirmed", confirmationToken.FindStringSubmatch(page)[1])
+	for _, box := range keptCheckbox.FindAllStringSubmatch(page, -1) {
+		next.Set(box[1], box[3])
+		next.Set(box[2], "")
+	}
+	return next
+}
+
+var keptCheckbox = regexp.MustCompile(`name="(keep-typed-(.*?))" value="(.*?)" checked`)
+
 func TestWeb_RecoverFromVault(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		time.Sleep(time.Minute)
@@ -124,13 +144,17 @@ func TestWeb_RecoverFromVault(t *testing.T) {
 		}
 		wantRefused(user, "/?do=recover-vault", url.Values{"location": {v.Dir}, "key": secrets["key"]}, "does not open the vault")
 
-		next := user.Does("/", "recover-vault", url.Values{"location": {v.Dir}, "key": {v.Key}})
+		open := url.Values{"location": {v.Dir}, "key": {v.Key}}
+		confirmed := previewTakeover(user, open, "take over vault usb", "from "+a.Name, "It holds photos.", "Test a recovery")
+		a.Write("photos", map[string]string{"one": "after the preview"})
+		a.WantSynced()
+		next := user.Does("/", "recover-vault", previewTakeover(user, confirmed))
 		user.WantText(next, "Took over vault usb from "+a.Name)
 		user.WantText("/vaults/usb", "shares that this appliance does not have")
 		user.WantText(next, "photos/raw")
 		user.Does("/vaults/usb", "recover", url.Values{})
 		time.Sleep(time.Minute)
-		user.WantText("/", "shares are safe")
+		user.WantText("/", "The replicated share is safe")
 	})
 }
 
@@ -184,7 +208,7 @@ func TestWeb_BucketVault(t *testing.T) {
 		open.Set("key", add.Key)
 		wantRefused(heir, "/?do=recover-vault", open, "no vault at")
 		open.Set("as-of", before)
-		heir.Does("/", "recover-vault", open)
+		heir.Does("/", "recover-vault", previewTakeover(heir, open, "return the vault to its state"))
 		time.Sleep(time.Minute)
 		heir.Does("/vaults/cloud", "recover", url.Values{})
 		time.Sleep(time.Minute)
@@ -209,7 +233,7 @@ func TestWeb_BucketFormKeepsItsInputAfterAnError(t *testing.T) {
 			if !strings.Contains(page, "typo does not exist") || !strings.Contains(page, `value="typo"`) || strings.Contains(page, "SECRET-TEXT") {
 				a.T.Fatal(page)
 			}
-			for _, box := range regexp.MustCompile(`name="(keep-typed-(.*?))" value="(.*?)" checked`).FindAllStringSubmatch(page, -1) {
+			for _, box := range keptCheckbox.FindAllStringSubmatch(page, -1) {
 				form.Set(box[1], box[3])
 				form.Set(box[2], "")
 			}

@@ -147,7 +147,7 @@ func readSpan(response *http.Response, wanted span, buf []byte) error {
 
 // Size implements backend.Backend.
 func (c *Client) Size(ctx context.Context, h backend.Handle) (size int64, err error) {
-	err = c.do(ctx, "look up "+h.Path(), request{method: http.MethodHead, path: pathOf(h)}, func(response *http.Response) error {
+	err = c.do(ctx, "read the vault's file "+h.Path(), request{method: http.MethodHead, path: pathOf(h)}, func(response *http.Response) error {
 		size = response.ContentLength
 		if size < 0 {
 			return fmt.Errorf("%w: the server did not give the size", backend.ErrUnavailable)

@@ -71,7 +71,7 @@ func (b *Bucket) read(ctx context.Context, o object, offset int64, buf []byte) e
 // missing file from a missing bucket, or expired credentials from a wrong clock.
 func (b *Bucket) stat(ctx context.Context, o object) (minio.ObjectInfo, error) {
 	var info minio.ObjectInfo
-	err := b.do(ctx, "look up "+o.path, func(ctx context.Context) error {
+	err := b.do(ctx, "read the vault's file "+o.path, func(ctx context.Context) error {
 		body, found, err := b.open(ctx, o, 0, 1)
 		if errors.Is(err, errTooShort) {
 			return nil // the file is empty

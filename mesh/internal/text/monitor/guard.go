@@ -23,6 +23,9 @@ const (
 	codeAbandoned  = "snapshot.abandoned"
 )
 
+// ransomwarePrefix comes first, because a phone shows only the start of an alert.
+const ransomwarePrefix = "possible ransomware: "
+
 // alarmCodes maps the statuses that come from an alarm to the code of its condition.
 var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, health.NewerWork: codeAbandoned}
 
@@ -204,7 +207,7 @@ func massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.C
 	}
 	hints := []string{at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine}
 	return view.Condition(codeMassChange, subject, control.Degraded, seq.Filter(hints, func(hint string) bool { return hint != "" }),
-		text, a.Lost, a.Files, at.name, "", a.Snapshot, at.place)
+		ransomwarePrefix+text, a.Lost, a.Files, at.name, "", a.Snapshot, at.place)
 }
 
 const rollBackAll = "sudo btrmesh rollback --before-alarm"
@@ -218,7 +221,8 @@ func (svc *Service) alarmScope(code string, source certs.ID, share string) contr
 		Summary: "restores on " + name + " left out newer work, which is kept until you acknowledge this",
 	}
 	if code == codeMassChange {
-		scope.Summary = "many files on " + name + " were deleted or rewritten, and earlier snapshots are pinned until you acknowledge this"
+		scope.Summary = ransomwarePrefix + "many files on " + name +
+			" were deleted or rewritten, and earlier snapshots are pinned until you acknowledge this"
 		scope.Urgent = true
 	}
 	return scope

@@ -169,7 +169,7 @@ var shareSummaries = map[health.Status]string{
 	health.SourceOffline: "cannot be read in their pool",
 	health.SourceDamaged: "have files that verification could not read",
 	health.Undecided:     "were replaced by subvolumes that may belong to other shares",
-	health.Deleted:       "were deleted or replaced by unrelated subvolumes",
+	health.Deleted:       "were deleted, or replaced by new shares of the same name",
 	health.Orphaned:      "were lost with their appliance",
 }
 

@@ -195,7 +195,7 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Undecided:
 		return "was replaced by a subvolume that may also belong to another share of that name"
 	case health.Deleted:
-		return "was deleted or replaced by an unrelated subvolume"
+		return "was deleted, or replaced by a new share of the same name"
 	case health.Orphaned:
 		if svc.AwaitsRecovery(p) {
 			return "has not been recovered from " + svc.Place(best.Copy)

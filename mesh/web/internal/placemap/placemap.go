@@ -20,6 +20,8 @@ type Place struct {
 	ID, Name, Note, Icon, Site string
 	Absent                     bool // offline or unplugged
 	Out, In                    int  // shares that this appliance sends to it, and receives from it
+
+	Writer string // of a vault of another appliance
 }
 
 // Link says that one of the other places copies to another, by their IDs.
@@ -236,6 +238,10 @@ func label(shape Shape, p Place) string {
 		return fmt.Sprintf("%s out, %s in", shares(p.Out), shares(p.In))
 	case p.Out+p.In > 0:
 		return shares(p.Out + p.In)
+	case p.Writer != "" && shape.isTree:
+		return "not from here"
+	case p.Writer != "":
+		return "only from " + clip(p.Writer, 24)
 	}
 	return "no copies"
 }

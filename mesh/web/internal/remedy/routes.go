@@ -56,9 +56,9 @@ var routes = []route{
 
 	{"appliance keep", "Keep the appliance…", "/appliances?do=keep&appliance={1}"},
 	{"appliance remove", "Remove the appliance…", "/appliances?do=remove&appliance={1}&lost={lost}"},
-	{"appliance replace", "Replace the lost appliance…", "/appliances?do=replace"},
+	{"appliance replace", "Name its successor…", "/appliances?do=replace"},
 	{"appliance trust", "Trust it…", "/?do=trust&appliance={1}"},
-	{"appliance drain --undo", "Stop draining…", "/?do=drain&undo=yes&appliance={1}"},
+	{"appliance drain --undo", "Stop moving its copies…", "/?do=drain&undo=yes&appliance={1}"},
 	{"appliance list", "See the appliances", "/appliances"},
 	{"appliance show", "See the appliances", "/appliances"},
 	{"appliance address", "", ""},
