@@ -70,9 +70,16 @@ func Since(text string, now time.Time) (time.Time, error) {
 // period returns the first and the last instant that a text denotes.
 func period(text string, now time.Time) (first, last time.Time, err error) {
 	text = Normalize(text)
+	if text == "just now" {
+		return now.Add(-time.Minute), now, nil
+	}
 	if age, ok := strings.CutSuffix(text, " ago"); ok {
 		t, err := ago(age, now)
 		return t, t, err
+	}
+	text, now = cutZone(text, now)
+	if first, found := monthOf(text, now); found {
+		return first, endOfDay(first.AddDate(0, 1, -1)), nil
 	}
 	for _, layout := range []string{"20060102T150405Z07:00", time.RFC3339, time.DateTime, "2006-01-02T15:04:05"} {
 		t, err := time.ParseInLocation(layout, strings.ToUpper(text), now.Location())
@@ -88,6 +95,10 @@ func period(text string, now time.Time) (first, last time.Time, err error) {
 	if ok && clock == "" {
 		return endOfDay(day.AddDate(0, 0, -1)).Add(1), endOfDay(day), nil
 	}
+	if exact, err := time.Parse(time.TimeOnly, clock); err == nil {
+		first = time.Date(day.Year(), day.Month(), day.Day(), exact.Hour(), exact.Minute(), exact.Second(), 0, now.Location())
+		return first, first.Add(time.Second - 1), nil
+	}
 	minutes, err := Clock(clock)
 	if err != nil || IsBare(clock) {
 		return time.Time{}, time.Time{}, errMoment
@@ -97,28 +108,6 @@ func period(text string, now time.Time) (first, last time.Time, err error) {
 	}
 	first = time.Date(day.Year(), day.Month(), day.Day(), 0, minutes, 0, 0, now.Location())
 	return first, first.Add(time.Minute - 1), nil
-}
-
-var dayPattern = regexp.MustCompile(`^(today|yesterday|\d{4}-\d\d?-\d\d?)(?:$| at | |t)`)
-
-// cutDay removes a leading date from text. If there is none, it returns now, text and false.
-func cutDay(text string, now time.Time) (day time.Time, rest string, found bool) {
-	m := dayPattern.FindStringSubmatch(text)
-	if m == nil {
-		return now, text, false
-	}
-	rest = text[len(m[0]):]
-	switch m[1] {
-	case "today":
-		return now, rest, true
-	case "yesterday":
-		return now.AddDate(0, 0, -1), rest, true
-	}
-	noon, err := time.ParseInLocation("2006-1-2 15", m[1]+" 12", now.Location()) // some zones skip midnight
-	if err != nil {
-		return now, text, false
-	}
-	return noon, rest, true
 }
 
 func ago(age string, now time.Time) (time.Time, error) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -34,6 +35,32 @@ func TestLocale_Formats(t *testing.T) {
 	} {
 		if c.got != c.want {
 			t.Errorf("got %q, want %q", c.got, c.want)
+		}
+	}
+}
+
+func TestLocale_TimesAreAcceptedAsInput(t *testing.T) {
+	zone, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := locale{Style: say.Style{Zone: zone}, Now: time.Date(2026, 12, 17, 0, 30, 20, 0, zone)}
+	for _, age := range []time.Duration{7 * time.Second, 5 * time.Minute, 13 * time.Hour, 8 * day, 150 * day, 400 * day} {
+		at := l.Now.Add(-age)
+		for _, text := range []string{
+			l.Date(at), l.When(at), l.Exactly(at), l.ShortTime(at), l.Day(at), l.Moment(at),
+			at.Format("2006-01-02 15:04 MST"), at.Format("January 2006"),
+		} {
+			first, _ := parse.Since(text, l.Now) // it fails only if Moment does
+			last, err := parse.Moment(text, l.Now)
+			if err != nil || at.Before(first) || at.After(last) {
+				t.Errorf("%q is %v to %v, which lacks %v: %v", text, first, last, at, err)
+			}
+		}
+		for _, text := range []string{l.Ago(at), control.Ago(age)} {
+			if last, err := parse.Moment(text, l.Now); err != nil || at.After(last) {
+				t.Errorf("%q is %v, which precedes %v: %v", text, last, at, err)
+			}
 		}
 	}
 }

@@ -89,7 +89,7 @@ func timelineCardOf(points restorePoints, places []sharePlace, files fileBrowser
 		for _, slot := range zone.Slots {
 			column := slotOf(points, files, zone.Period, slot)
 			if slot.Selected {
-				column.Flag = points.Local(card.Selected.TakenAt).Format("2 Jan, 15:04")
+				column.Flag = points.Date(card.Selected.TakenAt) + points.Local(card.Selected.TakenAt).Format(", 15:04")
 				shown.Shown = true
 			}
 			shown.Columns = append(shown.Columns, column)
