@@ -97,3 +97,14 @@ func (a *API) EndGuest(ctx context.Context, req control.EndGuest) (control.Guest
 		Guest: a.showGuest(g), Plan: req.Would("end the access of guest %s to its backup; its files stay in %s", g.Name, g.Directory),
 	}, nil
 }
+
+// vaultDirectories returns the directories of the guests and of this appliance's own vaults.
+func (a *API) vaultDirectories() []string {
+	paths := a.svc.Hosting.Directories()
+	for _, v := range a.svc.Vaults.All() {
+		if at := v.State().Location; at.IsDirectory() {
+			paths = append(paths, string(at))
+		}
+	}
+	return paths
+}

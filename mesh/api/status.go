@@ -131,7 +131,9 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
-			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition { return monitor.Folders(p.Name, p.Path) })
+			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {
+				return monitor.Folders(p.Name, p.Path, a.vaultDirectories())
+			})
 			st.Warnings = append(st.Warnings, notes...)
 		}
 		isNew := func(c control.Condition) bool {

@@ -227,6 +227,19 @@ func TestGuest_EndedGuestIsRefusedUntilItGetsANewCode(t *testing.T) {
 	})
 }
 
+func TestGuest_FreeSpaceIsLimitedByTheDisk(t *testing.T) {
+	const quota = 1 << 50
+	withFriend(t, quota, func(f *friends) {
+		_, diskSize, err := backend.NewDir(f.dir).Space(f.A.Ctx())
+		f.A.Check(err)
+		vaults, err := f.A.Vaults(f.A.Ctx(), control.None{})
+		f.A.Check(err)
+		if free := *vaults[0].FreeBytes; free <= 0 || free >= diskSize {
+			t.Errorf("%d bytes are free on a disk of %d", free, diskSize)
+		}
+	})
+}
+
 func TestGuest_StrangersOpenNothing(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		stranger, before := f.spare, f.guest().UsedBytes
@@ -239,7 +252,10 @@ func TestGuest_StrangersOpenNothing(t *testing.T) {
 			began := time.Now()
 			_, err := stranger.AddVault(stranger.Ctx(), req)
 			if err == nil || !strings.Contains(err.Error(), "no guest with this key") || time.Since(began) > time.Second {
-				t.Errorf("%s: %v after %s", name, err, time.Since(began))
+				t.Fatalf("%s: %v after %s", name, err, time.Since(began))
+			}
+			if text := control.AsError(err).Text(); strings.Contains(text, "typing error") != (req.Key != "") {
+				t.Errorf("%s: %s", name, text)
 			}
 		}
 		if after := f.guest().UsedBytes; after != before {

@@ -53,6 +53,9 @@ func (h Handler) serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set(rest.HeaderQuota, strconv.FormatInt(h.Quota, 10))
 	w.Header().Set(rest.HeaderUsed, strconv.FormatInt(usage.Bytes, 10))
+	if free, total, err := h.Store.files.Space(r.Context()); err == nil && total > 0 { // reading must not depend on it
+		w.Header().Set(rest.HeaderFree, strconv.FormatInt(max(free-diskReserve(total, h.ReservePercent), 0), 10))
+	}
 	w.Header().Set(rest.HeaderMinKeep, strconv.FormatInt(int64(h.MinKeep.Seconds()), 10))
 	w.Header().Set(rest.HeaderInMemory, strconv.FormatBool(backend.IsInMemory(h.Store.path)))
 

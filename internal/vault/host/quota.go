@@ -98,6 +98,9 @@ func (s *Store) reserve(kind backend.Kind, size, quota int64) (release func(), e
 	}, nil
 }
 
+// diskReserve returns the bytes of a disk that guests may not use.
+func diskReserve(total, percent int64) int64 { return total / 100 * percent }
+
 // checkFreeSpace fails if the uploads in progress would reach into the disk's reserve. As with the quota, locks are
 // exempt and packs leave some headroom.
 func (s *Store) checkFreeSpace(ctx context.Context, kind backend.Kind, reservePercent int64) error {
@@ -108,7 +111,7 @@ func (s *Store) checkFreeSpace(ctx context.Context, kind backend.Kind, reservePe
 	if err != nil {
 		return err
 	}
-	spared := total / 100 * reservePercent
+	spared := diskReserve(total, reservePercent)
 	if kind == backend.Pack {
 		spared += min(spared/headroomDivisor, maxHeadroom)
 	}

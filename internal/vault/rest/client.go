@@ -180,6 +180,7 @@ func pathOf(h backend.Handle) string {
 // Terms are the conditions under which a friend keeps a vault.
 type Terms struct {
 	Quota, Used int64 // bytes
+	Free        int64 // bytes that fit both the quota and the disk
 	MinKeep     time.Duration
 	InMemory    bool
 }
@@ -198,8 +199,12 @@ func (c *Client) noteTerms(header http.Header) {
 	used, usedErr := strconv.ParseUint(header.Get(HeaderUsed), 10, 63)
 	seconds, keepErr := strconv.ParseUint(header.Get(HeaderMinKeep), 10, 32)
 	if errors.Join(quotaErr, usedErr, keepErr) == nil {
+		free := quota - min(used, quota)
+		if onDisk, err := strconv.ParseUint(header.Get(HeaderFree), 10, 63); err == nil {
+			free = min(free, onDisk)
+		}
 		c.terms.Store(&Terms{
-			Quota: int64(quota), Used: int64(used), MinKeep: time.Duration(seconds) * time.Second,
+			Quota: int64(quota), Used: int64(used), Free: int64(free), MinKeep: time.Duration(seconds) * time.Second,
 			InMemory: header.Get(HeaderInMemory) == "true",
 		})
 	}

@@ -32,6 +32,7 @@ const (
 
 	HeaderQuota    = "Btrmesh-Quota"     // bytes
 	HeaderUsed     = "Btrmesh-Used"      // bytes, including deleted files
+	HeaderFree     = "Btrmesh-Free"      // bytes that the host's disk can take; earlier releases omit it
 	HeaderMinKeep  = "Btrmesh-Min-Keep"  // seconds for which deleted files are kept
 	HeaderInMemory = "Btrmesh-In-Memory" // "true" if a restart of the host would erase the vault
 	HeaderReason   = "Btrmesh-Reason"    // of a refusal, because the answer to HEAD has no body

@@ -95,6 +95,14 @@ func (svc *Service) snapshot() (all []guest) {
 	return all
 }
 
+// Directories returns the directories of all guests.
+func (svc *Service) Directories() (paths []string) {
+	for _, g := range svc.snapshot() {
+		paths = append(paths, g.record.Directory)
+	}
+	return paths
+}
+
 func (svc *Service) find(matches func(state.Guest) bool) (guest, bool) {
 	all := svc.snapshot()
 	i := slices.IndexFunc(all, func(g guest) bool { return matches(g.record) })

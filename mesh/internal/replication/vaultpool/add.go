@@ -186,6 +186,9 @@ func explainAdd(req Request, err error) error {
 	if req.Location.Kind() == AtFriend {
 		failure.Hints = friendHints
 	}
+	if req.Location.Kind() == AtFriend && req.MustExist && errors.Is(err, backend.ErrDenied) {
+		failure = failure.Fact("first check the recovery key for a typing error, because your friend's appliance knows you by it")
+	}
 	if at, notBucket := s3.ParseLocation(string(req.Location)); notBucket == nil && !strings.ContainsAny(at.Host, ".:") {
 		failure = failure.Fact("if %s is the bucket, the provider's endpoint is missing; write s3:https://ENDPOINT/BUCKET", at.Host)
 	}

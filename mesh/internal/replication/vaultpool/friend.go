@@ -106,3 +106,8 @@ func (v *Vault) Terms() (rest.Terms, bool) {
 	}
 	return rest.Terms{}, false
 }
+
+// SpaceAtFriend returns the space of a vault. Its size is the quota, or less if the friend's disk fills sooner.
+func SpaceAtFriend(terms rest.Terms) Space {
+	return Space{Free: terms.Free, Total: min(terms.Used+terms.Free, terms.Quota)}
+}

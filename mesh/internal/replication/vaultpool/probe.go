@@ -146,7 +146,7 @@ func (v *Vault) locateDirectory(ctx context.Context) error {
 // measureSpace updates Status.Space and Status.InMemory. It fails only if the storage hangs.
 func (v *Vault) measureSpace(ctx context.Context) error {
 	terms, _ := v.Terms() // zero unless the vault is at a friend's
-	space := Space{Free: max(terms.Quota-terms.Used, 0), Total: terms.Quota}
+	space := SpaceAtFriend(terms)
 	inMemory := terms.InMemory
 	err := v.InDirectory(ctx, func(path string) error {
 		free, total, err := backend.NewDir(path).Space(ctx)

@@ -113,12 +113,12 @@ func taskWithLag(share, target string, lag float64) control.Task {
 
 func TestFolders_NamesPlainDirectories(t *testing.T) {
 	pool := t.TempDir()
-	for _, dir := range []string{"Scans/2026", ".btrmesh/replicas"} {
+	for _, dir := range []string{"Scans/2026", ".btrmesh/replicas", "guests/nas-b/data", "vault/data"} {
 		if err := os.MkdirAll(filepath.Join(pool, dir), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	got := Folders("tank", pool)
+	got := Folders("tank", pool, []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"})
 	if len(got) != 1 || got[0].Text != "these folders are not subvolumes and cannot be replicated: Scans (pool tank)." {
 		t.Errorf("%+v", got)
 	}

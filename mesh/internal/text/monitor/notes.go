@@ -3,6 +3,7 @@ package monitor
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/input"
@@ -40,9 +41,11 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 }
 
 // Folders returns a note about the plain directories at the top of a pool, which cannot be
-// replicated.
-func Folders(pool, path string) []control.Condition {
-	names := btrfs.Folders(path)
+// replicated. It omits those that hold one of the directories in vaults.
+func Folders(pool, path string, vaults []string) []control.Condition {
+	names := slices.DeleteFunc(btrfs.Folders(path), func(name string) bool {
+		return slices.ContainsFunc(vaults, func(vault string) bool { return strings.HasPrefix(vault+"/", filepath.Join(path, name)+"/") })
+	})
 	if len(names) == 0 {
 		return nil
 	}

@@ -25,7 +25,7 @@ func Vault(v *vaultpool.Vault, isFull bool) control.Vault {
 		shown.PrunedAt = state.PrunedAt
 	}
 	if terms, isAtFriend := v.Terms(); isAtFriend { // as of the latest request
-		status.Space = vaultpool.Space{Free: max(terms.Quota-terms.Used, 0), Total: terms.Quota}
+		status.Space = vaultpool.SpaceAtFriend(terms)
 	}
 	if status.Space.Total > 0 && status.Problem == nil {
 		shown.SizeBytes = &status.Space.Total
