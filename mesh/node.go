@@ -197,6 +197,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		Announce: n.peers.SetWebURL,
 	})
 	control.Handle(n.control, control.RouteWebLink, n.web.Link)
+	control.Handle(n.control, control.RouteWebSetup, n.web.SetUp)
 	control.Handle(n.control, control.RouteWebPassword, n.web.SetPassword)
 	control.Handle(n.control, control.RouteWebListen, n.web.SetListen)
 	return n, nil

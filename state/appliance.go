@@ -99,8 +99,9 @@ func (s Snooze) HasSameSubject(other Snooze) bool {
 
 // Page holds the web UI settings.
 type Page struct {
-	Listen   string   `cbor:"1,keyasint,omitzero"` // HOST:PORT or "off"; empty for the default
-	Password Password `cbor:"2,keyasint,omitzero"` // zero if not set
+	Listen   string   `cbor:"1,keyasint,omitzero"`  // HOST:PORT or "off"; empty for the default
+	Password Password `cbor:"2,keyasint,omitzero"`  // zero if not set
+	Hosts    []string `cbor:"12,keyasint,omitzero"` // further HOST or HOST:PORT values that browsers may use, in lower case
 
 	SetupStarted bool     `cbor:"10,keyasint,omitzero"` // the guided set-up was begun and not finished
 	SetupSkipped []string `cbor:"11,keyasint,omitzero"` // names of its steps

@@ -62,6 +62,12 @@ var daemonDocs = map[string]commandDoc{
 	},
 
 	"web": {group: groupSetUp, summary: "Configure access to the web UI"},
+	"web setup": {
+		summary: "Open the web UI to the network, and print a link that asks for a new password",
+		details: "The link works once, within 15 minutes. It also replaces a forgotten password. " +
+			"An address from the configuration file stays as it is.",
+		examples: []string{"sudo btrmesh web setup"},
+	},
 	"web url": {
 		summary:  "Print a single-use login link that is valid for one minute",
 		details:  "For a loopback address, it also explains how to connect from another machine.",

@@ -60,9 +60,21 @@ func serviceWord(on bool) string {
 
 func webCommand() *cli.Command {
 	return group("web",
+		leaf{name: "setup", run: runWebSetup},
 		leaf{name: "url", run: runWebURL},
 		leaf{name: "password", run: runWebPassword},
 		leaf{name: "listen", args: []string{"ADDR:PORT"}, run: runWebListen})
+}
+
+func runWebSetup(s *session) error {
+	return ask(s, control.RouteWebSetup, control.None{}, func(l control.WebLink) []string {
+		reach := "✓ the web UI is open to the network."
+		if l.IsLocal {
+			reach = "The configuration file keeps the web UI on this machine; see web.listen."
+		}
+		intro := []string{reach, "Open this link within 15 minutes, and choose a password:"}
+		return append(intro, webAddressLines("  "+l.URL, l.Fingerprint)...)
+	})
 }
 
 func runWebURL(s *session) error {
@@ -87,7 +99,7 @@ func remoteAccessLines(link string) []string {
 	return []string{
 		"This link works once, within a minute, on this machine. To connect from another one, either",
 		"  forward the port there, then open the link: " + shell.Command("ssh -L %s %s", u.Port()+":"+u.Host, cmp.Or(host, "HOST")),
-		"  or listen on the network: sudo btrmesh web password && sudo btrmesh web listen 0.0.0.0:" + u.Port(),
+		"  or listen on the network: sudo btrmesh web setup",
 		"  or put the address of your reverse proxy in place of " + u.Scheme + "://" + u.Host,
 	}
 }

@@ -159,6 +159,9 @@ func (s *session) typed() (string, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", control.Errorf(control.CodeUsage, "cannot read stdin: %v.", err)
 	}
+	if err != nil && len(text) == maxInputLine {
+		return "", control.Usage("the line on stdin must be shorter than %d bytes.", maxInputLine)
+	}
 	return strings.TrimRight(text, "\r\n"), nil
 }
 

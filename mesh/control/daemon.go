@@ -39,6 +39,7 @@ type StateBackup struct {
 type WebLink struct {
 	URL         string    `json:"url"`
 	ExpiresAt   time.Time `json:"expires_at"`
+	IsLocal     bool      `json:"local,omitempty"`       // the web UI listens only on loopback
 	Fingerprint string    `json:"fingerprint,omitempty"` // SHA-256 of the self-signed certificate, if it is in use
 }
 

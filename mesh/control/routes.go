@@ -20,6 +20,7 @@ var (
 	RouteMetrics     = Route[None, string]{"GET", "/v1/metrics", Read, "metrics"}
 	RouteGoroutines  = Route[None, string]{"GET", "/v1/debug/goroutines", Change, "debug.goroutines"}
 	RouteWebLink     = Route[None, WebLink]{"POST", "/v1/web/link", Change, "web.url"}
+	RouteWebSetup    = Route[None, WebLink]{"POST", "/v1/web/setup", Change, "web.setup"}
 	RouteWebPassword = Route[SetWebPassword, WebAccess]{"POST", "/v1/web/password", Change, "web.password"}
 	RouteWebListen   = Route[SetWebListen, WebAccess]{"POST", "/v1/web/listen", Change, "web.listen"}
 

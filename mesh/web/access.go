@@ -26,10 +26,11 @@ type shownAccess struct {
 	control.WebAccess
 	HasPassword    bool
 	IsLocal        bool
-	IsConfigured   bool   // the configuration file sets the address
-	OwnCertificate bool   // the configuration file names one
-	Others         int64  // sessions
-	MovesTo        string // URL that is about to replace the present one
+	IsConfigured   bool     // the configuration file sets the address
+	OwnCertificate bool     // the configuration file names one
+	Others         int64    // sessions
+	Hosts          []string // names that the owner has listed
+	MovesTo        string   // URL that is about to replace the present one
 }
 
 func (s *Server) showAccess(r *http.Request) (any, error) { return s.accessState(r.Context()) }
@@ -46,6 +47,7 @@ func (s *Server) accessState(ctx context.Context) (shownAccess, error) {
 	shown := shownAccess{
 		WebAccess: access, HasPassword: stored.Password.Hash != nil, IsLocal: isLocal(access.Listen),
 		IsConfigured: s.Settings.Listen != "", OwnCertificate: s.Settings.Certificate != "", Others: s.sessions.countOthers(sessionOf(ctx)),
+		Hosts: s.listedHosts(),
 	}
 	if next := s.nextURL.Load(); next != nil {
 		shown.MovesTo = *next

@@ -24,6 +24,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"test-restore":  (*Server).testRestore,
 	"password":      (*Server).changePassword,
 	"listen":        (*Server).changeListen,
+	"hosts":         (*Server).changeHosts,
 	"logout-others": (*Server).logOutOthers,
 
 	"add-channel":      (*Server).addChannel,

@@ -1,10 +1,8 @@
 package web
 
 import (
-	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
@@ -21,8 +19,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "same-origin") // with no-referrer, forms would send "Origin: null"
 	h.Set("Cache-Control", "no-store")
 	if !s.allowsHost(r.Host) {
-		http.Error(w, "This host name is not allowed. Add it to hosts under [web] in the configuration file, "+
-			"or open the web UI by its IP address.", http.StatusForbidden)
+		http.Error(w, hostRefusal, http.StatusForbidden)
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
@@ -34,19 +31,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default: // a proxy has removed the base path
 		s.handler.ServeHTTP(w, r)
 	}
-}
-
-// allowsHost reports whether host is an IP address, a configured name or one of this machine's names.
-// Rejecting other names prevents DNS rebinding attacks.
-func (s *Server) allowsHost(host string) bool {
-	host = hostName(host)
-	configured := slices.ContainsFunc(s.Settings.hosts(), func(allowed string) bool { return hostName(allowed) == host })
-	if configured || net.ParseIP(host) != nil {
-		return true
-	}
-	machine, _ := os.Hostname()
-	host = strings.TrimSuffix(host, ".local")
-	return host == "localhost" || host == strings.ToLower(machine) || host == strings.ToLower(s.API.Name())
 }
 
 func (s *Server) routes() http.Handler {
@@ -89,11 +73,11 @@ func (s *Server) sameOrigin(next http.Handler) http.Handler {
 	})
 }
 
-// fromProxiedOrigin reports whether r comes from a page on a configured host and port. Over plain HTTP,
+// fromProxiedOrigin reports whether r comes from a page on a listed host and port. Over plain HTTP,
 // browsers omit Sec-Fetch-Site, and Origin does not match a Host header that a proxy has rewritten.
 func (s *Server) fromProxiedOrigin(r *http.Request) bool {
 	origin, err := url.Parse(r.Header.Get("Origin"))
-	return err == nil && r.Header.Get("Sec-Fetch-Site") == "" && slices.Contains(s.Settings.hosts(), origin.Host)
+	return err == nil && r.Header.Get("Sec-Fetch-Site") == "" && slices.Contains(s.listedHosts(), origin.Host)
 }
 
 // overHTTPS reports whether the browser uses HTTPS, to this server or to a proxy.

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/argon2"
@@ -15,10 +16,10 @@ import (
 )
 
 const (
-	linkLifetime      = time.Minute // of a one-time login link
 	minLoginDelay     = time.Second // delay after a wrong password; doubles with each failure
 	maxLoginDelay     = time.Minute
-	minPasswordLength = 8 // in bytes
+	minPasswordLength = 8    // in bytes
+	maxPasswordLength = 4096 // in bytes
 )
 
 // Argon2id parameters (RFC 9106): 19 MiB and 2 passes, as OWASP recommends for small machines.
@@ -27,33 +28,10 @@ const (
 	argonPasses = 2
 )
 
-// Link creates a one-time login link, replacing any previous one.
-func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
-	select {
-	case <-s.started: // the local API starts at the same time as Run
-	case <-time.After(startTimeout):
-		return control.WebLink{}, fail.WebOff("it has not started")
-	}
-	at, err := s.access()
-	if err != nil {
-		return control.WebLink{}, err
-	}
-	if at.URL == "" {
-		return control.WebLink{}, fail.WebOff("it is disabled")
-	}
-	s.sessions.mu.Lock()
-	defer s.sessions.mu.Unlock()
-	s.sessions.link, s.sessions.until = rand.Text(), time.Now().Add(linkLifetime)
-	return control.WebLink{
-		URL: at.URL + "login?link=" + s.sessions.link, ExpiresAt: s.API.Now().Add(linkLifetime).Truncate(time.Second),
-		Fingerprint: at.Fingerprint,
-	}, nil
-}
-
 // SetPassword sets the password that lets users without root access log in. It ends all sessions.
 func (s *Server) SetPassword(ctx context.Context, req control.SetWebPassword) (control.WebAccess, error) {
-	if len(req.Password) < minPasswordLength {
-		return control.WebAccess{}, control.Usage("the password must be at least %d characters.", minPasswordLength)
+	if err := checkNewPassword(req.Password); err != nil {
+		return control.WebAccess{}, err
 	}
 	salt := make([]byte, 16)
 	rand.Read(salt)
@@ -73,19 +51,20 @@ func (s *Server) SetPassword(ctx context.Context, req control.SetWebPassword) (c
 	return s.access()
 }
 
-func digest(password string, salt []byte) []byte {
-	return argon2.IDKey([]byte(password), salt, argonPasses, argonMemory, 1, sha256.Size)
+func checkNewPassword(password string) error {
+	switch {
+	case len(password) < minPasswordLength:
+		return control.Usage("the password must be at least %d characters.", minPasswordLength)
+	case len(password) > maxPasswordLength:
+		return control.Usage("the password must be at most %d bytes.", maxPasswordLength)
+	case strings.ContainsRune(password, 0):
+		return control.Usage("the password has a NUL byte, which no browser can enter.")
+	}
+	return nil
 }
 
-// useLink reports whether secret matches the unexpired login link, and if so invalidates the link.
-func (s *sessions) useLink(secret string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if subtle.ConstantTimeCompare([]byte(secret), []byte(s.link)) == 0 || time.Now().After(s.until) {
-		return false
-	}
-	s.link, s.until = "", time.Time{}
-	return true
+func digest(password string, salt []byte) []byte {
+	return argon2.IDKey([]byte(password), salt, argonPasses, argonMemory, 1, sha256.Size)
 }
 
 // checkPassword compares password with the stored hash. Attempts are serialised and back off after

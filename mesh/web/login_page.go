@@ -68,29 +68,27 @@ func (s *Server) loggedIn(next http.Handler) http.Handler {
 	})
 }
 
+// shownLogin is the data of the login page.
+type shownLogin struct {
+	Next string // the page that follows
+	Link string // the secret of a passwordLink; if set, the page asks for a new password
+}
+
 // login starts a session for a valid one-time link or password. Otherwise it shows the login form.
 func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
-	var how string
-	var fault *control.Error
-	switch link := r.FormValue("link"); {
-	case r.Method == http.MethodGet && link != "" && s.sessions.useLink(link):
-		how = "link"
-	case r.Method == http.MethodGet && link != "":
-		fault = control.Usage("this link has expired or was already used.")
-	case r.Method == http.MethodPost:
-		set, err := s.stored()
-		if err == nil {
-			err = s.sessions.checkPassword(r.PostFormValue("password"), set.Password)
-		}
-		how = "password"
-		if err != nil {
-			how, fault = "", control.AsError(err)
-			event.LoginRefused(r.RemoteAddr).Publish(s.Log)
-		}
-	}
+	link := r.FormValue("link")
+	how, err := s.authenticate(r, link)
 	if how == "" {
-		s.write(w, r, "login", http.StatusOK, page{Fault: fault, Data: afterLogin(r)})
+		shown := shownLogin{Next: afterLogin(r)}
+		if s.sessions.kindOfLink(link) == passwordLink {
+			shown.Link = link
+		}
+		p := page{Data: shown}
+		if err != nil {
+			p.Fault = control.AsError(err)
+		}
+		s.write(w, r, "login", http.StatusOK, p)
 		return
 	}
 	event.Login(how, r.RemoteAddr).Publish(s.Log)
@@ -103,6 +101,51 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		HttpOnly: true, Secure: overHTTPS(r), SameSite: http.SameSiteStrictMode,
 	})
 	s.redirect(w, r, afterLogin(r))
+}
+
+// authenticate returns the method by which r logs in, or "". That comes without an error if r only asks for the form.
+func (s *Server) authenticate(r *http.Request, link string) (how string, err error) {
+	isPost := r.Method == http.MethodPost
+	switch {
+	case isPost && r.PostForm.Has("new-password"):
+		if err := s.setPasswordByLink(r.Context(), link, r.PostFormValue("new-password")); err != nil {
+			return "", err
+		}
+		return "link", nil
+	case isPost:
+		if err := s.checkLogin(r.PostFormValue("password")); err != nil {
+			event.LoginRefused(r.RemoteAddr).Publish(s.Log)
+			return "", err
+		}
+		return "password", nil
+	case link == "", r.Method == http.MethodHead, s.sessions.kindOfLink(link) == passwordLink:
+		return "", nil
+	case s.sessions.useLink(link, loginLink):
+		return "link", nil
+	}
+	return "", linkExpired()
+}
+
+func linkExpired() error { return control.Usage("this link has expired or was already used.") }
+
+func (s *Server) checkLogin(password string) error {
+	stored, err := s.stored()
+	if err != nil {
+		return err
+	}
+	return s.sessions.checkPassword(password, stored.Password)
+}
+
+// setPasswordByLink uses up the link only for a password that is acceptable.
+func (s *Server) setPasswordByLink(ctx context.Context, link, password string) error {
+	if err := checkNewPassword(password); err != nil {
+		return err
+	}
+	if !s.sessions.useLink(link, passwordLink) {
+		return linkExpired()
+	}
+	_, err := s.SetPassword(ctx, control.SetWebPassword{Password: password})
+	return err
 }
 
 func (s *Server) logout(w http.ResponseWriter, r *http.Request) {

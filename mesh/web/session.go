@@ -46,8 +46,7 @@ type sessions struct {
 	store *state.Store
 
 	mu    sync.Mutex
-	link  string    // secret of the one-time login link, if any
-	until time.Time // expiry of link
+	link  oneTimeLink
 	open  map[cookieHash]*session
 	wrong int       // consecutive wrong passwords
 	next  time.Time // earliest time for the next password attempt

@@ -147,7 +147,7 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 	}
 	l = netutil.LimitListener(l, maxClients) // below TLS: the server needs a *tls.Conn to detect HTTP/2
 	if s.Settings.usesTLS(l.Addr().String()) {
-		l = tls.NewListener(l, config)
+		l = tls.NewListener(redirectingListener{l, s.allowsHost}, config)
 	}
 	return l, nil
 }
@@ -201,21 +201,26 @@ func (s *Server) serve(ctx context.Context, l net.Listener) (next chan error) {
 
 // SetListen stores and applies a new listen address. The address "off" disables the web UI.
 func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (control.WebAccess, error) {
+	if err := s.checkListen(req.Listen); err != nil {
+		return control.WebAccess{}, err
+	}
+	return s.moveOrStay(ctx, req.Listen)
+}
+
+// moveOrStay applies a listen address, and returns to the previous one if that fails.
+func (s *Server) moveOrStay(ctx context.Context, address string) (control.WebAccess, error) {
 	set, err := s.stored()
 	if err != nil {
 		return control.WebAccess{}, err
 	}
-	if err := s.checkListen(req.Listen); err != nil {
-		return control.WebAccess{}, err
-	}
-	if err := s.move(ctx, req.Listen); err != nil {
+	if err := s.move(ctx, address); err != nil {
 		undoErr := s.move(ctx, set.Listen)
 		if _, explained := errors.AsType[*control.Error](err); explained && undoErr == nil {
 			return control.WebAccess{}, err
 		}
 		return control.WebAccess{}, fail.WebOff(errors.Join(err, undoErr).Error())
 	}
-	s.Log.Info("web UI address changed", "listen", req.Listen)
+	s.Log.Info("web UI address changed", "listen", address)
 	return s.access()
 }
 

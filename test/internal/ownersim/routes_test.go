@@ -16,6 +16,7 @@ var unsimulated = map[string]string{
 	"RouteThroughput":       "only measures a link",
 	"RouteStateBackup":      "only writes a file outside the pools",
 	"RouteWebLink":          "concerns only access to the web UI",
+	"RouteWebSetup":         "concerns only access to the web UI",
 	"RouteWebPassword":      "concerns only access to the web UI",
 	"RouteWebListen":        "concerns only access to the web UI",
 	"RouteApplianceAddress": "tunes a connection; the drivers own the network",
