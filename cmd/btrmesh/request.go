@@ -82,7 +82,7 @@ var marks = map[string]string{
 
 // planLines formats the plan of a dry run.
 func (s *session) planLines(p control.Plan) []string {
-	facts := p.Facts
+	facts := s.namedFacts(p.Facts)
 	if p.Task != nil {
 		facts = append(s.Preview(*p.Task), facts...)
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 
 	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
@@ -31,4 +32,15 @@ func (s *session) namedError(err error) error {
 		e.Facts = each(e.Facts, s.named)
 	}
 	return err
+}
+
+// namedFacts gives the facts of the daemon's plans the labels that say.Style uses for an owner.
+func (s *session) namedFacts(facts []control.Fact) []control.Fact {
+	facts = slices.Clone(facts)
+	for i, f := range facts {
+		if s.Owner != "" && f.Name == "holders" {
+			facts[i].Name = "trusted"
+		}
+	}
+	return facts
 }

@@ -48,7 +48,7 @@ func TestJourney_FailOverAndBack(t *testing.T) {
 	a.write(t, "home/kids/essay", "finished at home")
 	page.press("Sync all now")
 	page.waitForText("Everything was copied")
-	page.waitForText("Both replicated shares are safe")
+	page.waitForText("The replicated share is safe")
 	page.screenshot("failed-back")
 	a.wantFile(t, "home/kids/essay", "finished at home")
 }

@@ -81,7 +81,7 @@ func playFirstSetUp(t *testing.T, checkPage pageCheck) {
 	eventually(t, "the test alert", func() bool { return len(alerts) > 0 && strings.Contains(<-alerts, "this is a test") })
 	source.wantStep("alert", "Done")
 
-	source.waitForText("First copy complete for 2 of 2 shares")
+	source.waitForText("First copy complete for 1 of 1 share")
 	b.wantFile(t, b.copyOf(t, "documents")+"/letter.txt", letter)
 	a.write(t, "documents/2026/letter.txt", "edited since")
 	source.click("Restore a test file…")

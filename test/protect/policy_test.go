@@ -128,7 +128,7 @@ func TestDrain_CopiesFirstAndNamesOtherSources(t *testing.T) {
 		web.WantText("/appliances", "Takes no new copies")
 		web.WantText("/places/nas-b/replace", "1 of 1 moved")
 		a.MustEditPolicy(control.SetPolicy{Copies: 3})
-		web.WantText("/policies/everything", "Stop draining…")
+		web.WantText("/policies/everything", "Stop moving its copies…")
 	})
 }
 

@@ -74,7 +74,7 @@ func TestSpace_NamesWhatHoldsDataAndWhatFreesIt(t *testing.T) {
 				t.Errorf("%+v freed %d", option, freed)
 			}
 		}
-		a.Browse().WantText("/space", "photos@nas-a")
+		a.Browse().WantText("/space", "photos from nas-a")
 
 		b.Halt()
 		rewriteVideo(a, "fgh")
