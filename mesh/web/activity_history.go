@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"btrmesh/internal/model"
-	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -96,7 +95,7 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 		}
 	}
 	newest := b[0]
-	names := wording.Shares(slices.Collect(maps.Keys(bytes)))
+	names := wholeShares(slices.Collect(maps.Keys(bytes)))
 	shares := names[0]
 	if len(names) > 1 {
 		shares = l.Count(int64(len(names)), "share")

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"btrmesh/internal/shell"
-	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -39,7 +38,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := done("Ended the warning about %s.", someNames(alarmedShares(ended)))
+			result := done("Ended the warning about %s.", someNames(wholeShares(ended.Shares)))
 			result.Details = remainingWarnings(ended)
 			return result, err
 		},
@@ -56,26 +55,12 @@ func (s *Server) acknowledgementPlan(would control.Acknowledged) (*consequences,
 		return nil, refusal
 	}
 	return &consequences{
-		Changes: []string{s.API.Name() + " stops warning about " + strings.Join(alarmedShares(would), ", ") + "."},
+		Changes: []string{s.API.Name() + " stops warning about " + strings.Join(wholeShares(shares), ", ") + "."},
 		Kept: append([]string{"The restore points from before the change stay pinned for at least a week."},
 			remainingWarnings(would)...),
 		Undo:     "The warning does not return, but you can still roll a share back from its page.",
 		identity: shares,
 	}, nil
-}
-
-// alarmedShares returns the names of whole shares. For those of another appliance, they have the form SHARE@SOURCE.
-func alarmedShares(a control.Acknowledged) (names []string) {
-	identify := func(name string) (source, share string) {
-		if at := strings.LastIndex(name, "@"); at > 0 {
-			return name[at:], name[:at]
-		}
-		return "", name
-	}
-	for _, parts := range wording.ByShare(a.Shares, identify) {
-		names = append(names, parts[0])
-	}
-	return names
 }
 
 func remainingWarnings(a control.Acknowledged) (list []string) {

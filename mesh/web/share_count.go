@@ -2,6 +2,7 @@ package web
 
 import (
 	"slices"
+	"strings"
 
 	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
@@ -34,3 +35,17 @@ func sharesWhere(subvolumes []control.Protection, matches func(control.Protectio
 }
 
 func isAtRisk(p control.Protection) bool { return p.Level != "" }
+
+// wholeShares is like wording.Shares, and also takes the names of replicas, which have the form SHARE@SOURCE.
+func wholeShares(subvolumes []string) (names []string) {
+	identify := func(name string) (source, share string) {
+		if at := strings.LastIndex(name, "@"); at > 0 {
+			return name[at:], name[:at]
+		}
+		return "", name
+	}
+	for _, parts := range wording.ByShare(subvolumes, identify) {
+		names = append(names, parts[0])
+	}
+	return names
+}

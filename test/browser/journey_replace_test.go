@@ -97,7 +97,7 @@ func TestLayout_ActivityAndPools(t *testing.T) {
 		{source, "run", "/tasks/photos-nas-b/runs/1", "The whole share"},
 		{source, "conflicts", "/tasks/photos-nas-b/conflicts", "unsent"},
 		{source, "disk", "/places?do=add-disk", "Add a USB disk"},
-		{holder, "space", "/space", "photos@nas-a"},
+		{holder, "space", "/space", "photos from nas-a"},
 	} {
 		view.page.open(view.path)
 		view.page.waitForText(view.text)

@@ -33,7 +33,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.wantError("Interval", "minimum")
 	left.fill("Interval", "60")
 	left.press("Add replication task")
-	left.waitForText("photos@nas-a on nas-b")
+	left.waitForText("replicas/nas-a/photos")
 	left.waitForText("Next copy in") // the run has finished
 
 	right.open("/pools")
@@ -62,7 +62,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.waitFor(switchedOff)
 	left.open("/tasks/new")
 	left.press("Add replication task")
-	left.waitForText("music@nas-a on nas-b")
+	left.waitForText("replicas/nas-a/music")
 
 	right.open("/tasks/unknown")
 	right.checkLayout("error")
