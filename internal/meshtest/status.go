@@ -75,9 +75,10 @@ func WantProtection(want string, members ...*Member) {
 		if got := strings.Join(states, " "); got != want {
 			m.T.Errorf("%s: shares are %q, want %q; warnings: %+v", m.Name, got, want, st.Warnings)
 		}
-		atRisk := slices.ContainsFunc(states, func(s string) bool { return s != "safe" })
+		notSafe := slices.ContainsFunc(states, func(s string) bool { return s != control.ShareSafe })
+		atRisk := slices.ContainsFunc(states, func(s string) bool { return s != control.ShareSafe && s != control.ShareAway })
 		minExit := map[string]int{control.Degraded: control.ExitDegraded, control.Critical: control.ExitCritical}[st.Verdict.Level]
-		if text, err := m.Daemon.Metrics.Text(m.Ctx()); err != nil || atRisk != regexp.MustCompile(`btrmesh_share_safe\{.*\} 0`).MatchString(text) {
+		if text, err := m.Daemon.Metrics.Text(m.Ctx()); err != nil || notSafe != regexp.MustCompile(`btrmesh_share_safe\{.*\} 0`).MatchString(text) {
 			m.T.Errorf("%s: the metrics disagree with %q: %v", m.Name, states, err)
 		}
 		alerts := control.Status{Warnings: m.Conditions()}

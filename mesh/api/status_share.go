@@ -106,7 +106,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	switch {
 	case len(st.Protection) == 0:
 		st.Verdict.Text = shares[0].Share + " is not replicated"
-	case st.Verdict.Level == "" && len(shares) == 1 && st.Protection[0].Share == shares[0].Share:
+	case st.Verdict.Level == "" && !st.Verdict.Away && len(shares) == 1 && st.Protection[0].Share == shares[0].Share:
 		st.Verdict.Text = shares[0].Share + " is safe"
 	default:
 		st.Verdict.Headline = view.Headline(assessed)

@@ -12,8 +12,8 @@ type Protection struct {
 	Pool         string     `json:"pool,omitempty"`
 	Share        string     `json:"share"`
 	ShareUUID    btrfs.UUID `json:"share_uuid,omitzero"`
-	State        string     `json:"state"`            // "safe", or a word for the problem, such as "late" or "no_copy"
-	Level        string     `json:"level,omitempty"`  // Degraded or Critical; empty if the share is safe
+	State        string     `json:"state"`            // ShareSafe, ShareAway, or a word for the problem, such as "late" or "no_copy"
+	Level        string     `json:"level,omitempty"`  // Degraded or Critical; empty if the share is safe or away
 	Reason       string     `json:"reason,omitempty"` // a sentence
 	IntactCopies int64      `json:"intact_copies"`
 	Copies       []Copy     `json:"copies"`
@@ -38,6 +38,12 @@ type Copy struct {
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 	OldestAt   time.Time `json:"oldest_at,omitzero"` // of its oldest intact snapshot; earlier releases do not report it
 }
+
+// The states of a share that is not at risk.
+const (
+	ShareSafe = "safe"
+	ShareAway = "away" // no copy is current, but one on a disk that may be unplugged is not due yet
+)
 
 // CopyIntact is the state of a Copy that protects its share.
 const CopyIntact = "intact"

@@ -80,8 +80,9 @@ type Condition struct {
 // Verdict summarizes whether all data is safe. A share with a task is safe if it has a complete copy on
 // another appliance that is up to date, or was when its source was last seen.
 type Verdict struct {
-	Level           string    `json:"level,omitempty"`             // empty: all is safe
+	Level           string    `json:"level,omitempty"`             // empty: no share is at risk
 	Text            string    `json:"text"`                        // "all 3 replicated shares are safe"
+	Away            bool      `json:"away,omitempty"`              // none is at risk, but some are in ShareAway
 	WithoutTask     []string  `json:"without_task,omitempty"`      // local shares without a task, as POOL:SHARE
 	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica or of a file
 	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks

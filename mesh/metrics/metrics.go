@@ -230,9 +230,11 @@ type gaugeFactory = func(name, help string, labels ...string) func(value float64
 func gaugeShares(gauge gaugeFactory, shares []control.Protection) {
 	labels := []string{"source", "pool", "share", "uuid"} // two subvolumes may have had the same name
 	safe := gauge("share_safe", "Whether a share has a confirmed, intact and current copy.", labels...)
+	away := gauge("share_away", "Whether a share lacks a current copy only because its disk is away as planned.", labels...)
 	copies := gauge("share_intact_copies", "Intact copies of a share, whatever their age.", labels...)
 	for _, p := range shares {
-		safe(boolValue(p.Level == ""), p.Appliance, p.Pool, p.Share, p.ShareUUID.String())
+		safe(boolValue(p.State == control.ShareSafe), p.Appliance, p.Pool, p.Share, p.ShareUUID.String())
+		away(boolValue(p.State == control.ShareAway), p.Appliance, p.Pool, p.Share, p.ShareUUID.String())
 		copies(float64(p.IntactCopies), p.Appliance, p.Pool, p.Share, p.ShareUUID.String())
 	}
 }

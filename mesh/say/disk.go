@@ -6,7 +6,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// Disk says whether a rotating disk can be unplugged, or when it is due back.
+// Disk says whether a rotating disk can be unplugged, or when it is due back. Dates are in the zone of now.
 func Disk(d control.Disk, now time.Time) string {
 	name := d.Appliance + ":" + d.Pool
 	switch d.State {
@@ -20,7 +20,11 @@ func Disk(d control.Disk, now time.Time) string {
 		if d.Overdue {
 			return name + " is away and overdue."
 		}
-		return name + " is away; it is due back within " + control.Duration(d.DueAt.Sub(now).Truncate(time.Minute)) + "."
+		due := "it is due back within " + control.Duration(d.DueAt.Sub(now).Truncate(time.Minute)) + ", by " + d.DueAt.In(now.Location()).Format(time.DateOnly) + "."
+		if d.AsOf.IsZero() {
+			return name + " is away; " + due
+		}
+		return name + " is away; it was updated " + control.Ago(now.Sub(d.AsOf)) + ", and " + due
 	default:
 		return "The state of " + name + " is unknown, because " + d.Appliance + " does not report."
 	}

@@ -91,6 +91,9 @@ func (l locale) verdictOf(st control.Status) verdict {
 		}
 	}
 	v := verdict{Tone: levelTones[st.Verdict.Level], Title: headline(cmp.Or(st.Verdict.Headline, st.Verdict.Text))}
+	if st.Verdict.Away {
+		return verdict{Tone: idle, Title: capital(v.Title), Summary: l.awaySummary(st)}
+	}
 	if st.Verdict.Level == "" {
 		v.Title = capital(v.Title)
 		v.Summary = l.safeSummary(st)
@@ -104,6 +107,16 @@ func (l locale) verdictOf(st control.Status) verdict {
 		v.Summary = "This concerns " + someNames(unsafe) + "."
 	}
 	return v
+}
+
+// awaySummary says when the next disk is due.
+func (l locale) awaySummary(st control.Status) string {
+	away := seq.Filter(st.Disks, func(d control.Disk) bool { return d.State == control.DiskAway })
+	if len(away) == 0 || slices.ContainsFunc(st.Disks, func(d control.Disk) bool { return d.State == control.DiskUpdating }) {
+		return "The disk is catching up. Leave it plugged in."
+	}
+	next := slices.MinFunc(away, func(a, b control.Disk) int { return a.DueAt.Compare(b.DueAt) })
+	return "Later changes have no copy while the disk is away. Plug in " + l.Place(next.Appliance, next.Pool) + " by " + l.Date(next.DueAt) + "."
 }
 
 // safeSummary says how many copies the shares have, when the next one is due, and what is left out.

@@ -64,7 +64,7 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	switch {
 	case !c.SnoozedUntil.IsZero():
 		card.Advice = "Its alert is snoozed until " + l.When(c.SnoozedUntil) + "."
-	case c.Level != control.Note && st.Verdict.Level == "" && len(st.Protection) > 0:
+	case c.Level != control.Note && st.Verdict.Level == "" && !st.Verdict.Away && len(st.Protection) > 0:
 		card.Advice = "The shares are safe for now, but will not stay so if this persists."
 	}
 	if len(c.Alarms) > 0 {

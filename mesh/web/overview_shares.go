@@ -233,6 +233,8 @@ func (l locale) overviewRowOf(s overviewShare, self string) overviewRow {
 	}
 	if s.Level != "" {
 		row.Problem, row.Tone = problemOf(s.Protection)
+	} else if s.State == control.ShareAway {
+		row.Tone = idle
 	}
 	for _, c := range s.Copies {
 		row.Cells = append(row.Cells, l.copyCellOf(c))

@@ -120,6 +120,8 @@ func (of subject) Standing() standing {
 		return standing{idle, "Failed over"}
 	case len(moved) > 0 && len(of.tasksIn(task.Active)) == 0:
 		return standing{idle, "Handed over to " + moved[0].Target}
+	case p != nil && p.State == control.ShareAway:
+		return standing{idle, "Waiting for its disk"}
 	case p != nil:
 		return standing{good, "Safe"}
 	case of.Replica != nil:

@@ -93,7 +93,7 @@ func TestRotation_SwapsQuietly(t *testing.T) {
 
 			here.Unmount(fs.ErrNotExist)
 			r.WantAlerts(2 * time.Minute)
-			a.OnlyCause("disk.all_away", 3+round)
+			meshtest.WantProtection(strings.TrimSpace(strings.Repeat("away ", 3+round)), a)
 			away.Unmount(nil)
 			r.WantAlerts(7 * time.Minute)
 			here, away = away, here
@@ -159,14 +159,19 @@ func TestRotation_NoDiskIsNotSafe(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.Usb1.Unmount(fs.ErrNotExist)
 		r.A.WantSyncFailure("not mounted")
-		meshtest.WantProtection("offline offline", r.Nodes...)
 		for i := range 5 {
 			r.A.Write("photos", map[string]string{"note": fmt.Sprint(i)})
-			time.Sleep(6 * time.Minute)
+			r.WantAlerts(6 * time.Minute)
 		}
+		meshtest.WantProtection("away away", r.Nodes...)
+		r.A.NewShare("videos", map[string]string{"note": "it has no copy at all"})
+		time.Sleep(7 * time.Minute)
+		r.A.OnlyCause("disk.all_away", 1)
+		time.Sleep(time.Hour)
+		meshtest.WantProtection("late late pending", r.Nodes...)
 		for _, m := range r.Nodes {
-			if cause := m.OnlyCause("disk.all_away", 2); cause.Level != control.Critical {
-				r.T.Errorf("%s: the cause is %+v", m.Name, cause)
+			if exit := m.Overview().Exit(); exit != control.ExitCritical {
+				r.T.Errorf("%s: the status ends with %d once the disks are overdue", m.Name, exit)
 			}
 		}
 		r.Usb2.Unmount(nil)

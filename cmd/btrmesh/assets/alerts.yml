@@ -3,7 +3,7 @@ groups:
   - name: btrmesh
     rules:
       - alert: BtrmeshShareAtRisk
-        expr: min by (source, pool, share) (btrmesh_share_safe) == 0
+        expr: min by (source, pool, share) (btrmesh_share_safe unless btrmesh_share_away == 1) == 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -27,9 +27,12 @@ func (s *sim) checkStatus(st control.Status) error {
 	for _, p := range st.Protection {
 		s.Tally.add("checked: share " + p.State)
 		errs = append(errs, s.checkCopies(p))
-		if p.State == stateSafe {
+		switch p.State {
+		case stateSafe:
 			errs = append(errs, s.checkSafe(p), s.checkAlarms(p))
-		} else {
+		case control.ShareAway:
+			errs = append(errs, s.checkAway(p), s.checkAlarms(p))
+		default:
 			atRisk = true
 		}
 	}
@@ -104,6 +107,14 @@ func (s *sim) checkSafe(p control.Protection) error {
 	}
 	if int64(len(places)) < max(p.WantedCopies, 1) {
 		return fmt.Errorf("a share without enough current and whole copies is shown as safe: %s", share)
+	}
+	return nil
+}
+
+// checkAway checks that a share that raises no warning without a current copy has an intact one on a USB disk.
+func (s *sim) checkAway(p control.Protection) error {
+	if !slices.ContainsFunc(s.headsOf(p.ShareUUID), func(v volume) bool { return v.pool == USB && s.intact(v) }) {
+		return fmt.Errorf("a share without an intact copy on a USB disk is shown as away: %s on %s", p.Share, p.Appliance)
 	}
 	return nil
 }

@@ -43,6 +43,25 @@ func tolerance(s task.Settings) time.Duration {
 // IsOverdue reports whether a copy on a rotating disk is older than its task allows.
 func IsOverdue(age time.Duration, s task.Settings) bool { return age > tolerance(s) }
 
+// isExcused reports whether the task that writes c allows it to be out of date. That lasts while a disk that has
+// returned catches up. The copies in a vault that returns are offline until it has been checked.
+func isExcused(inv *inventory.Inventory, writer inventory.Task, c Copy) bool {
+	if !writer.Settings.MayBeAway() || IsOverdue(c.Age, writer.Settings) {
+		return false
+	}
+	holder, _ := inv.Member(c.ID.Holder)
+	pool, _ := holder.Pool(c.PoolName)
+	isWorkedOn := pool.Complete && (pool.Busy || writer.Due)
+	return holder.Online && (c.Away || !c.Offline || isWorkedOn)
+}
+
+// waitsForDisk reports whether p goes only to disks that may be away, and one of them has a whole copy that is not due yet.
+func (p Protection) waitsForDisk(inv *inventory.Inventory) bool {
+	shouldBeCurrent := func(t inventory.Task) bool { return !t.Settings.MayBeAway() || (t.Failing && !inv.IsAway(t)) }
+	suffices := func(c Copy) bool { return c.Excused && c.IsWhole() }
+	return !slices.ContainsFunc(p.Tasks, shouldBeCurrent) && slices.ContainsFunc(p.Copies, suffices)
+}
+
 // Disks assesses the rotating disks. A disk counts as seen only once it has caught up, so a short visit
 // does not postpone its warning.
 func Disks(inv *inventory.Inventory, now time.Time) []Disk {

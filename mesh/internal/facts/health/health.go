@@ -22,9 +22,10 @@ const MaxReportAge = 90 * time.Second
 // Status summarises the protection of a share.
 type Status string
 
-// The statuses. All but Safe have a Severity.
+// The statuses. All but Safe and Away have a Severity.
 const (
 	Safe          Status = "safe"           // an intact, current copy on another disk is confirmed
+	Away          Status = "away"           // no copy is current, but one on a disk that may be unplugged is not due yet
 	Pending       Status = "pending"        // the first copy of this subvolume is not confirmed yet
 	NoCopy        Status = "no_copy"        // no intact copy exists
 	Late          Status = "late"           // every intact copy is too old
@@ -77,6 +78,7 @@ type Copy struct {
 	Away     bool     // its disk may be unplugged, and is
 	Stopped  bool     // its task no longer runs, while the share has others
 	Overdue  bool     // it is Away and older than its task allows
+	Excused  bool     // its disk is Away or catching up, and it is no older than its task allows
 	Missing  []string // nested subvolumes of which its pool has no intact copy, relative to the share
 }
 
@@ -185,6 +187,7 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 			settings = writer.Settings
 			c.Away = inv.IsAway(writer)
 			c.Overdue = c.Away && IsOverdue(c.Age, settings)
+			c.Excused = isExcused(inv, writer, c)
 		} else if len(p.Tasks) > 0 {
 			c.Stopped = ok
 			settings = p.Tasks[0].Settings
@@ -257,13 +260,13 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 		return Displaced, Degraded
 	case drifts(inventory.Unreadable):
 		return SourceOffline, Degraded
-	case status == Safe && p.HasAlarm(model.MassChange):
+	case severity == OK && p.HasAlarm(model.MassChange):
 		return MassChange, Degraded
-	case status == Safe && p.HasAlarm(model.AbandonedBranch):
+	case severity == OK && p.HasAlarm(model.AbandonedBranch):
 		return NewerWork, Degraded
-	case status == Safe && len(p.Omits) > 0:
+	case severity == OK && len(p.Omits) > 0:
 		return Incomplete, Degraded
-	case status == Safe && p.CurrentCopies() < p.Goal.Wanted:
+	case status == Safe && p.CurrentCopies() < p.Goal.Wanted, status == Away && p.Goal.IsShort():
 		return TooFewCopies, Degraded
 	default:
 		return status, severity
@@ -276,6 +279,8 @@ func judgeCopies(inv *inventory.Inventory, p Protection) (Status, Severity) {
 	switch {
 	case slices.ContainsFunc(intact, Copy.IsCurrent):
 		return Safe, OK
+	case p.waitsForDisk(inv):
+		return Away, OK
 	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK && c.IsWhole() }):
 		return Offline, Degraded
 	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK }):

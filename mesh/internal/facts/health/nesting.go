@@ -69,7 +69,7 @@ func missingParts(
 	return missing
 }
 
-// judgeNesting marks a safe share as incomplete if a share inside it is not safe.
+// judgeNesting marks a share without a problem as incomplete if a share inside it has one, and as away if one inside it is.
 func judgeNesting(all []Protection) {
 	var unsafe []Protection
 	for _, p := range all {
@@ -78,14 +78,18 @@ func judgeNesting(all []Protection) {
 		}
 	}
 	for i, p := range all {
-		if p.Status != Safe {
+		if p.Severity != OK {
 			continue
 		}
 		for _, inner := range unsafe {
-			if p.contains(inner) {
+			switch {
+			case !p.contains(inner):
+			case inner.Status != Away:
 				all[i].Status = Incomplete
 				all[i].Severity = Degraded
 				all[i].UnsafeNested = append(all[i].UnsafeNested, inner.Name)
+			case all[i].Status == Safe:
+				all[i].Status = Away
 			}
 		}
 	}

@@ -69,12 +69,14 @@ func hasOnlyDisksAway(inv *inventory.Inventory, p health.Protection) bool {
 	return len(p.Tasks) > 0 && !slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return !inv.IsAway(t) })
 }
 
-// allDisksAway reports each source with shares that are not safe because none of their disks is there.
-func (svc *Service) allDisksAway(inv *inventory.Inventory, shares []health.Protection) (list []control.Condition) {
+// allDisksAway reports each source with shares that are at risk because none of their disks is there.
+// It leaves out the shares that a warning in overdue explains.
+func (svc *Service) allDisksAway(inv *inventory.Inventory, shares []health.Protection, overdue []control.Condition) (list []control.Condition) {
 	var sources []certs.ID
 	disks := map[certs.ID][]string{}
 	for _, p := range shares {
-		if !slices.Contains(symptoms, p.Status) || !hasOnlyDisksAway(inv, p) {
+		isExplained := slices.ContainsFunc(overdue, func(c control.Condition) bool { return svc.explains(c, inv, p) })
+		if isExplained || !slices.Contains(symptoms, p.Status) || !hasOnlyDisksAway(inv, p) {
 			continue
 		}
 		source := p.Share.Appliance

@@ -166,14 +166,15 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	}
 	safe := map[btrfs.UUID]bool{}
 	for _, p := range r.Shares {
-		safe[p.Share.Subvolume] = p.Status == health.Safe
+		safe[p.Share.Subvolume] = p.Severity == health.OK
 	}
 	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv), svc.twinWarnings(inv))
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(inv), moves), r.Tasks, safe)
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
-	list = slices.Concat(list, svc.overdueDisks(r.Disks, svc.Now()), svc.allDisksAway(inv, r.Shares), svc.unsentParts(inv, r.Shares))
+	overdue := svc.overdueDisks(r.Disks, svc.Now())
+	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err != nil {
 		return r, fmt.Errorf("read appliance: %w", err)

@@ -97,7 +97,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 			surplus.Scope = noteScope(surplus.Code, p.Name, "shares have more copies than their policy wants")
 			list = append(list, surplus)
 		}
-		if p.Status == health.Safe {
+		if p.Severity == health.OK {
 			continue
 		}
 		i := slices.IndexFunc(list[:causes], func(c control.Condition) bool { return svc.explains(c, inv, p) })
@@ -152,6 +152,8 @@ func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p he
 			return (local && c.Subject == t.PoolName) || (t.Target == svc.Me && c.Subject == t.TargetPool)
 		case c.Code == codeVaultUnconfirmed, c.Code == codeVaultUnchecked, c.Code == codeVaultInMemory:
 			return local && c.Subject == t.TargetPool
+		case c.Code == codeOverdue:
+			return c.Subject == svc.Peers.NameOf(t.Target)+":"+t.TargetPool && (hasOnlyDisksAway(inv, p) || t.Due)
 		case c.Code == codeAllAway:
 			return c.Subject == svc.Peers.NameOf(p.Share.Appliance) && hasOnlyDisksAway(inv, p)
 		case kind == "appliance":

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -30,7 +31,7 @@ func Verdict(shares []health.Protection) control.Verdict {
 	namesakes := map[string]int{}
 	worst, problem := health.OK, "without an up-to-date copy"
 	for _, p := range shares {
-		if p.Status == health.Safe {
+		if p.Severity == health.OK {
 			continue
 		}
 		namesakes[p.Name]++
@@ -56,6 +57,8 @@ func Verdict(shares []health.Protection) control.Verdict {
 			names = append(names[:maxNamed], "…")
 		}
 		return control.Verdict{Level: Level(worst), Text: fmt.Sprintf("%d of %s %s: %s", count, total, problem, strings.Join(names, ", "))}
+	case slices.ContainsFunc(shares, isAway):
+		return awayVerdict(shares)
 	case len(shares) == 1:
 		return control.Verdict{Text: "the replicated share is safe"}
 	case len(shares) == 2:
@@ -63,6 +66,29 @@ func Verdict(shares []health.Protection) control.Verdict {
 	default:
 		return control.Verdict{Text: "all " + total + " are safe"}
 	}
+}
+
+func isAway(p health.Protection) bool { return p.Status == health.Away }
+
+// awayVerdict gives the age of the oldest copy that a share relies on.
+func awayVerdict(shares []health.Protection) control.Verdict {
+	away := seq.Filter(shares, isAway)
+	var age time.Duration
+	for _, p := range away {
+		age = max(age, bestCopy(p).Age)
+	}
+	copied := " last copied " + control.Ago(age.Round(time.Second))
+	text := "the replicated shares were" + copied
+	switch {
+	case len(away) == 1:
+		text = away[0].Name + " was" + copied
+	case len(away) < len(shares):
+		text = control.Count(int64(len(away)), "share") + " were" + copied
+	}
+	if len(away) < len(shares) {
+		text += "; the rest is safe"
+	}
+	return control.Verdict{Text: text, Away: true}
 }
 
 // Protection renders the assessment of a share.
@@ -107,9 +133,9 @@ func (svc *Service) Place(c inventory.Copy) string {
 	return svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
 }
 
-// ShareCondition explains why a share is not safe. It is zero for a safe share.
+// ShareCondition explains why a share is at risk. It is zero for a share that is not.
 func (svc *Service) ShareCondition(p health.Protection) control.Condition {
-	if p.Status == health.Safe {
+	if p.Severity == health.OK {
 		return control.Condition{}
 	}
 	source, name := svc.Peers.NameOf(p.Share.Appliance), p.Name
