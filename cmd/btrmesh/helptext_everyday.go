@@ -6,7 +6,9 @@ var everydayDocs = map[string]commandDoc{
 		group:   groupSetUp,
 		summary: "Keep copies of all shares, or of the named ones",
 		details: "It creates or extends a policy. A new one keeps one copy every 5 minutes, and an existing one keeps " +
-			"the settings that you omit. On a terminal it shows a preview and asks first.",
+			"the settings that you omit. On a terminal it shows a preview and asks first. " +
+			"Here --to also takes the mount point of a disk. A btrfs disk is used as a pool, and any other gets a vault with hourly copies, " +
+			"for which a script needs --yes. Such a disk may be unplugged for 14 days, unless you give --away.",
 		examples: []string{
 			"sudo btrmesh protect",
 			"sudo btrmesh protect photos documents --copies 2",

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"path/filepath"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -22,27 +24,66 @@ func runProtect(s *session) error {
 	if err := s.rejectEmpty(flagPolicy); err != nil {
 		return err
 	}
+	req := control.Protect{SetPolicy: s.policyRequest(s.dry), Names: s.args()}
+	req.Name = s.text(flagPolicy)
+	for i, to := range req.To {
+		absolute, err := locationOf(to)
+		if err != nil {
+			return err
+		}
+		req.To[i] = absolute
+	}
 	request := func(dry control.Dry) control.Protect {
-		req := control.Protect{SetPolicy: s.policyRequest(dry), Names: s.args()}
-		req.Name = s.text(flagPolicy)
+		req.Dry = dry
 		return req
 	}
-	if !s.interactive() {
-		return ask(s, control.RouteProtect, request(s.dry), s.protectedLines)
-	}
 	previewed := false
-	return askConfirmed(s, control.RouteProtect, request, func(p control.Protected) error {
-		if p.Unchanged {
+	confirm := func(p control.Protected) error {
+		createsVault := slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Created })
+		switch {
+		case !s.interactive() && createsVault:
+			return fail.NeedsYes(s.line.Command.Name).Fact("the disk does not have btrfs, so it would get an encrypted vault")
+		case !s.interactive() || p.Unchanged:
 			return nil
 		}
 		previewed = true
 		return s.confirmProtect(p)
-	}, func(p control.Protected) []string {
+	}
+	var done control.Protected
+	lines := func(p control.Protected) []string {
+		done = p
+		facts := s.Protected(p)
 		if previewed {
-			return slices.Concat([]string{protectedHeadline(p)}, factLines(say.Shortages(p.Policy.Selected)), protectedNextStep(p))
+			facts = say.Shortages(p.Policy.Selected)
 		}
-		return s.protectedLines(p)
-	})
+		return slices.Concat([]string{protectedHeadline(p)}, factLines(facts), protectedNextStep(p))
+	}
+	var err error
+	if s.interactive() || slices.ContainsFunc(req.To, filepath.IsAbs) {
+		err = askConfirmed(s, control.RouteProtect, request, confirm, lines)
+	} else {
+		err = ask(s, control.RouteProtect, req, lines)
+	}
+	if err != nil || s.json {
+		return err
+	}
+	return s.showSheets(done.Vaults)
+}
+
+// showSheets prints the sheet of each vault on a disk, and asks for its key.
+func (s *session) showSheets(vaults []control.VaultChange) error {
+	for _, v := range vaults {
+		if v.Sheet == nil {
+			continue
+		}
+		if err := s.block(slices.Concat(indentedWarnings(v.Warnings), []string{""}, say.VaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
+			return err
+		}
+		if err := s.offerConfirmation(v.Vault.Name, "To see when the disk can be unplugged: btrmesh status"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // confirmProtect shows the preview. If the change stops tasks or deletes snapshots, a plain yes is not enough.
@@ -52,10 +93,6 @@ func (s *session) confirmProtect(p control.Protected) error {
 		return s.confirm("policy", p.Policy.Name, preview...)
 	}
 	return s.agree(preview)
-}
-
-func (s *session) protectedLines(p control.Protected) []string {
-	return slices.Concat([]string{protectedHeadline(p)}, factLines(s.Protected(p)), protectedNextStep(p))
 }
 
 func protectedHeadline(p control.Protected) string {

@@ -110,7 +110,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 			}), "")
 	first := "to protect your shares: sudo btrmesh protect"
 	if len(st.Appliances) == 1 {
-		first = "pair another appliance first: sudo btrmesh pair invite"
+		first = strings.Join(stepsOfLoneAppliance(st), "\n    ")
 	}
 	section("SEND  "+say.Tally(len(st.Send), "task", sent),
 		newTable([]string{"TASK", "SHARE", "TARGET", ">EVERY", ">LAG", "STATE"}, st.Send, func(t control.Task) row {

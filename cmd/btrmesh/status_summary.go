@@ -95,10 +95,19 @@ func firstStep(st control.Status) []string {
 	switch {
 	case len(st.Send) > 0 || len(st.Receive) > 0:
 		return nil
-	case len(st.Appliances) <= 1:
-		return []string{"  pair another appliance first: sudo btrmesh pair invite"}
+	case len(st.Appliances) > 1:
+		return []string{"  protect all shares: sudo btrmesh protect"}
 	}
-	return []string{"  protect all shares: sudo btrmesh protect"}
+	return each(stepsOfLoneAppliance(st), func(step string) string { return "  " + step })
+}
+
+// stepsOfLoneAppliance returns the ways to a first copy, the best one first.
+func stepsOfLoneAppliance(st control.Status) []string {
+	steps := each(say.ProtectHints(st.Destinations), func(hint string) string { return "protect all shares: " + hint })
+	if len(steps) == 0 {
+		steps = []string{"mount a disk, then: sudo btrmesh protect --to MOUNT-POINT"}
+	}
+	return append(steps, "or pair another appliance: sudo btrmesh pair invite")
 }
 
 // causeLines lists each cause with its hints, after an empty line.

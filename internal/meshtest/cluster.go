@@ -78,6 +78,8 @@ type Member struct {
 	Listen    string                        // configured address; empty means the actual one
 	hasTCP    bool                          // set it before start
 	Configure func(*mesh.Config)            // completes the configuration, if not nil; set it before start
+
+	plainDisks sync.Map // the mount points of the PlainDisks that are plugged in
 }
 
 // route passes p to its receiver, unless the test drops it.
@@ -255,6 +257,7 @@ func (m *Member) Start() {
 		return mounts, nil
 	}
 	found.Fstab = func() []string { return nil }
+	found.Disks = m.mountedDisks
 	found.Mounts.Probe = func(path string) {
 		if v := volumes[path]; v != nil {
 			v.awaitResponse()

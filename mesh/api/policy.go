@@ -41,12 +41,16 @@ func (a *API) Policy(ctx context.Context, req control.PolicyRequest) (control.Po
 	return control.Find("policy", req.Policy, all, func(p control.Policy) string { return p.Name })
 }
 
-// resolveTargets resolves names of the form APPLIANCE, APPLIANCE:POOL or VAULT.
+// resolveTargets resolves names of the form APPLIANCE, APPLIANCE:POOL or VAULT. The name of a local pool is the last resort.
 func (a *API) resolveTargets(given []string) ([]state.PolicyTarget, error) {
 	var targets []state.PolicyTarget
 	for _, to := range given {
 		name, pool := a.splitTarget(to)
 		peer, err := a.resolvePeer(name)
+		if _, isPool := a.Engine.Pools.Named(to); isPool && err != nil && control.AsError(err).Code == control.CodeApplianceNotFound {
+			targets = append(targets, state.PolicyTarget{Appliance: a.Me, Pool: to})
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

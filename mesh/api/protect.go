@@ -3,8 +3,11 @@ package api
 import (
 	"context"
 	"errors"
+	"path/filepath"
+	"slices"
 	"strings"
 
+	"btrmesh/internal/seq"
 	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -18,11 +21,10 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	if req.Enabled != nil {
 		return control.Protected{}, control.Usage("protect cannot enable or disable a policy.")
 	}
-	resolved, err := a.policyRequest(req.SetPolicy)
+	resolved, disks, err := a.protectRequest(ctx, req)
 	if err != nil {
 		return control.Protected{}, err
 	}
-	resolved.JoinRotation = req.JoinRotation
 	var shares []placement.Share
 	for _, name := range req.Names {
 		pool, share, err := a.FindShare(ctx, name)
@@ -31,11 +33,22 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		}
 		shares = append(shares, placement.Share{UUID: share.UUID, Name: share.Name, PoolName: pool.Name})
 	}
+	if len(disks.planned) > 0 && !req.DryRun { // a request that is refused must leave no vault behind
+		trial := req
+		trial.DryRun = true
+		if _, err := a.Protect(ctx, trial); err != nil {
+			return control.Protected{}, err
+		}
+	}
+	vaults, err := a.addVaults(ctx, disks.vaults, req.Dry)
+	if err != nil {
+		return control.Protected{}, err
+	}
 	done, err := a.svc.Policies.Protect(ctx, shares, resolved, req.DryRun)
 	if err != nil {
 		return control.Protected{}, explainProtect(err)
 	}
-	shown := control.Protected{PolicyChange: a.showPolicyChange(done.Change, nil), Created: done.Created, OtherTasks: done.OtherTasks}
+	shown := control.Protected{PolicyChange: a.showPolicyChange(done.Change, nil), Created: done.Created, OtherTasks: done.OtherTasks, Vaults: vaults}
 	for _, to := range done.Targets {
 		if v, err := a.svc.Vaults.OfPool(to.Pool); err == nil && !v.State().IsConfirmed() {
 			shown.UnconfirmedVaults = append(shown.UnconfirmedVaults, v.Name())
@@ -53,6 +66,30 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Plan.Facts = new(say.Style).Protected(shown)
 	}
 	return shown, nil
+}
+
+// protectRequest resolves the targets of a request, which may be mount points.
+func (a *API) protectRequest(ctx context.Context, req control.Protect) (policy.Request, diskTargets, error) {
+	paths := seq.Filter(req.To, filepath.IsAbs)
+	req.To = slices.DeleteFunc(slices.Clone(req.To), filepath.IsAbs)
+	resolved, err := a.policyRequest(req.SetPolicy)
+	if err != nil && control.AsError(err).Code == control.CodeApplianceNotFound {
+		err = a.withDestinations(ctx, control.AsError(err))
+	}
+	if err != nil {
+		return policy.Request{}, diskTargets{}, err
+	}
+	disks, err := a.resolveDisks(ctx, paths)
+	if err != nil {
+		return policy.Request{}, diskTargets{}, err
+	}
+	resolved.JoinRotation = req.JoinRotation
+	resolved.ToDisks = len(paths) > 0 && len(req.To) == 0
+	resolved.Targets = append(resolved.Targets, disks.targets...)
+	if req.DryRun {
+		resolved.PlannedPools = disks.planned
+	}
+	return resolved, disks, nil
 }
 
 // DiskRotation returns the policy that Protect extends with JoinRotation, or the zero Policy.

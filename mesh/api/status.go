@@ -61,9 +61,6 @@ func (a *API) PassiveStatus(ctx context.Context, req control.StatusRequest) (con
 	if err != nil {
 		return st, err
 	}
-	if st.Vaults, err = a.knownVaults(); err != nil {
-		return st, err
-	}
 	st.Warnings, err = a.svc.Monitor.WithoutDismissed(st.Warnings)
 	if err != nil {
 		return st, err
@@ -115,6 +112,12 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		st.Disks = append(st.Disks, a.svc.View.Disk(d))
 	}
 	shares := a.sharesWith(ctx, st.Send)
+	st.Destinations = a.destinationsBeside(shares)
+	vaults, err := a.knownVaults()
+	if err != nil {
+		return st, err
+	}
+	st.Vaults = vaults
 	untrusted, err := a.untrustedNotes()
 	if err != nil {
 		return st, err
@@ -128,7 +131,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		st.Verdict.RestoreTestedAt = tested.TestedAt
 	}
 	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
-	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx))
+	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx), unusedVaultNotes(st))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {

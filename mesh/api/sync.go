@@ -52,6 +52,9 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		return control.Errorf(control.CodeTaskNotFound, "the shares of this appliance have not been recovered yet.").Hint("sudo btrmesh recover")
 	}
 	if err := scope.checkProtected(selected, planned); err != nil {
+		if len(all) == 0 && len(scope) == 0 {
+			return a.withDestinations(ctx, control.AsError(err))
+		}
 		return err
 	}
 

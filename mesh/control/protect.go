@@ -3,6 +3,9 @@ package control
 // Protect creates or extends a policy. Without Names and Shares it selects all shares. A new policy keeps one
 // copy every 5 minutes unless the request says otherwise, and an existing one keeps every setting that is omitted.
 // Name is optional: the daemon chooses a policy whose targets stay the same.
+//
+// An entry of To may be the mount point of a disk. A btrfs disk is used as a pool, and any other gets a vault. Such a
+// disk joins the local disks that rotate, or else its new policy lets it be away for 14 days.
 type Protect struct {
 	SetPolicy
 	Names []string `json:"names,omitempty"` // existing shares, by name or path
@@ -19,4 +22,24 @@ type Protected struct {
 	OtherTasks []string `json:"other_tasks,omitempty"`
 	// UnconfirmedVaults lists the targets that do not count until their keys have been entered.
 	UnconfirmedVaults []string `json:"unconfirmed_vaults,omitempty"`
+	// Vaults lists the vaults on the disks in To that are new or unconfirmed. Except in a dry run, each has its sheet.
+	Vaults []VaultChange `json:"vaults,omitempty"`
+}
+
+// DestinationKind says what a Destination is.
+type DestinationKind string
+
+// The kinds of destination.
+const (
+	DestinationVault DestinationKind = "vault"
+	DestinationPool  DestinationKind = "pool" // a local one without shares
+	DestinationDisk  DestinationKind = "disk" // a mounted disk without btrfs, which would get a vault
+)
+
+// Destination is a place of this appliance that could take copies, and gets none.
+type Destination struct {
+	To         string          `json:"to"` // selects it in Protect.To
+	Kind       DestinationKind `json:"kind"`
+	Pool       string          `json:"pool,omitempty"`        // empty for a disk
+	FileSystem string          `json:"file_system,omitempty"` // of a disk
 }

@@ -18,7 +18,8 @@ type Status struct {
 	Held       []HeldRemoval `json:"held,omitempty"`
 	Duplicates []Duplicate   `json:"duplicates,omitempty"` // unresolved ones only
 
-	Disks []Disk `json:"disks,omitempty"` // those that may be away
+	Disks        []Disk        `json:"disks,omitempty"` // those that may be away
+	Destinations []Destination `json:"destinations,omitempty"`
 
 	RecoveryTests []LastRecoveryTest `json:"recovery_tests,omitempty"` // of the places that this appliance has tested
 

@@ -3,6 +3,7 @@ package say
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -19,6 +20,14 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
 		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
 	}
+	if away := p.Policy.AwaySeconds; away > 0 {
+		facts = append(facts, control.Fact{Name: "away", Text: "a disk may be unplugged for " + control.Duration(time.Duration(away)*time.Second)})
+	}
+	for _, v := range p.Vaults {
+		if v.Created {
+			facts = append(facts, control.Fact{Name: "vault", Text: NewVault(v.Vault)})
+		}
+	}
 	change := p.PolicyChange
 	if len(change.Placed) > maxListedCopies {
 		facts = append(facts, s.placementTotals(change.Placed)...)
@@ -29,10 +38,33 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		facts = append(facts, control.Fact{Name: "warning", Text: "these tasks keep their own settings: " + firstNames(p.OtherTasks)})
 	}
 	for _, vault := range p.UnconfirmedVaults {
+		if slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Vault.Name == vault }) { // its sheet follows
+			continue
+		}
 		text := shell.Command("the vault counts once you have entered its key: sudo btrmesh vault confirm %s", vault)
 		facts = append(facts, control.Fact{Name: "warning", Text: text})
 	}
 	return facts
+}
+
+// NewVault describes the vault that a disk without btrfs gets.
+func NewVault(v control.Vault) string {
+	return v.Name + ", new and encrypted, in " + v.Location + "; the disk's other files stay"
+}
+
+// maxProtectHints limits the places that hints suggest.
+const maxProtectHints = 3
+
+// ProtectHints returns the commands that copy all shares to the first few destinations.
+func ProtectHints(unused []control.Destination) (hints []string) {
+	for _, d := range unused[:min(len(unused), maxProtectHints)] {
+		hint := shell.Command("sudo btrmesh protect --to %s", d.To)
+		if d.Kind == control.DestinationVault { // its runs may be billed
+			hint += " --every 1h"
+		}
+		hints = append(hints, hint)
+	}
+	return hints
 }
 
 // placementTotals sums up the new copies in each place.

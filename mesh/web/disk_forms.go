@@ -3,36 +3,30 @@ package web
 import (
 	"context"
 	"net/http"
+	"path/filepath"
 	"slices"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
-// addDisk copies all shares to a local pool that may be unplugged. If there are such disks already, it
-// joins their policy, so that they take turns.
+// addDisk copies all shares to a local disk that may be unplugged: to its pool, or else to a new vault on it. If there are
+// such disks already, it joins their policy, so that they take turns.
 func (s *Server) addDisk(r *http.Request) (*form, error) {
-	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
-	if err != nil {
-		return nil, err
-	}
 	rotation, err := s.API.DiskRotation(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	address := func(pool string) string { return s.API.Name() + ":" + pool }
-	pools = slices.DeleteFunc(pools, func(p control.Pool) bool {
-		return p.State != control.PoolOpen || slices.Contains(rotation.To, address(p.Name))
-	})
-	var pool string
+	var disk string
+	choice, err := s.diskField(r.Context(), rotation, &disk)
+	if err != nil {
+		return nil, err
+	}
 	req := control.Protect{JoinRotation: true}
 	f := &form{
-		Title: "Add a USB disk", Button: "Add disk",
-		Intro: []string{"Format the disk with btrfs, give it a label of its own, and mount it. btrmesh never formats or mounts disks."},
-		Fields: []*field{{
-			Name: "pool", Label: "Disk", Kind: selectField, Options: s.poolOptions("Choose…", pools), read: into(&pool, required),
-			Help: "If it is missing, mount it and reload this page.", codes: []string{control.CodePoolNotFound},
-		}},
+		Title: "Add a USB disk", Button: "Add disk", Fields: []*field{choice},
+		Intro: []string{"All shares are copied to the disk. One with btrfs gets readable copies, and any other an encrypted vault with a recovery sheet."},
 	}
 	if rotation.Name == "" {
 		req.Set.AwaySeconds = new(int64)
@@ -43,19 +37,75 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 	} else {
 		f.Intro = append(f.Intro, "It will take turns with "+someNames(rotation.To)+", under the policy "+rotation.Name+".")
 	}
-	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
-		req.To = []string{address(pool)}
+	add := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
+		req.To = []string{disk}
+		if !filepath.IsAbs(disk) {
+			req.To = []string{s.API.Name() + ":" + disk}
+		}
 		req.Dry = dry
-		protected, err := s.API.Protect(ctx, req)
-		return protected.PolicyChange, err
+		return s.API.Protect(ctx, req)
 	}
 	f.preview = func(ctx context.Context) ([]control.Fact, error) {
-		change, err := add(ctx, dryRun)
-		return s.describePolicyChange(change), err
+		added, err := add(ctx, dryRun)
+		return append(newVaultFacts(added), s.describePolicyChange(added.PolicyChange)...), err
 	}
 	f.submit = func(ctx context.Context) (outcome, error) {
-		change, err := add(ctx, control.Dry{})
-		return outcome{Notice: "Added " + pool + " to the policy " + change.Policy.Name, next: "/places"}, err
+		added, err := add(ctx, control.Dry{})
+		return leadToSheet(outcome{Notice: "Added " + disk + " to the policy " + added.Policy.Name, next: "/places"}, added), err
 	}
 	return f, nil
+}
+
+// diskField offers pools by name, and other disks by mount point. If only one is unused, it is chosen already.
+func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *string) (*field, error) {
+	pools, err := withoutVaults(s.API.LocalPools(ctx))
+	if err != nil {
+		return nil, err
+	}
+	hasOnlyItsShares := len(pools) == 1
+	pools = slices.DeleteFunc(pools, func(p control.Pool) bool {
+		return hasOnlyItsShares || p.State != control.PoolOpen || slices.Contains(rotation.To, s.API.Name()+":"+p.Name)
+	})
+	f := &field{
+		Name: "pool", Label: "Disk", Kind: selectField, Options: s.poolOptions("Choose…", pools), read: into(disk, required),
+		Help: "If it is missing, mount it below /mnt or /media, and reload this page.", codes: []string{control.CodePoolNotFound},
+	}
+	var unused []string
+	for _, d := range s.API.Destinations(ctx) {
+		switch d.Kind {
+		case control.DestinationDisk:
+			f.Options = append(f.Options, diskOption(d))
+			unused = append(unused, d.To)
+		case control.DestinationPool:
+			unused = append(unused, d.Pool)
+		case control.DestinationVault: // its own page protects the shares in it
+		}
+	}
+	if len(unused) == 1 {
+		f.Value = unused[0]
+	}
+	return f, nil
+}
+
+func diskOption(d control.Destination) option {
+	return option{d.To, d.To + say.Prefixed(", ", d.FileSystem)}
+}
+
+func newVaultFacts(p control.Protected) (facts []control.Fact) {
+	for _, v := range p.Vaults {
+		if v.Created {
+			facts = append(facts, control.Fact{Name: "vault", Text: say.NewVault(v.Vault)})
+		}
+	}
+	return facts
+}
+
+// leadToSheet makes the recovery sheet the next page, if the disk has a vault whose key is not confirmed.
+func leadToSheet(result outcome, p control.Protected) outcome {
+	if len(p.Vaults) == 0 {
+		return result
+	}
+	result.next = sheetURL(p.Vaults[0].Vault.Name)
+	result.leadsOn = true
+	return withWarnings(result, p.Vaults[0].Warnings)
 }

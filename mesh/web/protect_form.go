@@ -14,7 +14,10 @@ import (
 func (s *Server) protectShare(r *http.Request) (*form, error) {
 	names := slices.DeleteFunc(strings.Split(param(r, "share"), "\n"), func(name string) bool { return name == "" })
 	share := cmp.Or(strings.Join(names, ", "), "all shares")
-	req := control.Protect{SetPolicy: control.SetPolicy{Dry: dryRun}, Names: names}
+	req := control.Protect{SetPolicy: control.SetPolicy{Name: param(r, "policy"), Dry: dryRun}, Names: names}
+	if to := param(r, "to"); to != "" {
+		req.To = []string{to}
+	}
 	// The share may join a policy, whose settings the form then starts with. The preview reports a refusal.
 	current := defaultSettings(false)
 	hasPolicy := false
@@ -27,8 +30,8 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	var fields []*field
-	if len(choices.vaults) > 0 {
-		target := protectTargetField(choices, hasPolicy, &req.To)
+	if unused := s.API.Destinations(r.Context()); len(choices.vaults) > 0 || len(unused) > 0 || len(req.To) > 0 {
+		target := protectTargetField(choices, unused, hasPolicy, &req.To)
 		fields = append(fields, target)
 		current = proposeFor([]string{cmp.Or(param(r, "to"), target.Value)}, current)
 	}
@@ -46,7 +49,7 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 			if err != nil {
 				return nil, err
 			}
-			facts := append([]control.Fact{{Name: "policy", Text: change.Policy.Name}}, s.describePolicyChange(change.PolicyChange)...)
+			facts := slices.Concat([]control.Fact{{Name: "policy", Text: change.Policy.Name}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
 			if len(change.OtherTasks) > 0 {
 				facts = append(facts, control.Fact{Name: "unchanged", Text: someNames(change.OtherTasks) + ", which no policy manages"})
 			}
@@ -61,18 +64,23 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := protect(ctx, control.Dry{})
-			return outcome{Notice: "Policy " + change.Policy.Name + " protects " + share, next: policyURL(change.Policy.Name)}, err
+			return leadToSheet(outcome{Notice: "Policy " + change.Policy.Name + " protects " + share, next: policyURL(change.Policy.Name)}, change), err
 		},
 	}, nil
 }
 
-// protectTargetField lets the user name a place. It is needed once there is a vault, which btrmesh never chooses itself.
-func protectTargetField(choices policyChoices, hasPolicy bool, to *[]string) *field {
+// protectTargetField lets the user name a place. It is needed once there is a vault or a disk, which btrmesh never chooses itself.
+func protectTargetField(choices policyChoices, unused []control.Destination, hasPolicy bool, to *[]string) *field {
 	automatic := option{"", "Let btrmesh choose the appliances"}
 	if hasPolicy {
 		automatic.Label = "The places of the present policy"
 	}
-	options := append([]option{automatic}, choices.placeOptions(nil)...)
+	options := append([]option{automatic}, choices.placeOptions(*to)...)
+	for _, d := range unused {
+		if d.Kind == control.DestinationDisk || (d.Kind == control.DestinationPool && slices.Contains(*to, d.To)) {
+			options = append(options, diskOption(d))
+		}
+	}
 	f := &field{Name: "to", Label: "Copy to", Kind: selectField, Options: options, read: into(to, lines)}
 	if proposed := choices.proposedTargets(); len(proposed) > 0 && !hasPolicy {
 		f.Value = proposed[0]

@@ -103,7 +103,7 @@ func (f setupFacts) hasShares() bool {
 }
 
 func (f setupFacts) pair() setupStep {
-	step := setupStep{Name: pairStep, Title: "Pair with another appliance or add a vault", Icon: "nas", State: stepToDo}
+	step := setupStep{Name: pairStep, Title: "Add a disk, a vault or another appliance", Icon: "nas", State: stepToDo}
 	var names []string
 	for _, a := range f.others() {
 		names = append(names, a.Name)
@@ -128,17 +128,28 @@ func (f setupFacts) pair() setupStep {
 		}
 		return step
 	}
-	step.Text = "Open this page on both appliances. Create an invitation on one, and paste it on the other. " +
-		"With only one appliance, keep encrypted copies in a vault on a disk or in an S3 bucket."
-	step.Actions = []stepAction{
-		{Label: "Create an invitation…", Do: "invite"}, {Label: "Paste an invitation…", Do: "join"}, {Label: "Add a vault…", Do: "add-vault"},
+	if tasks := f.copying(); len(tasks) > 0 {
+		step.State = stepDone
+		step.Icon = "usb"
+		step.Text = "Your copies go to " + f.Place(tasks[0].Target, tasks[0].TargetPool) + "."
+		return step
+	}
+	step.Text = "Use a USB disk, an S3 bucket as a vault, or a second appliance. " +
+		"To pair two appliances, create an invitation on one, and paste it on the other."
+	pairing := []stepAction{{Label: "Create an invitation…", Do: "invite"}, {Label: "Paste an invitation…", Do: "join"}}
+	alone := []stepAction{{Label: "Add a USB disk…", Do: "add-disk"}, {Label: "Add a vault…", Do: "add-vault"}}
+	step.Actions = slices.Concat(pairing, alone)
+	if unused := f.status.Destinations; len(unused) > 0 {
+		step.Icon = "usb"
+		step.Text = "The disk at " + unused[0].To + " can take the copies. So can an S3 bucket as a vault, or a second appliance."
+		step.Actions = slices.Concat(alone, pairing)
 	}
 	return step
 }
 
 // isAlone reports whether the first step has yet to provide a place for copies.
 func (f setupFacts) isAlone() bool {
-	return len(f.others()) == 0 && len(f.vaults) == 0 && !slices.Contains(f.skipped, string(pairStep))
+	return len(f.others()) == 0 && len(f.vaults) == 0 && len(f.copying()) == 0 && !slices.Contains(f.skipped, string(pairStep))
 }
 
 // grants describes the pools that accept copies from this appliance, and its own that accept copies.

@@ -141,14 +141,11 @@ func (s *Server) rekeyVault(v control.Vault) *form {
 	}
 }
 
-// afterConfirmation returns the form that protects the shares in a vault, or its page if it is in use.
+// afterConfirmation returns the form that protects the shares in a vault. If it is in use, it returns the set-up or its page.
 func (s *Server) afterConfirmation(ctx context.Context, v control.Vault) (string, error) {
 	tasks, err := s.API.Tasks(ctx, control.TasksRequest{Enabled: true})
 	if err != nil {
 		return "", err
-	}
-	if slices.ContainsFunc(tasks, func(t control.Task) bool { return t.TargetPool == v.Pool }) {
-		return vaultURL(v.Name), nil
 	}
 	stored, err := s.stored()
 	if err != nil {
@@ -157,6 +154,9 @@ func (s *Server) afterConfirmation(ctx context.Context, v control.Vault) (string
 	page := vaultURL(v.Name)
 	if stored.SetupStarted {
 		page = setupPath
+	}
+	if slices.ContainsFunc(tasks, func(t control.Task) bool { return t.TargetPool == v.Pool }) {
+		return page, nil
 	}
 	return link(page, "do", "protect", "to", s.API.Name()+":"+v.Pool), nil
 }

@@ -29,6 +29,7 @@ type tab struct {
 	ctx   context.Context //nolint:containedctx // chromedp identifies a tab by its context
 	at    string          // base URL
 	close context.CancelFunc
+	steps int // clicks and filled fields
 }
 
 // openBrowser starts Chromium until the test ends, and logs in. A console message fails the test unless
@@ -186,6 +187,7 @@ func (b *tab) press(name string) {
 func (b *tab) fill(field, text string) {
 	b.Helper()
 	b.reach(field)
+	b.steps++
 	if evaluate[bool](b, "document.activeElement.select ? (document.activeElement.select(), true) : false") {
 		b.do(chromedp.KeyEvent(kb.Delete))
 	}

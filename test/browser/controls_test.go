@@ -47,6 +47,7 @@ func (b *tab) clickIn(within, name string) {
 // enter presses Enter and waits for a new page.
 func (b *tab) enter() {
 	b.Helper()
+	b.steps++
 	evaluate[bool](b, "window.previousPage = true")
 	b.do(chromedp.KeyEvent(kb.Enter))
 	b.waitFor(`!window.previousPage && document.readyState === "complete"`)
@@ -56,6 +57,7 @@ func (b *tab) enter() {
 func (b *tab) toggle(name string) {
 	b.Helper()
 	b.focus("main", name)
+	b.steps++
 	b.do(chromedp.KeyEvent(" "))
 }
 
@@ -63,6 +65,7 @@ func (b *tab) toggle(name string) {
 func (b *tab) set(field, text string) {
 	b.Helper()
 	b.focus("main", field)
+	b.steps++
 	evaluate[bool](b, `((e, text) => {
 		if (e.select) e.select(), document.execCommand("insertText", false, text), e.blur();
 		else e.value = text, e.dispatchEvent(new Event("change", {bubbles: true}));

@@ -48,7 +48,7 @@ func (d *drill) setUpBtrfsDisk() {
 	d.source.mustRun("sync")
 }
 
-// setUpRotatingDisks follows docs/guides/usb-disks.md.
+// setUpRotatingDisks lets two vaults take turns, like those of docs/guides/usb-disks.md.
 func (d *drill) setUpRotatingDisks() {
 	d.setUpVaultDisk()
 	d.addVault("blue")

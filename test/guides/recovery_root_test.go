@@ -193,43 +193,20 @@ func TestGuide_USBPools(t *testing.T) {
 	lab.MustRun(t, "mount", first.Device, usb1)
 	r := lab.ReaderOf(l)
 	r.Follow("../README.md", "Quick start")
-	r.Follow(usbGuide, "Set up two pools")
+	r.Follow(usbGuide, "Name pools that are not mounted")
 
 	r.Write(a, "second")
 	lab.MustRun(t, "mount", second.Device, usb2)
-	r.Follow(usbGuide, "Swap the disks")
+	a.Must("sync")
 	a.Eventually(lab.Patience, "the first disk can be unplugged", func() bool {
 		return strings.Contains(a.Must("status"), "nas-a:usb1 can be unmounted")
 	})
-	r.Follow(usbGuide, "Unplug a disk")
+	if again := a.Must("protect", "--to", usb2); !strings.Contains(again, "already does this") {
+		t.Errorf("naming a disk of the policy by its mount point prints:\n%s", again)
+	}
 	unmount(a, usb1)
 	lab.WantShares("safe safe", a)
 	a.Kill(syscall.SIGKILL)
 	a.Must("replica", "restore", "photos@nas-a", "--from-disk", usb2, "--as", filepath.Join(a.Pool.Path(), "check"))
 	wantTree(r, a, "check", "second")
-}
-
-//test:full
-func TestGuide_USBVaults(t *testing.T) {
-	t.Parallel()
-	red, blue := lab.NewDisk(t), lab.NewDisk(t)
-	usb := lab.MountPoint(t, t.TempDir())
-	r := lab.NewReader(t)
-	r.Substitute("/mnt/usb", usb)
-	lab.MustRun(t, "mount", red.Device, usb)
-	r.Follow(usbGuide, "Rotate encrypted vaults")
-	redKey := r.Key
-	unmount(r.A, usb)
-	lab.MustRun(t, "mount", blue.Device, usb)
-	r.Follow(usbGuide, "Add the second disk")
-
-	r.Write(r.A, "second")
-	unmount(r.A, usb)
-	lab.MustRun(t, "mount", red.Device, usb)
-	r.A.Must("sync")
-	lab.WantShares("safe safe", r.A)
-	r.A.Kill(syscall.SIGKILL)
-	r.Key = redKey
-	r.C.Must("recover", "--from", filepath.Join(usb, "vault"), "--key-file", r.KeyFile(), "--yes")
-	wantTree(r, r.C, "photos", "second")
 }

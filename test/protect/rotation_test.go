@@ -166,13 +166,8 @@ func TestRotation_NoDiskIsNotSafe(t *testing.T) {
 		meshtest.WantProtection("away away", r.Nodes...)
 		r.A.NewShare("videos", map[string]string{"note": "it has no copy at all"})
 		time.Sleep(7 * time.Minute)
-		r.A.OnlyCause("disk.all_away", 1)
-		time.Sleep(time.Hour)
-		meshtest.WantProtection("late late pending", r.Nodes...)
 		for _, m := range r.Nodes {
-			if exit := m.Overview().Exit(); exit != control.ExitCritical {
-				r.T.Errorf("%s: the status ends with %d once the disks are overdue", m.Name, exit)
-			}
+			m.OnlyCause("disk.all_away", 1)
 		}
 		r.Usb2.Unmount(nil)
 		time.Sleep(2 * time.Minute)

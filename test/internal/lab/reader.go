@@ -135,11 +135,13 @@ func (r *Reader) Follow(page, heading string) {
 		r.invite = cmp.Or(InviteCode.FindString(printed), r.invite)
 		if key := RecoveryKey.FindString(printed); key != "" { // the owner types it back
 			r.Key = key
-			r.confirmVault(a, strings.Fields(step.Command)[4])
+			r.confirmVault(a, sheetTitle.FindStringSubmatch(printed)[1])
 		}
 		r.Reconcile()
 	}
 }
+
+var sheetTitle = regexp.MustCompile(`RECOVERY SHEET for vault (\S+)`)
 
 // looksOnly matches the commands that change nothing, and whose output depends on background work.
 var looksOnly = regexp.MustCompile(`^(sudo )?btrmesh (status|ping|space|doctor|\w+ (list|status|history|show))\b[^|;&>]*$`)

@@ -73,6 +73,14 @@ func (svc *Service) addPools(ctx context.Context, o *observation, timeout time.D
 	}
 }
 
+// addPlannedPools gives this appliance the pools of vaults that do not exist yet.
+func (o *observation) addPlannedPools(names []string) {
+	me := &o.Holders[0]
+	for _, name := range names {
+		me.Pools = append(me.Pools, placement.Pool{Name: name, Room: math.MaxInt64})
+	}
+}
+
 // addSizes adds the sizes of the shares that are still to be copied.
 func (svc *Service) addSizes(ctx context.Context, o *observation, goals []placement.Goal) {
 	svc.mu.Lock()

@@ -74,7 +74,8 @@ type records struct {
 	tasks    []state.Task
 	peers    []state.Peer
 
-	answers map[certs.ID]*wire.Info // if not nil, acceptGranters asks each member once; see askHolders
+	answers      map[certs.ID]*wire.Info // if not nil, acceptGranters asks each member once; see askHolders
+	plannedPools []string                // see Request.PlannedPools
 }
 
 func readRecords(tx *state.Tx) (records, error) {

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // The names of the policies that Protect creates and extends by default.
@@ -22,7 +23,11 @@ const (
 	nameForSome = "protected"
 )
 
-const defaultEverySeconds = 300
+const (
+	defaultEverySeconds = 300
+	vaultEverySeconds   = 3600
+	defaultAwaySeconds  = 14 * 24 * 60 * 60
+)
 
 // Protected is the result of Protect.
 type Protected struct {
@@ -65,10 +70,11 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 		return Protected{}, err
 	}
 	defer done()
+	r.plannedPools = req.PlannedPools
 	o := svc.observe(ctx, r)
 	w := wish{Request: req, shares: shares, policies: r.policies, present: placement.Reconcile(r.policies, o.World, o.tasks)}
 	w.hasPeers = len(svc.Peers.Others()) > 0
-	if i := slices.IndexFunc(r.policies, svc.RotatesLocalDisks); i >= 0 && req.JoinRotation {
+	if i := slices.IndexFunc(r.policies, svc.RotatesLocalDisks); i >= 0 && (req.JoinRotation || !selects && w.fitsRotation(r.policies[i])) {
 		w.rotation = &r.policies[i]
 	}
 	chosen, err := w.choose()
@@ -123,6 +129,38 @@ type wish struct {
 
 func (w wish) isForAll() bool { return len(w.shares) == 0 && len(w.Shares) == 0 }
 
+// fitsRotation reports whether disks should take turns with those of p, although the request does not say so.
+func (w wish) fitsRotation(p state.Policy) bool {
+	staysPluggedIn := w.Set.AwaySeconds != nil && *w.Set.AwaySeconds == 0
+	hasOwnPolicy := slices.ContainsFunc(w.policies, func(other state.Policy) bool { return other.Name != p.Name && w.keepsTargets(other) })
+	return w.ToDisks && len(p.Shares) == 0 && !staysPluggedIn && !hasOwnPolicy
+}
+
+// canGivePlaceTo reports whether the requested targets may become those of p, which waits in vain for an appliance.
+func (w wish) canGivePlaceTo(p state.Policy) bool {
+	return len(w.Targets) > 0 && !w.hasPeers && len(p.Targets) == 0 && p.Copies == 1
+}
+
+// givePlaceTo returns the edit that names the requested targets in p. It adds only the shares that the request names.
+func (w wish) givePlaceTo(p state.Policy) (Request, error) {
+	req, err := w.extend(p)
+	if err != nil {
+		return Request{}, err
+	}
+	req.All = w.All
+	req.Targets = w.Targets
+	req.Set = w.settingsForNewTargets()
+	return req, nil
+}
+
+func (w wish) settingsForNewTargets() task.Patch {
+	set := w.Set
+	if w.ToDisks && set.AwaySeconds == nil {
+		set.AwaySeconds = new(int64(defaultAwaySeconds))
+	}
+	return set
+}
+
 // choose returns the request that edits the best policy, or adds one.
 func (w wish) choose() (Request, error) {
 	if w.rotation != nil {
@@ -152,6 +190,10 @@ func (w wish) choose() (Request, error) {
 	}
 	if i := slices.IndexFunc(candidates, w.isCoveredBy); i >= 0 {
 		return w.split(candidates[i])
+	}
+	lacksPlace := func(p state.Policy) bool { return w.ToDisks && !p.Disabled && w.canGivePlaceTo(p) && w.isWholeOf(p) }
+	if i := slices.IndexFunc(w.policies, lacksPlace); i >= 0 {
+		return w.givePlaceTo(w.policies[i])
 	}
 	return w.create(w.freeName()), nil
 }
@@ -258,6 +300,8 @@ func (w wish) changes(p state.Policy) bool {
 
 func (w wish) extendNamed(p state.Policy) (Request, error) {
 	switch {
+	case w.canGivePlaceTo(p) && w.canJoin(p):
+		return w.givePlaceTo(p)
 	case !w.keepsTargets(p):
 		return Request{}, control.Usage("policy %s has other targets, and protect does not replace them.", p.Name).
 			Hint("btrmesh policy edit --help")
@@ -316,6 +360,7 @@ func (w wish) split(p state.Policy) (Request, error) {
 func (w wish) create(name string) Request {
 	req := w.Request
 	req.Name = name
+	req.Set = w.settingsForNewTargets()
 	req.All = w.isForAll()
 	req.Shares = slices.Clone(w.Shares)
 	for _, s := range w.shares {
@@ -325,9 +370,17 @@ func (w wish) create(name string) Request {
 		req.Copies = cmp.Or(req.Copies, 1)
 	}
 	if req.Set.EverySeconds == nil && req.Set.Schedule == nil {
-		req.Set.EverySeconds = new(int64(defaultEverySeconds))
+		req.Set.EverySeconds = new(w.defaultInterval())
 	}
 	return req
+}
+
+// defaultInterval returns the seconds between the runs of a new policy.
+func (w wish) defaultInterval() int64 {
+	if w.ToDisks && placement.NamesOnlyVaults(state.Policy{Targets: w.Targets}) {
+		return vaultEverySeconds
+	}
+	return defaultEverySeconds
 }
 
 // freeName returns a name for a new policy.

@@ -65,6 +65,7 @@ func (svc *Service) decide(ctx context.Context, r records, timeout time.Duration
 		return o, result
 	}
 	svc.addPools(ctx, o, timeout)
+	o.addPlannedPools(r.plannedPools)
 	svc.addSizes(ctx, o, result.Goals)
 	return o, placement.Reconcile(r.policies, o.World, o.tasks)
 }

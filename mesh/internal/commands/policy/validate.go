@@ -41,7 +41,9 @@ type Request struct {
 	KeepHolders bool       // trust no appliance merely because it grants a pool
 	Unconfirmed []certs.ID // Targets that only a recovery has named, so that naming them implies no trust
 
-	JoinRotation bool // for Protect: add Targets to the first policy that RotatesLocalDisks accepts, if any
+	JoinRotation bool     // for Protect: add Targets to the first policy that RotatesLocalDisks accepts, if any
+	ToDisks      bool     // for Protect: Targets were given as mount points, so they are disks that may be unplugged
+	PlannedPools []string // for a dry run of Protect: the pools of the vaults that would be created first
 }
 
 // newPolicy returns the policy that a request adds.

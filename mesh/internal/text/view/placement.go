@@ -69,8 +69,18 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 		failure := control.AsError(s.Err)
 		return strings.TrimSuffix(failure.Msg, "."), cmp.Or(failure.Hints...)
 	default:
-		return "no further appliance is available", "sudo btrmesh pair invite"
+		return "no further appliance is available", svc.furtherPlaceHint(g)
 	}
+}
+
+// furtherPlaceHint prefers a place that exists to an appliance that the owner may not have.
+func (svc *Service) furtherPlaceHint(g placement.Goal) string {
+	if len(svc.Peers.Others()) == 0 && g.Wanted == 1 {
+		if unused := svc.Destinations([]string{g.Share.PoolName}); len(unused) > 0 {
+			return say.ProtectHints(unused)[0] + shell.Command(" --policy %s", g.Policy)
+		}
+	}
+	return "sudo btrmesh pair invite"
 }
 
 // lacksPlace reports whether this appliance is known to have no pool or vault of that name.

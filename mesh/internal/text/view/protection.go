@@ -81,7 +81,7 @@ func awayVerdict(shares []health.Protection) control.Verdict {
 	text := "the replicated shares were" + copied
 	switch {
 	case len(away) == 1:
-		text = away[0].Name + " was" + copied
+		text = "share " + away[0].Name + " was" + copied
 	case len(away) < len(shares):
 		text = control.Count(int64(len(away)), "share") + " were" + copied
 	}

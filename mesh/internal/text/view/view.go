@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -35,6 +36,7 @@ type Deps struct {
 	Zone    func() *time.Location
 
 	Inventory *inventory.Service
+	Pools     *pools.Set
 }
 
 // Service renders the state of an appliance. It reads no pool and asks no peer.

@@ -31,7 +31,8 @@ var routes = []route{
 	{"notice list", "See dismissed notices", "/doctor"},
 	{"version", "See the appliances", "/appliances"},
 	{"share list", "See the shares", "/shares"},
-	{"protect --to", "Protect shares…", "/policies?do=add-policy"},
+	{"protect --policy", "Protect…", "/?do=protect&to={to}&every={every}&policy={policy}"},
+	{"protect --to", "Protect shares…", "/?do=protect&to={to}&every={every}"},
 	{"protect", "Protect…", "/?do=protect&share={*}"},
 
 	{"acknowledge --newer-work", "Give it up…", "/?do=acknowledge-newer&from={from}"},

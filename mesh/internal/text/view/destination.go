@@ -1,0 +1,57 @@
+package view
+
+import (
+	"slices"
+	"strings"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/pools"
+)
+
+// diskParents are the directories below which an owner or a NAS system mounts further disks.
+var diskParents = []string{"/mnt", "/mnt2", "/media", "/run/media", "/srv"}
+
+// Destinations lists the vaults, pools and disks that could take copies and get none, in that order. sources names
+// the pools that have shares.
+func (svc *Service) Destinations(sources []string) []control.Destination {
+	disks, err := svc.Pools.Disks()
+	if err != nil {
+		svc.Log.Warn("disks not listed", "err", err)
+	}
+	inv := svc.Inventory.Current()
+	return destinations(svc.Pools.Places(), disks, func(pool string) bool {
+		isWriter := func(t inventory.Task) bool { return t.Target == svc.Me && t.TargetPool == pool && t.Phase.Runs() }
+		return slices.Contains(sources, pool) || slices.ContainsFunc(inv.Tasks(), isWriter)
+	})
+}
+
+func destinations(places []pools.View, disks []pools.Disk, isUsed func(pool string) bool) []control.Destination {
+	var vaults, btrfsDisks, otherDisks []control.Destination
+	onlyPool := len(slices.DeleteFunc(slices.Clone(places), pools.View.IsVault)) == 1
+	for _, v := range places {
+		isSystem := slices.ContainsFunc(disks, func(d pools.Disk) bool { return d.Path == v.Path && d.IsSystem })
+		switch name, isVault := model.VaultOf(v.Name); {
+		case !v.IsOpen() || isUsed(v.Name):
+		case isVault:
+			vaults = append(vaults, control.Destination{To: name, Kind: control.DestinationVault, Pool: v.Name})
+		case !onlyPool && !isSystem:
+			btrfsDisks = append(btrfsDisks, control.Destination{To: v.Path, Kind: control.DestinationPool, Pool: v.Name})
+		}
+	}
+	for _, d := range disks {
+		hasVault := slices.ContainsFunc(places, func(v pools.View) bool { return v.IsOpen() && nesting.Contains(d.Path, v.Path) })
+		if isSpareDisk(d) && !hasVault {
+			otherDisks = append(otherDisks, control.Destination{To: d.Path, Kind: control.DestinationDisk, FileSystem: d.Type})
+		}
+	}
+	return slices.Concat(vaults, btrfsDisks, otherDisks)
+}
+
+// isSpareDisk reports whether d looks like a disk that the owner has mounted, and needs a vault to take copies.
+func isSpareDisk(d pools.Disk) bool {
+	isOwners := slices.ContainsFunc(diskParents, func(parent string) bool { return nesting.Contains(parent, d.Path) })
+	return isOwners && strings.HasPrefix(d.Device, "/dev/") && d.Type != "btrfs" && !d.IsSystem && !d.ReadOnly
+}

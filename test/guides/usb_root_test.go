@@ -1,0 +1,83 @@
+//go:build root
+
+package guides
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+// newExt4Image returns a file with an empty file system.
+func newExt4Image(t *testing.T) string {
+	t.Helper()
+	image := filepath.Join(t.TempDir(), "disk.img")
+	lab.MustRun(t, "mkfs.ext4", "-q", image, "128M")
+	return image
+}
+
+// runUnit runs the commands of the guide's systemd unit, with an image as the disk.
+func runUnit(a *lab.Appliance, image, mountPoint string) {
+	a.T.Helper()
+	ctx, cancel := context.WithTimeout(a.T.Context(), 3*lab.Patience)
+	defer cancel()
+	bin := a.T.TempDir()
+	lab.MustRun(a.T, "ln", "-s", lab.Program(a.T), filepath.Join(bin, "btrmesh"))
+	actual := strings.NewReplacer("LABEL=usb", image, "/mnt/usb", mountPoint)
+	for line := range strings.Lines(lab.ReadText(a.T, filepath.Join("../../docs", usbGuide))) {
+		command, isCommand := strings.CutPrefix(line, "ExecStart=")
+		if !isCommand {
+			continue
+		}
+		cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+actual.Replace(strings.TrimPrefix(command, "-")))
+		cmd.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.Socket(), "PATH="+bin+":"+os.Getenv("PATH"))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			a.T.Fatalf("%s: %v\n%s", command, err, out)
+		}
+	}
+}
+
+//test:full
+func TestGuide_OneNASAndUSBDisks(t *testing.T) {
+	t.Parallel()
+	first, second := newExt4Image(t), newExt4Image(t)
+	usb := filepath.Join(t.TempDir(), "usb")
+	lab.MustRun(t, "mount", "--mkdir", first, usb)
+	t.Cleanup(func() { _ = syscall.Unmount(usb, syscall.MNT_DETACH) }) // the test may end without a disk
+	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-new"))
+	r.Substitute("/mnt/usb", usb)
+	if _, diag, code := r.A.Run("protect", "--to", usb); code == 0 || !strings.Contains(diag, "--yes") {
+		t.Errorf("a script got a vault without agreeing to it: exit %d, %s", code, diag)
+	}
+	r.Follow(usbGuide, "Set it up")
+	firstKey := r.Key
+	r.Follow(usbGuide, "Unplug the disk")
+	unmount(r.A, usb)
+	r.Follow(usbGuide, "While it is away")
+	r.A.Must("status", "--check")
+
+	r.Write(r.A, "second")
+	runUnit(r.A, first, usb)
+	if entries, err := os.ReadDir(usb); err != nil || len(entries) > 0 {
+		t.Fatalf("after the unit, the mount point has %v, %v", entries, err)
+	}
+	r.A.Must("status", "--check")
+
+	r.Write(r.A, "third")
+	lab.MustRun(t, "mount", second, usb)
+	r.Follow(usbGuide, "Rotate two disks")
+	lab.WantShares("safe safe", r.A)
+	r.A.Kill(syscall.SIGKILL)
+
+	unmount(r.A, usb)
+	lab.MustRun(t, "mount", first, usb)
+	r.Key = firstKey
+	r.B.Must("recover", "--from", filepath.Join(usb, "vault"), "--key-file", r.KeyFile(), "--yes")
+	wantTree(r, r.B, "photos", "second")
+}
