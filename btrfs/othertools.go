@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -17,6 +18,13 @@ var snapshotStores = []string{".snapshots", "timeshift-btrfs"}
 
 func inSnapshotStore(path string) bool {
 	return slices.ContainsFunc(strings.Split(path, "/"), func(name string) bool { return slices.Contains(snapshotStores, name) })
+}
+
+// isStoredSnapshot reports whether s is in a snapshot store and does not stand in for a share, as openSUSE's root does.
+// A hidden mount point only puts it on display, like /.snapshots or a snapshot that is visible in a Rockstor share.
+func isStoredSnapshot(s Share, mountPoint string) bool {
+	isHidden := mountPoint != "" && strings.HasPrefix(path.Base(mountPoint), ".")
+	return inSnapshotStore(s.Name) && (!s.Mounted || isHidden)
 }
 
 // isReadOnlyCopy reports whether s is an old version of other data, such as a snapshot by btrbk.

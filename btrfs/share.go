@@ -22,6 +22,7 @@ type Share struct {
 	Path       string // path at which the share is accessible; empty if not mounted
 	Elsewhere  bool   // not under the pool's path
 	Mounted    bool   // the root of a mount, or the default subvolume; only [Pool.Shares] sets this
+	System     bool   // part of the running operating system, such as /var; only [Pool.Shares] sets this
 	ID         uint64
 	UUID       UUID
 	MadeFrom   UUID     // subvolume that it was snapshotted from, as in a rollback; zero if none
@@ -34,8 +35,8 @@ type Share struct {
 
 // Shares lists, by name, the writable subvolumes under the pool's path and those
 // of its file system that are mounted elsewhere or are the default subvolume. It
-// omits .btrmesh, the subvolume that contains the path, and the unmounted snapshots of
-// other tools. With an error, it returns the shares that could be read.
+// omits .btrmesh, the subvolume that contains the path, and the snapshots of other
+// tools, unless one is in use as a share. With an error, it returns the shares that could be read.
 func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
 	defer wrapError("list shares", p.path, &err)
 	if ctx.Err() != nil {
@@ -88,11 +89,10 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 		shares[i].Path = path.Join(p.path, s.Name)
 		_, shares[i].Mounted = mounted[s.ID]
 	}
-	shares = slices.DeleteFunc(shares, func(s Share) bool { return inSnapshotStore(s.Name) && !s.Mounted })
 	elsewhere, elseErr := p.sharesElsewhere(ctx, f, mounted, paths, used)
-	shares = append(shares, elsewhere...)
+	shares = slices.DeleteFunc(append(shares, elsewhere...), func(s Share) bool { return isStoredSnapshot(s, mounted[s.ID]) })
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
-	return shares, errors.Join(pathErr, usedErr, elseErr)
+	return shares, errors.Join(pathErr, usedErr, elseErr, p.markSystem(f, shares))
 }
 
 func sharesOf(f forest, paths map[uint64]string, used map[uint64]int64) []Share {

@@ -78,7 +78,7 @@ func (p *Pool) nameOf(f forest, id uint64) (name string, elsewhere bool, err err
 	}
 	name, elsewhere, err = f.nameOf(base, id, findDir(p.dir))
 	if err == nil && elsewhere {
-		err = p.checkFree(name)
+		err = p.checkFree(name, id)
 	}
 	return name, elsewhere, err
 }
@@ -90,9 +90,12 @@ func isNoSubvolume(err error) bool {
 	return slices.ContainsFunc(proofs, func(proof error) bool { return errors.Is(err, proof) })
 }
 
-// checkFree fails if name, which belongs to a subvolume outside the pool's path, also names a
-// subvolume below it.
-func (p *Pool) checkFree(name string) error {
+// checkFree fails if name, which belongs to the subvolume id outside the pool's path, also names
+// another subvolume below it.
+func (p *Pool) checkFree(name string, id uint64) error {
+	if there, ok := p.mountedAt(path.Join(p.path, name)); ok && there == id { // like Fedora's home at /home
+		return nil
+	}
 	dir, err := openSubvolume(p.dir, name)
 	if isNoSubvolume(err) {
 		return nil

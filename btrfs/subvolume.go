@@ -3,6 +3,7 @@ package btrfs
 import (
 	"encoding/binary"
 	"os"
+	"path/filepath"
 	"runtime"
 	"time"
 	"unsafe"
@@ -107,6 +108,34 @@ func Info(dir *os.File) (Subvolume, error) {
 		return Subvolume{}, failIoctl("inspect subvolume", dir.Name(), err)
 	}
 	return info.subvolume(), nil
+}
+
+// Locate returns the subvolume that contains a file or directory, and the path within it. It follows symbolic links.
+// The error is [ErrNotBtrfs] for a path on another kind of file system.
+func Locate(path string) (subvolume UUID, inside string, err error) {
+	defer wrapError("locate", path, &err)
+	resolved, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return UUID{}, "", err
+	}
+	dir, name := resolved, "."
+	if info, err := os.Stat(resolved); err == nil && !info.IsDir() {
+		dir, name = filepath.Split(resolved)
+	}
+	opened, err := os.Open(filepath.Clean(dir))
+	if err != nil {
+		return UUID{}, "", err
+	}
+	defer opened.Close() //nolint:errcheck // opened for reading
+	if err := checkBtrfs(opened); err != nil {
+		return UUID{}, "", err
+	}
+	var info subvolInfo
+	if err := ioctl(opened, iocGetSubvolInfo, unsafe.Pointer(&info)); err != nil {
+		return UUID{}, "", err
+	}
+	at, err := locationOf(opened)
+	return info.uuid, filepath.Join(at.path, name), err
 }
 
 func (i *subvolInfo) subvolume() Subvolume {

@@ -18,7 +18,7 @@ func TestLookup_DistinguishesMissingFromUnreadable(t *testing.T) {
 		if _, err := isStub(dir, "name"); !errors.Is(err, want) {
 			t.Errorf("isStub() = %v, want %v", err, want)
 		}
-		if err := (&Pool{dir: dir}).checkFree("name"); !errors.Is(err, want) {
+		if err := (&Pool{dir: dir}).checkFree("name", 0); !errors.Is(err, want) {
 			t.Errorf("checkFree() = %v, want %v", err, want)
 		}
 	}

@@ -1,0 +1,58 @@
+package btrfs
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/moby/sys/mountinfo"
+)
+
+// systemDirs are the directories that installers and systemd make subvolumes of. Those meant for the data of users
+// and servers, such as /home and /var/lib/mysql, are absent.
+var systemDirs = strings.Fields(`/ /boot /etc /opt /root /srv /swap /tmp /usr /usr/local
+	/boot/grub2/arm64-efi /boot/grub2/i386-pc /boot/grub2/x86_64-efi /boot/writable
+	/var /var/cache /var/crash /var/log /var/opt /var/spool /var/tmp /var/lib/machines /var/lib/portables`)
+
+// markSystem sets [Share.System] if the pool is the file system at "/".
+func (p *Pool) markSystem(f forest, shares []Share) error {
+	if _, isRoot := p.mountedAt("/"); !isRoot {
+		return nil
+	}
+	table, err := btrfsMounts()
+	if err != nil {
+		return err
+	}
+	system := systemPaths(table)
+	fromTop, err := f.selectBelow(location{tree: treeTop}, findDir(p.dir), func(t *tree) bool { return !t.ReadOnly })
+	for i, s := range shares {
+		shares[i].System = system["/"+fromTop[s.ID]]
+	}
+	return err
+}
+
+// systemPaths returns the paths, from the top level of the root file system, of the systemDirs and of the
+// directories that enclose the mounted root.
+func systemPaths(table []*mountinfo.Info) map[string]bool {
+	i := slices.IndexFunc(table, func(m *mountinfo.Info) bool { return m.Mountpoint == "/" })
+	if i < 0 {
+		return nil
+	}
+	root := table[i]
+	paths := map[string]bool{}
+	for dir := root.Root; len(dir) > 1; dir = path.Dir(dir) {
+		paths[dir] = true
+	}
+	for _, m := range table {
+		if m.Major != root.Major || m.Minor != root.Minor {
+			continue
+		}
+		for _, dir := range systemDirs {
+			if rest, isInside := cutDir(dir+"/", strings.TrimSuffix(m.Mountpoint, "/")); isInside {
+				paths[path.Join(m.Root, rest)] = true
+			}
+		}
+	}
+	delete(paths, "/") // the top level is never a share
+	return paths
+}
