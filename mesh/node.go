@@ -140,7 +140,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.gateways.Net = endpoint
 	n.services = services.New(services.Appliance{
 		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.host.StreamVersion,
-		Machine: monitor.Config{StateDir: cfg.StateDir, Wanted: cfg.Pools, Limitations: n.host.Limitations, Noted: n.configConditions},
+		Machine: n.machine(),
 		Store:   n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
 		Members: n.members, Peers: n.peers, Net: n.net, Gateways: n.gateways, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
 		DialBucket: p.DialBucket,

@@ -83,9 +83,35 @@ func handoverCommand() *cli.Command {
 			if s.has(flagForGood) {
 				return confirmAndChangeShares(s, control.RouteHandOverShares, req)
 			}
+			if err := s.confirmHandoverWarnings(req(control.Dry{DryRun: true})); err != nil {
+				return err
+			}
 			return changeShares(s, control.RouteHandOverShares, req(s.dry))
 		},
 	}.command()
+}
+
+// confirmHandoverWarnings asks on a terminal, if the plan of a handover warns about a share.
+func (s *session) confirmHandoverWarnings(dryRun control.HandOverShares) error {
+	if s.dry.DryRun || s.has(flagYes) || !s.interactive() {
+		return nil
+	}
+	plan, err := previewShares(s, control.RouteHandOverShares, dryRun)
+	if err != nil || !slices.ContainsFunc(plan.Shares, func(c control.ShareChange) bool { return len(c.Warnings) > 0 }) {
+		return err
+	}
+	return s.agree(s.ShareOperation(plan, true))
+}
+
+// previewShares returns the result of a dry run.
+func previewShares[Req any](s *session, route control.Route[Req, control.ShareOperation], dryRun Req) (control.ShareOperation, error) {
+	var plan control.ShareOperation
+	err := control.Follow(s.ctx, s.client, route, dryRun, func(a control.Answer[control.ShareOperation]) error {
+		plan = a.Value
+		s.answeredBy(a.Head)
+		return nil
+	})
+	return plan, err
 }
 
 // confirmAndChangeShares is like changeShares, but without --yes it first shows the plan and asks.
@@ -93,12 +119,7 @@ func confirmAndChangeShares[Req any](s *session, route control.Route[Req, contro
 	if s.dry.DryRun || s.has(flagYes) {
 		return changeShares(s, route, req(s.dry))
 	}
-	var plan control.ShareOperation
-	err := control.Follow(s.ctx, s.client, route, req(control.Dry{DryRun: true}), func(a control.Answer[control.ShareOperation]) error {
-		plan = a.Value
-		s.answeredBy(a.Head)
-		return nil
-	})
+	plan, err := previewShares(s, route, req(control.Dry{DryRun: true}))
 	if err != nil {
 		return err
 	}

@@ -72,8 +72,10 @@ func (s *session) policyLines(done string) func(control.PolicyChange) []string {
 	}
 }
 
+func policyWarnings(c control.PolicyChange) []string { return c.Policy.Warnings }
+
 func runPolicyAdd(s *session) error {
-	return ask(s, control.RoutePolicyAdd, s.policyRequest(s.dry), func(c control.PolicyChange) []string {
+	return askWarned(s, control.RoutePolicyAdd, s.policyRequest, policyWarnings, func(c control.PolicyChange) []string {
 		selected, _ := s.Selected(c.Policy)
 		return s.policyLines("added; it selects " + control.Count(selected, "share"))(c)
 	})
@@ -134,7 +136,7 @@ func runPolicyShow(s *session) error {
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}
-		facts = slices.Concat(facts, s.Holders(p, nil), say.Shortages(p.Selected), say.Skipped(p))
+		facts = slices.Concat(facts, s.Holders(p, nil), say.Shortages(p.Selected), say.Warnings(p.Warnings), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
 		first := fmt.Sprintf("%s   %s → %s   %s   %s",
 			p.Name, say.Selection(p), s.Targets(p), say.Schedule(p.TaskSettings), s.policyState(p))

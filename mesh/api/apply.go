@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/manifest"
+	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/say"
 )
 
@@ -26,7 +27,12 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 			m.Tasks[i].To, m.Tasks[i].Pool = a.Name(), v.PoolName()
 		}
 	}
-	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: a.resolveEnds, Targets: a.resolveTargets}
+	resolveEnds := func(ctx context.Context, share, to, pool string, localOnly bool) (tasks.Ends, error) {
+		ends, err := a.resolveEnds(ctx, share, to, pool, localOnly)
+		m.Warnings = append(m.Warnings, a.keysWarnings(ends.Share, pool, localOnly)...)
+		return ends, err
+	}
+	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: resolveEnds, Targets: a.resolveTargets}
 	result, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
 	if partial, ok := errors.AsType[*manifest.PartialError](err); ok {
 		done := control.Count(int64(partial.Done), "earlier change")
@@ -42,6 +48,9 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	}
 	for _, c := range result.Changes {
 		applied.Changes = append(applied.Changes, a.describeApplied(c))
+		if c.Policy != nil {
+			applied.Warnings = append(applied.Warnings, a.namedKeysWarnings(ctx, c.Policy.Policy)...)
+		}
 	}
 	return applied, nil
 }

@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
@@ -96,6 +97,11 @@ func (a *API) showHandover(h tasks.Handover, dryRun *control.Plan) control.TaskC
 	}
 	if len(h.Omitted) > 0 {
 		change.Warnings = []string{"the handover omits the nested subvolumes " + btrfs.Some(h.Omitted)}
+	}
+	forgotten := describeNotices(a.svc.Recovery.FreezeNotices(h.Share))
+	change.Warnings = append(change.Warnings, forgotten...)
+	if dryRun != nil {
+		dryRun.Facts = say.Warnings(forgotten)
 	}
 	return change
 }

@@ -93,6 +93,11 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		return fmt.Sprintf("the first run to %s failed and will be retried: %s", n.Appliance, n.Problem), true
 	case recovery.HolderUnavailable:
 		return fmt.Sprintf("%s also kept copies of %s, but gets none from here: %s", n.Appliance, subject, n.Problem), true
+	case recovery.RockstorSeesSnapshot:
+		return "Rockstor may list " + n.Names[0] + " as a snapshot. It is live data, so do not delete it there", true
+	case recovery.RockstorForgets:
+		return "Rockstor forgets " + n.Names[0] + " once it is read-only, with its exports and Rock-on volumes, " +
+			"because it was made from a snapshot. Note those settings first", true
 	case recovery.PoolUnread:
 		return fmt.Sprintf("pool %s was not searched, and may have other or newer copies: %s", n.Pool, n.Problem), true
 	}

@@ -43,6 +43,11 @@ func (a *API) showPolicy(p policy.Status) control.Policy {
 	for _, to := range p.Targets {
 		shown.To = append(shown.To, a.svc.View.Target(to))
 	}
+	for _, g := range p.Goals {
+		if placement.ExposesKeys(p.Policy, g.Share) {
+			shown.Warnings = append(shown.Warnings, view.KeysWarning(g.Share.Name))
+		}
+	}
 	for _, s := range p.Skipped {
 		skipped := control.SkippedShare{Share: s.Share.Name, Pool: s.Share.PoolName, Reason: view.SkipReason(s.Reason)}
 		shown.Skipped = append(shown.Skipped, skipped)
@@ -136,7 +141,7 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 	return notes
 }
 
-// withoutNestedByProducts returns shares without the nested subvolumes that byProductNotes is responsible for.
+// withoutNestedByProducts returns shares without the nested subvolumes that have notes of their own.
 func (a *API) withoutNestedByProducts(shares []control.Share) []control.Share {
 	type name struct{ pool, share string }
 	noted := map[name]bool{}
@@ -144,6 +149,9 @@ func (a *API) withoutNestedByProducts(shares []control.Share) []control.Share {
 		for _, s := range append([]placement.Share{b.Share}, b.Nested...) {
 			noted[name{s.PoolName, s.Name}] = true
 		}
+	}
+	for _, s := range a.svc.Policies.Withheld() {
+		noted[name{s.Share.PoolName, s.Share.Name}] = true
 	}
 	shares = slices.Clone(shares)
 	for i, s := range shares {

@@ -131,7 +131,8 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		st.Verdict.RestoreTestedAt = tested.TestedAt
 	}
 	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
-	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx), unusedVaultNotes(st))
+	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
+		a.frozenNotes(ctx), unusedVaultNotes(st))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {
@@ -174,7 +175,7 @@ func verdict(assessed []health.Protection, conditions []control.Condition, st co
 	}
 	for _, s := range shares {
 		copies := func(t control.Task) bool { return t.Enabled && !t.LocalOnly && t.Pool == s.Pool && t.Share == s.Name }
-		if !slices.ContainsFunc(st.Send, copies) {
+		if !s.System && !slices.ContainsFunc(st.Send, copies) {
 			v.WithoutTask = append(v.WithoutTask, s.Pool+":"+s.Name)
 		}
 	}

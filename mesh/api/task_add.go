@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
@@ -64,11 +65,14 @@ func (a *API) addTask(
 	if err != nil {
 		return control.TaskChange{}, runs.Preview{}, err
 	}
+	warnings := a.keysWarnings(ends.Share, added.Task.TargetPool, req.LocalOnly)
 	if req.DryRun {
-		return control.TaskChange{Plan: a.previewTask(added, ends)}, added.First, nil
+		would := a.previewTask(added, ends)
+		would.Facts = append(would.Facts, say.Warnings(warnings)...)
+		return control.TaskChange{Plan: would, Warnings: warnings}, added.First, nil
 	}
 	change := control.TaskChange{
-		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings, Resumed: added.Resumed,
+		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: append(warnings, added.Warnings...), Resumed: added.Resumed,
 	}
 	for _, part := range added.Parts {
 		change.Nested = append(change.Nested, a.svc.View.Task(part))

@@ -17,6 +17,7 @@ type Policy struct {
 	Selected  []PolicyShare  `json:"selected"`          // problems first
 	Skipped   []SkippedShare `json:"skipped,omitempty"`
 	Unmatched []string       `json:"unmatched,omitempty"` // patterns that match no share at present
+	Warnings  []string       `json:"warnings,omitempty"`  // about the selected shares
 }
 
 // WantedCopies returns how many copies must be current. Of rotating disks, one is enough.

@@ -84,7 +84,7 @@ type Verdict struct {
 	Level           string    `json:"level,omitempty"`             // empty: no share is at risk
 	Text            string    `json:"text"`                        // "all 3 replicated shares are safe"
 	Away            bool      `json:"away,omitempty"`              // none is at risk, but some are in ShareAway
-	WithoutTask     []string  `json:"without_task,omitempty"`      // local shares without a task, as POOL:SHARE
+	WithoutTask     []string  `json:"without_task,omitempty"`      // local shares without a task, as POOL:SHARE; no system subvolumes
 	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica or of a file
 	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks
 

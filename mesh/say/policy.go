@@ -22,9 +22,17 @@ func Targets(p control.Policy) string {
 // PolicyChange lists the effects of a change to a policy.
 func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 	facts := slices.Concat(s.Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
-	facts = append(facts, archivedTasks(c.Archived)...)
+	facts = slices.Concat(facts, Warnings(c.Policy.Warnings), archivedTasks(c.Archived))
 	if c.Prunes != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
+	}
+	return facts
+}
+
+// Warnings makes a fact of each warning.
+func Warnings(warnings []string) (facts []control.Fact) {
+	for _, warning := range warnings {
+		facts = append(facts, control.Fact{Name: "warning", Text: warning})
 	}
 	return facts
 }
@@ -67,6 +75,11 @@ func (s Style) TrustChange(c control.TrustChange) []control.Fact {
 func PolicyLosses(c control.PolicyChange) (losses []string) {
 	if len(c.Accepted) > 0 {
 		losses = append(losses, "This trusts "+strings.Join(c.Accepted, ", ")+" with readable copies of your shares.")
+	}
+	if len(c.Placed) > 0 {
+		for _, warning := range c.Policy.Warnings {
+			losses = append(losses, warning+".")
+		}
 	}
 	if len(c.Archived) > 0 {
 		losses = append(losses, fmt.Sprintf("This stops %s: %s.", control.Count(int64(len(c.Archived)), "task"), firstNames(c.Archived)))

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // maxNamed limits the names in one line of a preview.
@@ -51,6 +52,7 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 	if len(change.Archived) > 0 {
 		facts = append(facts, control.Fact{Name: "stops", Text: someNames(change.Archived) + ". The copies are kept."})
 	}
+	facts = append(facts, say.Warnings(p.Warnings)...)
 	return slices.Concat(facts, skippedFacts(p), l.retentionFacts(p.TaskSettings, false), vaultIntervalFacts(p.To, p.TaskSettings))
 }
 

@@ -148,8 +148,13 @@ func (s *Server) restoreTask(ctx context.Context, t control.Task) (*form, error)
 }
 
 func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
-	if _, err := s.API.HandOver(ctx, control.TaskRequest{Task: t.Name, Dry: dryRun}); err != nil {
+	would, err := s.API.HandOver(ctx, control.TaskRequest{Task: t.Name, Dry: dryRun})
+	if err != nil {
 		return nil, err
+	}
+	intro := []string{"The share becomes read-only here, its final changes are sent, and the task stops. Take back undoes this."}
+	for _, warning := range would.Warnings {
+		intro = append(intro, sentence(warning)+".")
 	}
 	handOver := func(ctx context.Context, j *job) (outcome, error) {
 		var warnings []string
@@ -167,7 +172,7 @@ func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
 	}
 	return &form{
 		Title: "Hand " + t.Share + " over to " + t.Target + "?", Button: "Hand over", Danger: true,
-		Intro:  []string{"The share becomes read-only here, its final changes are sent, and the task stops. Take back undoes this."},
+		Intro:  intro,
 		Fields: []*field{confirmation(t.Share)},
 		submit: func(ctx context.Context) (outcome, error) {
 			return s.jobs.run(ctx, "Handing over "+t.Share, handOver)

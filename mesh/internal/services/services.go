@@ -195,7 +195,7 @@ func New(a Appliance) *Set {
 		ReversionStopped: func(share btrfs.UUID) error { return s.Recovery.Stopped(share) }, // it is built later
 	})
 	s.Policies = policy.New(policy.Deps{
-		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage,
+		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage, Keys: a.Machine.Keys,
 		Me: a.Me, Name: a.Name, Started: a.Started, Store: a.Store, Pools: a.Pools, Peers: a.Peers, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks,
 	})
@@ -223,6 +223,7 @@ func New(a Appliance) *Set {
 		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
 		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
 		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs, NoteUnreadable: noteUnreadable,
+		Keys: a.Machine.Keys, Rockstor: a.Machine.Rockstor,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Limits: a.Limits, Recovery: s.Recovery,

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
@@ -36,6 +37,13 @@ func (svc *Service) ByProducts() []ByProduct {
 	})
 }
 
+// Withheld returns the system subvolumes and the shares with keys that the last reconciliation left without a copy.
+func (svc *Service) Withheld() []placement.Skipped {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return slices.Clone(svc.withheld)
+}
+
 // publish makes the result of a reconciliation known to status and to other members.
 func (svc *Service) publish(r records, result placement.Result) {
 	skipped := unwanted(r, result)
@@ -52,6 +60,7 @@ func (svc *Service) publish(r records, result placement.Result) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.byProducts = byProducts(r, skipped, svc.byProducts)
+	svc.withheld = seq.Filter(skipped, func(s placement.Skipped) bool { return s.Reason == placement.System || s.Reason == placement.HoldsKeys })
 	svc.untrusted = nil
 	for _, g := range result.Goals {
 		if g.Shortage.Cause == placement.Untrusted && !slices.Contains(svc.untrusted, g.Shortage.Holder) {

@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/internal/support/operation"
 	membership "btrmesh/mesh/member"
@@ -47,6 +48,7 @@ type Deps struct {
 	Tasks     *tasks.Service
 	Members   *membership.Registry
 	Catalog   *catalog.Catalog
+	Keys      shares.Keys
 	// Explain words the shortage of a goal for the report that other members display.
 	Explain func(placement.Goal) (problem, hint string)
 }
@@ -62,6 +64,7 @@ type Service struct {
 	connectedSince time.Time // zero while this appliance is cut off
 	sizes          map[btrfs.UUID]measuredSize
 	byProducts     []ByProduct
+	withheld       []placement.Skipped
 	untrusted      []certs.ID
 }
 

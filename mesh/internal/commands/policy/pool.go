@@ -137,6 +137,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 		c.byName[s.Name] = s.UUID
 		c.shares = append(c.shares, localShare{
 			Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID], live: restoration.Promoted || restoration.InPlace,
+			hasKeys: svc.Keys.AreIn(s),
 		})
 	}
 	for _, t := range bound {
@@ -194,6 +195,8 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 				share.VaultsInside = append(share.VaultsInside, vault.Name)
 			}
 		}
+		share.System = s.System
+		share.HasKeys = s.hasKeys
 		share.ByProduct = h.byProduct(s)
 		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]

@@ -262,8 +262,7 @@ func (w wish) selects(p state.Policy, s placement.Share) bool {
 // needsNaming reports whether p leaves s out only because it does not name it, as with a restored share.
 func (w wish) needsNaming(p state.Policy, s placement.Share) bool {
 	return slices.ContainsFunc(w.present.Skipped, func(skipped placement.Skipped) bool {
-		isByDefault := skipped.Reason.IsByProduct() || skipped.Reason == placement.Swap || skipped.Reason == placement.OnVaultDisk
-		return skipped.Policy == p.Name && skipped.Share.UUID == s.UUID && isByDefault
+		return skipped.Policy == p.Name && skipped.Share.UUID == s.UUID && skipped.Reason.YieldsToName()
 	})
 }
 

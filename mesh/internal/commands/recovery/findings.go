@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"path"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -33,6 +34,9 @@ func (o *order) findings(c choice, part nesting.Part, from storedCopy) []Notice 
 	notices = append(notices, o.reportedDefects(part.Snapshot, from)...)
 	for _, gap := range o.gapsHidingNewer(c, from) {
 		notices = append(notices, Notice{Kind: NewerMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Problem: gap.Reason})
+	}
+	if o.purpose != forTest {
+		notices = append(notices, o.createNotices(path.Join(o.As, part.Path))...)
 	}
 	for i := range notices {
 		notices[i].Part = partName(part.Path)

@@ -82,6 +82,7 @@ func (h *handingOver) run(ctx context.Context) error {
 		begun[i], err = h.begin(ctx, t, unsent[i])
 		change := Change{Share: t.Share, Pool: t.PoolName, Task: t.Name, Nested: len(begun[i].Nested), Err: err}
 		change.Unchanged = lifecycle.PhaseOf(t) == task.HandedOver && begun[i].Unchanged
+		change.Notices = h.FreezeNotices(begun[i].Share)
 		if len(begun[i].Omitted) > 0 && !h.dry {
 			change.Notices = append(change.Notices, Notice{Kind: Omitted, Names: begun[i].Omitted})
 		}
@@ -262,6 +263,10 @@ func (h *handingOver) addPart(ctx context.Context, outer state.Task, rel string,
 	share, err := pool.Share(ctx, path.Join(outer.Share, rel))
 	if err != nil {
 		return fmt.Errorf("find the nested subvolume %s: %w", rel, err)
+	}
+	if h.Keys.AreIn(share) {
+		return control.Usage("the nested subvolume %s contains the keys of btrmesh, so a handover does not send it.", share.Name).
+			Fact("move the state directory out of the share")
 	}
 	ends := tasks.Ends{
 		Pool: pool, Share: share, Origin: share.UUID, Target: h.req.Target, Settings: outer.Settings, Offline: unsent,

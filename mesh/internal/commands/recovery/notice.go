@@ -84,6 +84,9 @@ const (
 	ForeignSnapshots // the vault Pool has Count snapshots of other programs
 	EditedInVault    // restic has changed the newest snapshots of the shares Names in the vault Pool
 	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
+
+	RockstorSeesSnapshot // Rockstor takes the new subvolume Names[0] for a snapshot
+	RockstorForgets      // Rockstor drops the share Names[0] once it is read-only
 )
 
 // Notice is a fact that the owner should know about a restore.

@@ -95,6 +95,7 @@ func (svc *Service) findPresent(ctx context.Context, s *lostShare) error {
 	}
 	defer leave()
 	named, nameErr := pool.Share(ctx, s.name)
+	s.elsewhere = nameErr == nil && named.Elsewhere
 	if nameErr == nil && len(s.tasks) > 0 {
 		id, err := svc.Catalog.In(pool).ShareID(ctx, named.UUID)
 		if err != nil {

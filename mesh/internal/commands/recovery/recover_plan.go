@@ -94,7 +94,8 @@ type lostShare struct {
 	newer   []NewerSnapshot
 	problem error
 
-	salvaged bool // its files were copied, so it descends from no snapshot
+	elsewhere bool // the subvolume with its name is outside the pool's path, like @/home on a system disk
+	salvaged  bool // its files were copied, so it descends from no snapshot
 }
 
 // Plan returns the work that Recover would do.

@@ -131,7 +131,7 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 			t.NextRun = max(t.NextRun, 1)
 			t.Share = s.name
 			t.ShareUUID = cmp.Or(s.present, t.ShareUUID)
-			if err := tasks.StoreRecovered(tx, t, s.chosen.ShareID()); err != nil {
+			if err := tasks.StoreRecovered(tx, t, s.chosen.ShareID(), s.elsewhere); err != nil {
 				return fmt.Errorf("store task %s: %w", t.Name, err)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/replication/source"
 	"btrmesh/mesh/internal/replication/vaultjobs"
@@ -40,6 +41,9 @@ type Deps struct {
 	Log     *slog.Logger
 	WakeUp  func()           // makes the scheduler plan again
 	Now     func() time.Time // the wall clock
+
+	Keys     shares.Keys
+	Rockstor bool // it manages the shares of this machine
 
 	Inventory  *inventory.Service
 	Operations *operation.Set

@@ -69,7 +69,8 @@ func (p *revertPlan) root() *revertStep { return p.steps[0] }
 // planRevert matches the plan c of o with the live tree of root, and completes p with the result.
 func (o *order) planRevert(ctx context.Context, p *revertPlan, shares map[string]boundShare, root boundShare, c planned) error {
 	p.chosen = c.plan
-	p.notices = append(p.notices, seq.Filter(c.notices, func(n Notice) bool { return n.Kind != PartLeftEmpty })...)
+	appliesInPlace := func(n Notice) bool { return n.Kind != PartLeftEmpty && n.Kind != RockstorSeesSnapshot }
+	p.notices = append(p.notices, seq.Filter(c.notices, appliesInPlace)...)
 	steps := map[string]*revertStep{}
 	for name, s := range shares {
 		if rel, isInside := inside(root.Name, name); isInside && !s.namesake {
@@ -112,6 +113,9 @@ func (o *order) planRevert(ctx context.Context, p *revertPlan, shares map[string
 	p.steps = []*revertStep{{path: ".", live: root, snapshot: c.root}}
 	for _, rel := range slices.Sorted(maps.Keys(steps)) {
 		p.steps = append(p.steps, steps[rel])
+		if !steps[rel].isLive() {
+			p.notices = append(p.notices, o.createNotices(path.Join(root.Name, rel))...)
+		}
 	}
 	for _, rel := range root.Nested {
 		isReverted := steps[rel] != nil && steps[rel].changes()

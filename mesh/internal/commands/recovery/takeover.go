@@ -154,6 +154,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (Change,
 	case hadShare:
 		return t.inPlace(ctx, o, c, shares, former)
 	}
+	o.As = o.standInName()
 	promoted, err := o.promote(ctx, t.dry)
 	change := Change{
 		Share: o.As, Path: path.Join(pool.Path, o.As), Nested: countFound(c.parts),

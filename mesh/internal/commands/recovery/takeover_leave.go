@@ -124,7 +124,7 @@ func (svc *Service) leaveTree(ctx context.Context, tree []inventory.Task, change
 		change.Notices = []Notice{{Kind: UnsentWorkLeft, Appliance: svc.Peers.NameOf(tree[0].Target)}}
 	}
 	left, err := svc.leftBehind(ctx, pool, members)
-	change.Notices = append(change.Notices, left...)
+	change.Notices = slices.Concat(change.Notices, left, svc.FreezeNotices(members[0].Share))
 	return err
 }
 

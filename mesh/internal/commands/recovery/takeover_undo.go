@@ -163,7 +163,7 @@ func (svc *Service) undoTree(
 		}
 	}
 	change.Path = live[0].Path
-	change.Notices = unsentParts(live, home.Name)
+	change.Notices = append(unsentParts(live, home.Name), svc.FreezeNotices(live[0])...)
 	if !dry {
 		if err := svc.standDown(ctx, pool, tree, live); err != nil {
 			return fmt.Errorf("end the failover of %s: %w", root.name, err)

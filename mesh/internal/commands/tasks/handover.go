@@ -22,6 +22,7 @@ import (
 // Handover describes the tasks of one handover.
 type Handover struct {
 	Task      state.Task
+	Share     btrfs.Share  // of Task, as it was before; zero if it is gone
 	Nested    []state.Task // outermost first
 	Omitted   []string     // nested subvolumes without a task to the same pool, relative to the share
 	Unchanged bool         // it had already begun
@@ -102,7 +103,7 @@ func (svc *Service) beginHandover(ctx context.Context, t state.Task, dry bool) (
 	if err != nil {
 		return Handover{}, err
 	}
-	return Handover{Task: members[0], Nested: members[1:], Omitted: omitted, Unchanged: unchanged}, nil
+	return Handover{Task: members[0], Share: set.root, Nested: members[1:], Omitted: omitted, Unchanged: unchanged}, nil
 }
 
 // enterHandover makes t part of the handover id, unless its share is going to another target.

@@ -11,13 +11,14 @@ import (
 	"btrmesh/state"
 )
 
-// StoreRecovered stores a task that a recovery has planned, without starting it. id is that of its share.
-func StoreRecovered(tx *state.Tx, t *state.Task, id btrfs.UUID) error {
+// StoreRecovered stores a task that a recovery has planned, without starting it. id is that of its share,
+// and elsewhere is as in btrfs.Share.
+func StoreRecovered(tx *state.Tx, t *state.Task, id btrfs.UUID, elsewhere bool) error {
 	all, err := tx.Tasks()
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}
-	if err := shares.Attach(tx, t, btrfs.Share{UUID: t.ShareUUID, Name: t.Share}, id, all); err != nil {
+	if err := shares.Attach(tx, t, btrfs.Share{UUID: t.ShareUUID, Name: t.Share, Elsewhere: elsewhere}, id, all); err != nil {
 		return err
 	}
 	return tx.PutTask(*t)

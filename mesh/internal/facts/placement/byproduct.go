@@ -16,7 +16,7 @@ func (r *reconciler) findByProducts() {
 	abandoned := map[btrfs.UUID]bool{} // moved aside, or inside such a share
 	for _, s := range r.Shares {
 		shares[s.UUID] = s
-		if slices.ContainsFunc(r.policies, func(p state.Policy) bool { return !p.Disabled && names(p, s) }) {
+		if slices.ContainsFunc(r.policies, func(p state.Policy) bool { return !p.Disabled && Names(p, s) }) {
 			continue
 		}
 		if abandoned[s.Parent] {

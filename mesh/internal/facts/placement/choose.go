@@ -171,6 +171,10 @@ func (r *reconciler) unplugged(h *Holder, name string) (Pool, bool) {
 }
 
 func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason Reason) {
+	if own, isUnasked := r.copiesKeysUnasked(*g); isUnasked && !model.IsVault(c.pool) {
+		g.Shortage = Shortage{Cause: KeysNotNamed, Task: own.Name}
+		return
+	}
 	t := Task{
 		Policy: g.Policy, Share: g.Share.UUID, Set: g.Set, Target: c.holder.ID, TargetPool: c.pool,
 		Replaces: replaced.Target, Phase: task.Active,
@@ -181,6 +185,20 @@ func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason Reason) {
 	if !c.hasSnapshot {
 		r.promised[t.place()] += g.Share.Size
 	}
+}
+
+// copiesKeysUnasked returns a task with which the policy of g copies the keys to a pool, although it does not name
+// their share. Such a task continues, but gets no sibling or successor.
+func (r *reconciler) copiesKeysUnasked(g Goal) (Task, bool) {
+	if !g.Share.HasKeys || g.Policy == "" {
+		return Task{}, false
+	}
+	for _, t := range r.tasks[g.Share.UUID] {
+		if t.Policy == g.Policy && !model.IsVault(t.TargetPool) && !Names(r.policyOf(t), g.Share) {
+			return t, true
+		}
+	}
+	return Task{}, false
 }
 
 // whyUnable says why a holder cannot take a copy of s, optionally in one named pool.

@@ -80,6 +80,18 @@ func TestReconcile_Cases(t *testing.T) {
 		{"a set stays together", "a a/b c", "a:3 a/b:3 c:2", func(*mesh) {}},
 		{"patterns", "a a/b a/c d", "a:3 a/b:3", func(m *mesh) { m.policy.Shares, m.policy.Exclude = []string{"tank:a"}, []string{"*/c"} }},
 		{"default skips", "@swap docker/btrfs/subvolumes/1f swap", "swap:3", func(*mesh) {}},
+		{"system subvolume", "a a/b", "a/b:3", func(m *mesh) { m.Shares[0].System = true }},
+		{"system subvolume by a pattern", "a", "a:3", func(m *mesh) { m.Shares[0].System, m.policy.Shares = true, []string{"*"} }},
+		{"system subvolume with a task", "a", "a:3 a:2", func(m *mesh) { m.step(); m.Shares[0].System, m.policy.Copies = true, 2 }},
+		{"keys", "a a/b", "a:3", func(m *mesh) { m.Shares[1].HasKeys, m.policy.Shares = true, []string{"a", "a/*"} }},
+		{"keys by name", "a", "a:3 a:2", func(m *mesh) { m.Shares[0].HasKeys, m.policy.Shares, m.policy.Copies = true, []string{"a"}, 2 }},
+		{"keys to a vault", "a", "a:0", func(m *mesh) {
+			m.Shares[0].HasKeys = true
+			m.Holders[0].Pools[0].Name = "vault/v"
+			m.policy.Targets = []state.PolicyTarget{{Appliance: appliance(0), Pool: "vault/v"}}
+		}},
+		{"keys with a task get no other", "a", "a:3", func(m *mesh) { m.step(); m.Shares[0].HasKeys, m.policy.Copies = true, 2 }},
+		{"keys stay out of a drain", "a", "a:3", func(m *mesh) { m.step(); m.Shares[0].HasKeys, m.Holders[3].Draining = true, true }},
 		{"too few appliances", "a", "a:3 a:2 a:1", func(m *mesh) { m.policy.Copies = 5 }},
 		{"named target", "a", "a:1", func(m *mesh) { m.policy.Targets = []state.PolicyTarget{{Appliance: appliance(1)}} }},
 		{"share list of a grant", "a", "a:2", func(m *mesh) { m.Holders[3].Pools[0].Shares.Names = []string{"b"} }},

@@ -26,8 +26,8 @@ func Selects(p state.Policy, s Share) bool {
 	return (len(p.Shares) == 0 || matches(p.Shares, s)) && !matches(p.Exclude, s)
 }
 
-// names reports whether p selects s by its exact name.
-func names(p state.Policy, s Share) bool {
+// Names reports whether p selects s by its exact name.
+func Names(p state.Policy, s Share) bool {
 	return slices.Contains(p.Shares, Literal(s.Name)) || slices.Contains(p.Shares, Literal(s.PoolName+":"+s.Name))
 }
 
@@ -36,6 +36,8 @@ func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 	tasks := r.tasks[s.UUID]
 	moved := func(t Task) bool { return t.Phase != task.Active && t.Phase != task.Disabled }
 	isSwap := s.Swap || path.Base(s.Name) == "@swap"
+	isOwn := func(t Task) bool { return t.Policy == p.Name }
+	isOwnInPool := func(t Task) bool { return isOwn(t) && !model.IsVault(t.TargetPool) }
 	switch {
 	case matches(p.Exclude, s):
 		return Excluded
@@ -45,13 +47,20 @@ func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 		return r.byProducts[s.UUID]
 	case !utf8.ValidString(s.Name):
 		return NotUTF8
-	case isSwap && !names(p, s) && len(tasks) == 0:
+	case ExposesKeys(p, s) && !Names(p, s) && !slices.ContainsFunc(tasks, isOwnInPool):
+		return HoldsKeys
+	case s.System && len(p.Shares) == 0 && !slices.ContainsFunc(tasks, isOwn):
+		return System
+	case isSwap && !Names(p, s) && len(tasks) == 0:
 		return Swap
-	case isOnVaultDisk(p, s) && !names(p, s) && !slices.ContainsFunc(tasks, func(t Task) bool { return t.Stored && t.Policy == p.Name }):
+	case isOnVaultDisk(p, s) && !Names(p, s) && !slices.ContainsFunc(tasks, func(t Task) bool { return t.Stored && isOwn(t) }):
 		return OnVaultDisk
 	}
 	return NotSkipped
 }
+
+// ExposesKeys reports whether p would put the keys in s into a readable copy.
+func ExposesKeys(p state.Policy, s Share) bool { return s.HasKeys && !NamesOnlyVaults(p) }
 
 // isOnVaultDisk reports whether s contains a vault of p, or shares its disk with all targets of p.
 func isOnVaultDisk(p state.Policy, s Share) bool {

@@ -36,6 +36,8 @@ type Share struct {
 	Path           string       // empty if it is not mounted
 	Size           int64        // estimated bytes; needed only if it lacks a copy
 	Swap           bool         // it has an active swap file
+	System         bool         // it belongs to the operating system
+	HasKeys        bool         // it contains the identity key or the vault keys
 	CopiesIn       []btrfs.UUID // pools that already have a snapshot of it
 
 	// VaultsBeside and VaultsInside have the pool names of the vaults on its file system, and of those below its path.
@@ -157,6 +159,7 @@ const (
 	ShareRefused       // the grant for Pool of Holder lists other shares
 	PartRefused        // Holder runs an older release, and its grant for Pool lists only the enclosing share
 	NoRoom             // on Holder
+	KeysNotNamed       // the share has the keys, its policy does not name it, and Task copies it from before that rule
 	Failed             // adding the task failed with Err; only the caller sets it
 )
 
@@ -178,6 +181,8 @@ const (
 	Excluded
 	Swap
 	OnVaultDisk     // it is on the disk of the vault that would receive it
+	System          // it belongs to the operating system
+	HoldsKeys       // a readable copy would expose the keys in it
 	Transient       // a container tool creates and deletes it
 	Restored        // a copy beside the original
 	Promoted        // it awaits the task that sends it back
@@ -187,6 +192,9 @@ const (
 
 // IsByProduct reports whether the share was left behind by a tool or an operation.
 func (r SkipReason) IsByProduct() bool { return r >= Transient }
+
+// YieldsToName reports whether the policy would take the share if it named it.
+func (r SkipReason) YieldsToName() bool { return r >= Swap }
 
 // IsDeliberate reports whether the share is not meant to be copied, rather than impossible to copy.
 func (r SkipReason) IsDeliberate() bool { return r >= Excluded }

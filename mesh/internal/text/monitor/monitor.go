@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/internal/commands/space"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/guard"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/text/view"
@@ -41,6 +42,8 @@ const changePause = 5 * time.Second
 // Config describes the machine and its configuration.
 type Config struct {
 	StateDir    string
+	Keys        shares.Keys
+	Rockstor    bool                       // it manages the shares of this machine
 	Wanted      []pools.Place              // the configured pools; empty: all that are found
 	Limitations []control.Condition        // of the kernel and the process
 	Noted       func() []control.Condition // about the configuration
@@ -180,7 +183,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 		return r, fmt.Errorf("read appliance: %w", err)
 	}
 	r.RecoveryTests = svc.recoveryTests(me, inv)
-	list = slices.Concat(list, svc.formerPlaces(me, inv), failedRecoveryTests(r.RecoveryTests))
+	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), failedRecoveryTests(r.RecoveryTests))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())

@@ -65,6 +65,9 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 			allow + shell.Command(" --add-share %s", g.Share.Name)
 	case placement.NoRoom:
 		return holder + " has no room for ~" + control.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
+	case placement.KeysNotNamed:
+		return "it contains the keys of btrmesh, so it gets no further readable copy unless a policy names it",
+			shell.Command("sudo btrmesh task archive %s", s.Task)
 	case placement.Failed:
 		failure := control.AsError(s.Err)
 		return strings.TrimSuffix(failure.Msg, "."), cmp.Or(failure.Hints...)
@@ -109,6 +112,11 @@ func PlacementReason(r placement.Reason) string {
 	}
 }
 
+// KeysWarning warns about a readable copy of the share that contains the keys.
+func KeysWarning(share string) string {
+	return share + " contains the keys of btrmesh. Whoever can read a copy in a pool can act as this appliance and open its vaults"
+}
+
 // SkipReason says why a policy leaves out a share.
 func SkipReason(r placement.SkipReason) string {
 	switch r {
@@ -120,6 +128,10 @@ func SkipReason(r placement.SkipReason) string {
 		return "it holds swap space"
 	case placement.OnVaultDisk:
 		return "it is on the vault's own disk"
+	case placement.System:
+		return "it belongs to the operating system"
+	case placement.HoldsKeys:
+		return "it contains the keys of btrmesh, which a readable copy would expose"
 	case placement.Transient:
 		return "it is a container layer"
 	case placement.Restored:

@@ -1,0 +1,59 @@
+package api
+
+import (
+	"context"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/internal/text/view"
+	"btrmesh/state"
+)
+
+// withheldNotes returns a note for each share that policies leave out for its keys, and one for the system subvolumes.
+func (a *API) withheldNotes() (notes []control.Condition) {
+	var system []placement.Skipped
+	var names []string
+	for _, s := range a.svc.Policies.Withheld() {
+		if s.Reason == placement.System {
+			system = append(system, s)
+			names = append(names, s.Share.Name)
+			continue
+		}
+		notes = append(notes, view.Condition("share.holds_keys", s.Share.PoolName+":"+s.Share.Name, control.Note, nil,
+			"%s is left out: %s.", s.Share.Name, view.SkipReason(s.Reason)))
+	}
+	if len(system) > 0 {
+		hint := shell.Command("btrmesh policy show %s  # lists them; protect takes one by its name", system[0].Policy)
+		notes = append(notes, view.Condition("share.system", system[0].Share.PoolName, control.Note, []string{hint},
+			"the subvolumes of the operating system are left out: %s.", btrfs.Some(names)))
+	}
+	return notes
+}
+
+// keysWarnings warns if a task would put the keys into a readable copy.
+func (a *API) keysWarnings(share btrfs.Share, targetPool string, localOnly bool) []string {
+	if localOnly || model.IsVault(targetPool) || !a.svc.Monitor.Keys.AreIn(share) {
+		return nil
+	}
+	return []string{view.KeysWarning(share.Name)}
+}
+
+// namedKeysWarnings is like keysWarnings for the shares that a policy names.
+func (a *API) namedKeysWarnings(ctx context.Context, p state.Policy) (warnings []string) {
+	if len(a.svc.Monitor.Keys) == 0 {
+		return nil
+	}
+	for name, pool := range a.Engine.Pools.All(ctx) {
+		listed, _ := pool.Shares.Shares(ctx) // a policy takes nothing from a pool that cannot be listed
+		for _, s := range listed {
+			share := placement.Share{Name: s.Name, PoolName: name, HasKeys: a.svc.Monitor.Keys.AreIn(s)}
+			if placement.Names(p, share) && placement.Selects(p, share) && placement.ExposesKeys(p, share) {
+				warnings = append(warnings, view.KeysWarning(s.Name))
+			}
+		}
+	}
+	return warnings
+}

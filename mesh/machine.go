@@ -1,0 +1,25 @@
+package mesh
+
+import (
+	"os"
+	"path/filepath"
+
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/text/monitor"
+)
+
+// rockstorHome is where Rockstor's package installs it.
+const rockstorHome = "/opt/rockstor"
+
+// machine describes the machine as it is when the node starts.
+func (n *Node) machine() monitor.Config {
+	dir := n.cfg.StateDir
+	keys, err := shares.FindKeys(filepath.Join(dir, keyName), filepath.Join(dir, "vaults"))
+	if err != nil { // it needs the same privilege as sending does
+		n.log.Warn("subvolume of the keys not found", "err", err)
+	}
+	_, err = os.Stat(rockstorHome)
+	return monitor.Config{
+		StateDir: dir, Keys: keys, Rockstor: err == nil, Wanted: n.cfg.Pools, Limitations: n.host.Limitations, Noted: n.configConditions,
+	}
+}
