@@ -95,7 +95,7 @@ var layers = map[string][]string{
 	"btrfs/receive":    {"btrfs", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
 	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
 	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper"},
-	"test/drills":      {"btrfs/image", "test/internal/daemon"},
+	"test/drills":      {"btrfs/image", "test/internal/daemon", "test/internal/distro"},
 	"test/journal":     {},
 	"test/shaper":      {},
 	"test":             {},
@@ -123,6 +123,7 @@ var layers = map[string][]string{
 	"internal/vault/recoverykey": {},
 
 	"test/internal/daemon":  {},
+	"test/internal/distro":  {"btrfs/image", "test/internal/daemon"},
 	"test/internal/runner":  {"test/internal/daemon"},
 	"test/internal/formats": {},
 	"test/internal/manual":  {},

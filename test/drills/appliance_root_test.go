@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"btrmesh/test/internal/daemon"
+	"btrmesh/test/internal/distro"
 )
 
 // An appliance is a daemon with the pool tank and one USB port.
@@ -22,6 +23,7 @@ type appliance struct {
 	name    string
 	address string
 	tank    *disk
+	system  *distro.System // nil unless it runs Rockstor
 	config  daemon.Config
 	process *daemon.Process // nil while it is off
 	hanging bool
@@ -29,10 +31,19 @@ type appliance struct {
 
 // newAppliance starts an appliance with an empty tank. usbPools names the pool that it expects in its USB port, if any.
 func (l *lab) newAppliance(name string, usbPools ...string) *appliance {
-	return l.newApplianceWith(l.newDisk("tank"), name, usbPools...)
+	a := l.prepareAppliance(l.newDisk("tank"), name, usbPools...)
+	if l.onRockstor {
+		a.system = distro.Install(l.t, distro.Rockstor, a.config)
+		l.t.Cleanup(a.kill) // before its system is unmounted
+		a.config = a.system.Run(a.config)
+		a.config.Pools = append(a.config.Pools, distro.Rockstor.Label+"=/")
+	}
+	a.start()
+	return a
 }
 
-func (l *lab) newApplianceWith(tank *disk, name string, usbPools ...string) *appliance {
+// prepareAppliance returns an appliance that is off.
+func (l *lab) prepareAppliance(tank *disk, name string, usbPools ...string) *appliance {
 	a := &appliance{lab: l, name: name, address: fmt.Sprintf("%s.%d", l.subnet, len(l.appliances)+1), tank: tank}
 	a.config = daemon.Config{
 		Program: l.program,
@@ -48,12 +59,16 @@ func (l *lab) newApplianceWith(tank *disk, name string, usbPools ...string) *app
 	}
 	l.must(os.WriteFile(a.config.ConfigFile(), []byte("[web]\nlisten = \"off\"\n"), 0o640)) // all would want the same port
 	l.appliances = append(l.appliances, a)
-	a.start()
 	return a
 }
 
-// path returns the path of a share or file in the tank.
-func (a *appliance) path(name string) string { return filepath.Join(a.config.Dir, "tank", name) }
+// path returns the path of a share or file in the tank, or else on the system disk.
+func (a *appliance) path(name string) string {
+	if strings.HasPrefix(name, "@/") {
+		return a.system.Top(name)
+	}
+	return filepath.Join(a.config.Dir, "tank", name)
+}
 
 func (a *appliance) usbPort() string { return filepath.Join(a.config.Dir, "usb") }
 

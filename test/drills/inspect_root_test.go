@@ -4,6 +4,7 @@ package drills
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 )
 
@@ -63,7 +64,8 @@ func (d *drill) copyVault(p *place, destination string) {
 
 // inspectPool returns a new, unpaired appliance that has adopted a copy of a disk. The disk's host must be off.
 func (d *drill) inspectPool(p *place) *appliance {
-	inspector := d.newApplianceWith(p.disk.clone(), "inspector")
+	inspector := d.prepareAppliance(p.disk.clone(), "inspector")
+	inspector.start()
 	inspector.mustRun("pool", "adopt", "tank")
 	return inspector
 }
@@ -85,4 +87,17 @@ func (d *drill) restoreAll(p *place) []tree {
 		}
 	}
 	return restored
+}
+
+// readSystemReplicas returns the newest state of each replica on the system disk of an appliance.
+func (d *drill) readSystemReplicas(a *appliance) []tree {
+	links, err := filepath.Glob(a.system.Path("/.btrmesh/replicas/*/*/latest"))
+	d.must(err)
+	var trees []tree
+	for _, link := range links {
+		dir, err := filepath.EvalSymlinks(link)
+		d.must(err)
+		trees = append(trees, d.readTree(dir))
+	}
+	return trees
 }

@@ -27,6 +27,7 @@ type lab struct {
 	subnet     string // the first three bytes of its loopback addresses
 	appliances []*appliance
 	disks      []*disk // those that survive
+	onRockstor bool    // new appliances get its system disk
 	started    time.Time
 	transcript strings.Builder
 }
@@ -42,6 +43,7 @@ func newLab(t *testing.T, program string) *lab {
 	t.Cleanup(func() { l.must(os.Remove(dir)) })
 	l.must(syscall.Mount("drill", dir, "tmpfs", 0, "mode=0755"))
 	t.Cleanup(l.close)
+	l.must(syscall.Mount("", dir, "", syscall.MS_SHARED, "")) // an appliance with a system disk sees its disks come and go
 	return l
 }
 

@@ -12,6 +12,7 @@ const (
 	btrfsDisk     setup = "btrfs-disk"
 	rotatingDisks setup = "rotating-disks"
 	relay         setup = "relay"
+	rockstor      setup = "rockstor"
 )
 
 // A twist is an event before or during the trouble.
@@ -57,7 +58,7 @@ const (
 
 // Append new members, because their positions decide the combinations.
 var (
-	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay}
+	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor}
 	twists = []twist{
 		plain, added, renamed, excluded, deleted, remade, clientSaves, placeAway, placeHangs,
 		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed,
@@ -79,7 +80,7 @@ type impossibility struct {
 
 var impossibilities = []impossibility{
 	{
-		setups: []setup{quickStart, btrfsDisk, relay},
+		setups: []setup{quickStart, btrfsDisk, relay, rockstor},
 		twists: []twist{resticUsed},
 		reason: "there is no vault",
 	},
@@ -90,7 +91,7 @@ var impossibilities = []impossibility{
 		reason:   "there is no second appliance",
 	},
 	{
-		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks},
+		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, rockstor},
 		troubles: []trouble{relayEndLost},
 		reason:   "there is no third appliance",
 	},
@@ -100,7 +101,7 @@ var impossibilities = []impossibility{
 		reason: "all places are local disks, and a frozen one would leave unkillable processes after an interrupted test",
 	},
 	{
-		setups:   []setup{quickStart, btrfsDisk, relay},
+		setups:   []setup{quickStart, btrfsDisk, relay, rockstor},
 		troubles: []trouble{vaultFilesLost},
 		reason:   "there is no vault",
 	},
@@ -141,5 +142,6 @@ var (
 		{quickStart, plain, failoverReplaced},
 		{btrfsDisk, placeAway, ransomware},
 		{vaultDisk, resticUsed, sourceLost},
+		{rockstor, plain, plannedMove},
 	}
 )

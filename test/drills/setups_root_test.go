@@ -15,6 +15,7 @@ var setupScripts = map[setup]func(*drill){
 	btrfsDisk:     (*drill).setUpBtrfsDisk,
 	rotatingDisks: (*drill).setUpRotatingDisks,
 	relay:         (*drill).setUpRelay,
+	rockstor:      (*drill).setUpRockstor,
 }
 
 // firstVault names the first vault, and with it the policy for all vaults.
@@ -26,6 +27,12 @@ func (d *drill) setUpQuickStart() {
 	d.addHolder(targetPool, d.source, "nas-b")
 	d.source.mustRun("protect")
 	d.source.mustRun("sync")
+}
+
+// setUpRockstor follows README.md on appliances with Rockstor's system disk, where the keys are in a subvolume.
+func (d *drill) setUpRockstor() {
+	d.onRockstor = true
+	d.setUpQuickStart()
 }
 
 // setUpThreeTwoOne follows docs/guides/3-2-1.md.

@@ -4,6 +4,7 @@ package drills
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -51,7 +52,8 @@ func (d *drill) filesInNamedSnapshots(s *subvolume) []string {
 	slices.Sort(snapshots)
 	for _, snapshot := range slices.Compact(snapshots) {
 		for _, name := range s.names {
-			dir := d.newDir("restored")
+			dir, err := os.MkdirTemp(d.live.config.Dir, "restored") // which it also sees from a system disk
+			d.must(err)
 			d.live.run("restore", name, "--at", snapshot, "--to", dir+"/")
 			files = append(files, d.readTree(dir).goodFiles()...)
 		}

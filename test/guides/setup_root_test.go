@@ -182,30 +182,6 @@ func TestManual_Space(t *testing.T) {
 	lab.MustRun(t, "cmp", filepath.Join(photos, "video"), filepath.Join(r.B.Newest("nas-a", "photos"), "video"))
 }
 
-// The pool has quotas, a group of level 2015 for the share, and a writable snapshot in .snapshots, as Rockstor creates them.
-func TestManual_Rockstor(t *testing.T) {
-	t.Parallel()
-	const page = "guides/rockstor.md"
-	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b"))
-	lab.Pair(r.A, r.B)
-	pool := r.A.Pool.Path()
-	lab.MustRun(t, "bash", "-ec", `cd "$0"
-		mkdir -p .snapshots/photos
-		btrfs subvolume snapshot photos .snapshots/photos/daily
-		btrfs quota enable .
-		btrfs quota rescan -w .
-		btrfs qgroup create 2015/1 .
-		btrfs qgroup assign --no-rescan "0/$(btrfs inspect-internal rootid photos)" 2015/1 .
-		btrfs quota rescan -w .`, pool)
-
-	r.Follow(page, "Protect the shares")
-	lab.WantShares("safe safe", r.A)
-	r.Write(r.A, "mistake")
-	r.Follow(page, "Bring a share back")
-	wantTree(r, r.A, "photos", "first")
-	wantPhoto(r, r.A, ".snapshots/photos/daily", "first")
-}
-
 // btrbkOf returns a function that runs btrbk with the configuration on the page. It reaches nas-b's pool without ssh.
 func btrbkOf(r *lab.Reader, page string) (run func()) {
 	r.T.Helper()

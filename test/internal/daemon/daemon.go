@@ -3,6 +3,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ type Config struct {
 	Program string   // from [Build] or [BuildRelease]
 	Name    string   // of the appliance; empty leaves it to the configuration
 	Dir     string   // an existing directory for the state, configuration, socket and log
+	State   string   // the state directory, as the daemon sees it; empty: one in Dir
 	Listen  string   // address and port
 	Pools   []string // NAME=PATH; without any, the daemon discovers its pools
 	Flags   []string // further flags of the daemon command
@@ -36,7 +38,7 @@ type Config struct {
 func (c Config) Socket() string { return filepath.Join(c.Dir, "sock") }
 
 // StateDir returns the directory with the key and the database.
-func (c Config) StateDir() string { return filepath.Join(c.Dir, "state") }
+func (c Config) StateDir() string { return cmp.Or(c.State, filepath.Join(c.Dir, "state")) }
 
 // ConfigFile returns the path of the configuration. Start creates an empty one if it is missing.
 func (c Config) ConfigFile() string { return filepath.Join(c.Dir, "config.toml") }

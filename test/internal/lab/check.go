@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
+	"btrmesh/test/internal/distro"
 )
 
 // WantEqual compares the newest replica with the snapshot it was sent from.
@@ -127,4 +129,21 @@ func (a *Appliance) WantRestored(version string, command ...string) (dir string)
 		}
 	}
 	return dir
+}
+
+// HasKeyOf reports whether a file in the pool of holder has the identity key of a, which must have a System.
+func HasKeyOf(a, holder *Appliance) bool {
+	a.T.Helper()
+	key := ReadText(a.T, a.System.Path(distro.StateDir+"/identity.key"))
+	found := false
+	err := filepath.WalkDir(holder.Pool.Path(), func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() && ReadText(a.T, path) == key {
+			found = true
+		}
+		return err
+	})
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	return found
 }

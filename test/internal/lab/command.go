@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"btrmesh/internal/ptytest"
 )
 
 // Run runs a client command and returns its output and exit code.
@@ -52,6 +54,28 @@ func (a *Appliance) Refuses(code int, text string, args ...string) {
 	}
 	if out != "" {
 		a.T.Errorf("%s: btrmesh %s: failed, but wrote to stdout: %s", a.Name, strings.Join(args, " "), out)
+	}
+}
+
+// Declines runs a client command on a terminal, and checks that it prints text, asks, and fails if the answer is no.
+func (a *Appliance) Declines(text string, args ...string) {
+	a.T.Helper()
+	terminal, err := ptytest.Open(500)
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	if err := terminal.Type("no"); err != nil {
+		a.T.Fatal(err)
+	}
+	cmd := exec.CommandContext(a.T.Context(), a.Binary, append([]string{"--socket", a.Socket()}, args...)...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal.TTY, terminal.TTY, terminal.TTY
+	result := cmd.Run()
+	screen, err := terminal.Finish()
+	if err != nil {
+		a.T.Fatal(err)
+	}
+	if result == nil || !strings.Contains(screen, text) || !strings.Contains(screen, "othing was changed") {
+		a.T.Errorf("%s: btrmesh %s did not ask about %q:\n%s", a.Name, strings.Join(args, " "), text, screen)
 	}
 }
 

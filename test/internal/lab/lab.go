@@ -28,6 +28,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/daemon"
+	"btrmesh/test/internal/distro"
 	"btrmesh/test/journal"
 )
 
@@ -62,9 +63,10 @@ type Appliance struct {
 	Wire      string // the bridge's end of eth0
 	Dir       string
 	Pool      *btrfs.Pool
-	Mount     string // path configured for pool "tank"; defaults to pool.Path()
-	Finds     bool   // configure no pools, so that the daemon discovers them
-	Shelf     string // path of an optional second pool, "usb"
+	Mount     string         // path configured for pool "tank"; defaults to pool.Path()
+	Finds     bool           // configure no pools, so that the daemon discovers them
+	Shelf     string         // path of an optional second pool, "usb"
+	System    *distro.System // nil: the daemon runs on the system of the test
 	Config    string
 	Client    *control.Client
 	Process   *daemon.Process // nil while the daemon is stopped
@@ -152,6 +154,9 @@ func (a *Appliance) Daemon() daemon.Config {
 		Program: a.Binary, Name: a.Name, Dir: a.Dir, Listen: cmp.Or(a.Listen, a.Addr+":7945"),
 		Wrapper: []string{"nsenter", "--net=/run/netns/" + a.Namespace},
 	}
+	if a.System != nil {
+		return a.System.Run(c)
+	}
 	if a.Finds {
 		return c
 	}
@@ -160,6 +165,15 @@ func (a *Appliance) Daemon() daemon.Config {
 	}
 	c.Pools = append(c.Pools, "tank="+cmp.Or(a.Mount, a.Pool.Path()))
 	return c
+}
+
+// Install gives a stopped appliance a system disk. Its daemon then finds its pools, and has tank at /mnt2/tank.
+func (a *Appliance) Install(layout distro.Layout) {
+	a.T.Helper()
+	a.System = distro.Install(a.T, layout, a.Daemon())
+	a.T.Cleanup(func() { a.Kill(syscall.SIGKILL) }) // before its system is unmounted
+	MustRun(a.T, "btrfs", "filesystem", "label", a.Pool.Path(), "tank")
+	a.System.Bind(a.Pool.Path(), distro.Tank)
 }
 
 // Start starts the daemon with the privileges of the shipped unit and waits until it answers.

@@ -1,0 +1,136 @@
+package distro
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+
+	"btrmesh/btrfs/image"
+	"btrmesh/test/internal/daemon"
+)
+
+// StateDir is the state directory of the packaged unit.
+const StateDir = "/var/lib/btrmesh"
+
+const diskSize = 400 << 20 // smaller than any data pool
+
+// System is an installed Layout, which a daemon enters with chroot. Its programs are those of the test's machine.
+type System struct {
+	tb  testing.TB
+	dir string // a tmpfs with the image and the mount points
+}
+
+// Install creates and mounts a system disk for the daemon c. The daemon sees c.Dir under the same path, with the
+// mounts that propagate from there.
+func Install(tb testing.TB, layout Layout, c daemon.Config) *System {
+	tb.Helper()
+	dir, err := os.MkdirTemp("", "system") //nolint:usetesting // removing t.TempDir would follow the bind mounts
+	if err != nil {
+		tb.Fatal(err)
+	}
+	s := &System{tb: tb, dir: dir}
+	tb.Cleanup(func() { s.must(os.Remove(dir)) })
+	s.run("mount", "--make-private", "-t", "tmpfs", "system", dir)
+	tb.Cleanup(func() { s.must(syscall.Unmount(dir, syscall.MNT_DETACH)) })
+
+	s.format(layout)
+	s.Bind(s.Top(layout.Root), "/")
+	s.borrow("/usr")
+	for _, sub := range layout.Subvolumes {
+		if sub.MountedAt != "" {
+			s.Bind(s.Top(sub.Path), sub.MountedAt)
+		}
+	}
+	for _, name := range []string{"bin", "lib", "lib64", "sbin"} {
+		s.must(os.Symlink("usr/"+name, s.Path(name)))
+	}
+	for _, name := range append([]string{"/etc", "/proc", filepath.Dir(StateDir)}, layout.Dirs...) {
+		s.mkdir(s.Path(name))
+	}
+	s.run("mount", "-t", "proc", "proc", s.Path("/proc"))
+	source, err := daemon.SourceRoot()
+	s.must(err)
+	for _, dir := range []string{"/dev", "/sys", source, filepath.Dir(c.Program)} {
+		s.borrow(dir)
+	}
+	s.Bind(c.Dir, c.Dir)
+	return s
+}
+
+// Run returns c changed to run on the system, with the state directory of the packaged unit.
+func (s *System) Run(c daemon.Config) daemon.Config {
+	c.State = StateDir
+	c.Wrapper = append(slices.Clone(c.Wrapper), "chroot", s.Path("/"))
+	return c
+}
+
+// Path returns the path at which the test finds a path of the system.
+func (s *System) Path(path string) string { return filepath.Join(s.dir, "root", path) }
+
+// Top returns the path of a subvolume of the system disk, given its path from the top level.
+func (s *System) Top(path string) string { return filepath.Join(s.dir, "top", path) }
+
+// Bind mounts a directory of the test at a path of the system.
+func (s *System) Bind(dir, at string) {
+	s.tb.Helper()
+	s.mkdir(s.Path(at))
+	s.run("mount", "--rbind", "--make-rslave", dir, s.Path(at))
+}
+
+// borrow shows a directory of the test's machine read-only.
+func (s *System) borrow(dir string) {
+	s.mkdir(s.Path(dir))
+	s.run("mount", "--bind", "--make-private", "-o", "ro", dir, s.Path(dir))
+}
+
+func (s *System) format(layout Layout) {
+	file := filepath.Join(s.dir, "image")
+	s.must(image.Create(file, diskSize, layout.Label))
+	s.mkdir(s.Top(""))
+	_, err := image.Mount(file, s.Top(""), "noatime")
+	s.must(err)
+	first := layout.Root
+	if layout.Origin != "" {
+		first = layout.Origin
+	}
+	for _, sub := range append([]Subvolume{{Path: first}}, layout.Subvolumes...) {
+		s.mkdir(filepath.Dir(s.Top(sub.Path)))
+		s.run("btrfs", "subvolume", "create", s.Top(sub.Path))
+	}
+	if layout.Origin == "" {
+		return
+	}
+	s.mkdir(filepath.Dir(s.Top(layout.Root)))
+	s.run("btrfs", "subvolume", "snapshot", s.Top(layout.Origin), s.Top(layout.Root))
+	s.run("btrfs", "subvolume", "set-default", s.Top(layout.Root))
+	for _, sub := range layout.Subvolumes {
+		if sub.MountedAt != "" { // the snapshot has a stub there, which cannot be a mount point
+			s.must(os.Remove(s.Top(layout.Root + sub.MountedAt)))
+		}
+	}
+}
+
+func (s *System) mkdir(dir string) {
+	s.tb.Helper()
+	s.must(os.MkdirAll(dir, 0o755))
+}
+
+func (s *System) must(err error) {
+	s.tb.Helper()
+	if err != nil {
+		s.tb.Fatal(err)
+	}
+}
+
+func (s *System) run(name string, args ...string) string {
+	s.tb.Helper()
+	cmd := exec.CommandContext(s.tb.Context(), name, args...)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		s.tb.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+	return string(out)
+}

@@ -1,0 +1,147 @@
+//go:build root
+
+package protect
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/distro"
+	"btrmesh/test/internal/lab"
+)
+
+// pairOn returns two paired appliances, of which the first runs on a layout and has the share photos.
+func pairOn(t *testing.T, layout distro.Layout) (a, b *lab.Appliance) {
+	t.Helper()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b = l.Nodes[0], l.Nodes[1]
+	a.Install(layout)
+	a.Share("photos")
+	a.Start()
+	b.Start()
+	lab.Pair(a, b)
+	return a, b
+}
+
+func wantTasksFor(a *lab.Appliance, want string) {
+	a.T.Helper()
+	var got []string
+	for _, task := range lab.Items[control.Task](a, "task", "list") {
+		got = append(got, task.Share)
+	}
+	slices.Sort(got)
+	if strings.Join(got, " ") != want {
+		a.T.Errorf("%s has tasks for %q, want %q", a.Name, got, want)
+	}
+}
+
+func TestProtect_LeavesOutSystemSubvolumes(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name      string
+		layout    distro.Layout
+		mountsTop bool
+		want      string
+	}{
+		{"openSUSE", distro.OpenSUSE, false, "@/home photos"},
+		{"openSUSE with the top level", distro.OpenSUSE, true, "@/home photos"},
+		{"Fedora", distro.Fedora, false, "home photos"},
+		{"Ubuntu", distro.Ubuntu, false, "@home photos"},
+		{"Ubuntu with the top level", distro.Ubuntu, true, "@home photos"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			a, b := pairOn(t, c.layout)
+			if c.mountsTop {
+				a.Kill(syscall.SIGTERM)
+				a.System.Bind(a.System.Top(""), "/mnt/top")
+				a.Start()
+			}
+			a.Must("protect")
+			a.Must("sync")
+			wantTasksFor(a, c.want)
+			lab.WantShares("safe safe", a)
+			if lab.HasKeyOf(a, b) {
+				t.Error("nas-b has the key of nas-a")
+			}
+		})
+	}
+}
+
+func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
+	t.Parallel()
+	a, b := pairOn(t, distro.OpenSUSE)
+	const warning = "@/var contains the keys of btrmesh"
+	wantText := func(got string, want ...string) {
+		t.Helper()
+		for _, text := range want {
+			if !strings.Contains(got, text) {
+				t.Errorf("%q is missing from:\n%s", text, got)
+			}
+		}
+	}
+	status := func() string { return a.Must("status", "--json") }
+	lab.MustRun(t, "btrfs", "subvolume", "delete", a.System.Top("@/var/lib/machines")) // it would need a task of its own
+	lab.MustRun(t, "btrfs", "subvolume", "snapshot", a.System.Top("@/var"), a.System.Top("@/var-clone"))
+	a.System.Bind(a.System.Top("@/var-clone"), "/mnt2/var-clone")
+
+	wantText(a.Must("protect", "--share", "@/va*"), "@/var: it contains the keys", "@/var-clone: it contains the keys")
+	wantText(status(), "@/var is left out: it contains the keys")
+	a.Declines(warning, "task", "add", "/var", "--to", "nas-b", "--every", "1h")
+	a.Declines(warning, "policy", "add", "var", "--share", "@/var", "--to", "nas-b", "--every", "1h")
+	a.Declines(warning, "protect", "/var")
+	wantTasksFor(a, "")
+	wantText(a.Must("task", "add", "/var", "--to", "nas-b", "--every", "1h", "--dry-run"), warning)
+	wantText(a.Must("protect", "/var", "--dry-run"), warning)
+	file := filepath.Join(a.Dir, "apply.toml")
+	for _, table := range []string{
+		"[[task]]\nshare = '@/var'\nto = 'nas-b'\nevery = '1h'\n",
+		"[[policy]]\nname = 'var'\nshares = ['@/var']\nto = ['nas-b']\nevery = '1h'\n",
+	} {
+		if err := os.WriteFile(file, []byte(table), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		wantText(a.Must("apply", file, "--dry-run"), warning)
+	}
+
+	wantText(a.Must("protect", "/var"), warning)
+	a.Must("sync")
+	if !lab.HasKeyOf(a, b) {
+		t.Fatal("nas-b lacks the share that was named")
+	}
+	exposure := func() (found control.Condition) {
+		for _, c := range lab.JSONOf[control.Status](t, status()).Warnings {
+			if c.Code == "keys.exposed" {
+				found = c
+			}
+		}
+		return found
+	}
+	exposed := exposure()
+	if exposed.Level != control.Degraded || exposed.Subject != "nas-b:tank" || len(exposed.Hints) != 3 {
+		t.Fatalf("status reports %+v", exposed)
+	}
+	a.Must("notice", "dismiss", "keys.exposed")
+	a.Must("status", "--check")
+	a.Must("notice", "dismiss", "keys.exposed", "--undo")
+
+	paste := func(on *lab.Appliance, hint string) {
+		t.Helper()
+		_, command, _ := strings.Cut(hint, "sudo btrmesh ")
+		on.Must(append([]string{"--yes"}, strings.Fields(command)...)...)
+	}
+	paste(a, exposed.Hints[0])
+	if left := exposure(); len(left.Hints) != 2 {
+		t.Errorf("with the replica still there, status reports %+v", left)
+	}
+	paste(b, exposed.Hints[1])
+	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure().Code == "" })
+	if lab.HasKeyOf(a, b) {
+		t.Error("nas-b still has the key")
+	}
+}
