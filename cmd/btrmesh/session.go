@@ -190,8 +190,8 @@ func (s *session) agree(lines []string, names ...string) error {
 	return nil
 }
 
-// confirm prints lines and requires the user to type name before a change that is hard to undo. noun is the kind of object, such as "appliance". It
-// fails without a terminal.
+// confirm prints lines and requires the user to type name before a change that is hard to undo. noun is the kind of
+// object, such as "appliance". It fails without a terminal.
 func (s *session) confirm(noun, name string, lines ...string) error {
 	if !s.interactive() {
 		return fail.NeedsYes(s.line.Command.Name)

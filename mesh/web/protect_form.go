@@ -33,7 +33,9 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 	if unused := s.API.Destinations(r.Context()); len(choices.vaults) > 0 || len(unused) > 0 || len(req.To) > 0 {
 		target := protectTargetField(choices, unused, hasPolicy, &req.To)
 		fields = append(fields, target)
-		current = proposeFor([]string{cmp.Or(param(r, "to"), target.Value)}, current)
+		if !hasPolicy { // a policy keeps its interval
+			current = proposeFor([]string{cmp.Or(param(r, "to"), target.Value)}, current)
+		}
 	}
 	settings := editSettings(current, false)
 	fields = append(fields, settings.collapsed()...)

@@ -159,17 +159,17 @@ func (l locale) addRecoverySteps(preview *restorePreview, p control.RecoveryPlan
 // describeRule states everything that a policy does, because it comes from another machine's records.
 func (l locale) describeRule(p control.Policy) string {
 	shown := l.showPolicy(p)
-	text := fmt.Sprintf("%s. %s, %s. Each copy keeps %s.", shown.Selection, shown.Targets, l.Every(p.TaskSettings), describeKeep(p.KeepTarget))
+	sentences := []string{shown.Selection, shown.Targets + ", " + l.Every(p.TaskSettings), "Each copy keeps " + describeKeep(p.KeepTarget)}
 	usual := describeSettings(defaultSettings(false), false)
 	for _, setting := range describeSettings(p.TaskSettings, false) {
 		if !slices.Contains(usual, setting) && setting.Text != describeKeep(p.KeepTarget) {
-			text += " " + setting.Name + ": " + setting.Text + "."
+			sentences = append(sentences, setting.Name+": "+setting.Text)
 		}
 	}
 	if !p.Enabled {
-		text += " It is switched off."
+		sentences = append(sentences, "It is switched off")
 	}
-	return text
+	return strings.Join(sentences, ". ") + "."
 }
 
 func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*field, error) {

@@ -77,7 +77,7 @@ func (l lab) restoreFiles() {
 	if listed := page.text("tbody"); strings.Contains(listed, "note") {
 		l.t.Errorf("the deleted files are %s", listed)
 	}
-	page.click("Restore trip/" + oddLabel)
+	page.click("trip", "Restore "+oddLabel)
 	page.waitForText("Restored ")
 	l.a.wantFile(l.t, "photos/trip/"+oddName, photo)
 
