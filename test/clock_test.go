@@ -65,7 +65,8 @@ var systemClockUsers = map[string][]string{
 	"start.go":                                      {"Run"},       // supplies the clock of the node
 	"web/access.go":                                 {"countOthers"},
 	"web/live.go":                                   {"events"},
-	"web/login.go":                                  {"Link", "useLink", "checkPassword"},
+	"web/login.go":                                  {"checkPassword"},
+	"web/login_link.go":                             {"kindFor", "newLink"},
 	"web/session.go":                                {"begin", "find"},
 	"web/share_cache.go":                            {"content"},
 }
