@@ -167,6 +167,8 @@ func TestProtect_BtrfsDiskIsAPool(t *testing.T) {
 		if got := a.Overview().Destinations; len(got) != 1 || got[0].To != r.Usb1.Fake.Path() {
 			a.T.Errorf("the destinations are %+v", got)
 		}
+		err = r.Usb1.Fake.CreateShare("old")
+		a.Check(err)
 		done := protectToDisk(a, toDisk(r.Usb1.Fake.Path()))
 		if !slices.Equal(done.Policy.To, []string{"nas-a:usb1"}) || len(done.Vaults) > 0 {
 			a.T.Errorf("got %+v", done)

@@ -102,7 +102,7 @@ func TestProtect_SkipsTheDiskOfItsVault(t *testing.T) {
 	}
 	startWithPhotos(t, a)
 	a.Must("vault", "add", "usb", a.Shelf+"/backup/vault", "--key-file", a.Dir+"/key")
-	if out := a.Must("protect", "--to", "usb", "--yes"); !strings.Contains(out, "the vault's own disk") {
+	if out := a.Must("protect", "--to", "usb", "--yes"); !strings.Contains(out, "the disk that would hold its copy") {
 		t.Errorf("protect does not say what it skips:\n%s", out)
 	}
 	a.Must("sync")

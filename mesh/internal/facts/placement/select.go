@@ -43,6 +43,8 @@ func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 		return Excluded
 	case slices.ContainsFunc(tasks, moved):
 		return Moved
+	case r.isOnTargetDisk(p, s):
+		return OnVaultDisk
 	case r.byProducts[s.UUID] != NotSkipped:
 		return r.byProducts[s.UUID]
 	case !utf8.ValidString(s.Name):
@@ -68,6 +70,14 @@ func isOnVaultDisk(p state.Policy, s Share) bool {
 	isElsewhere := func(t state.PolicyTarget) bool { return !slices.Contains(s.VaultsBeside, t.Pool) }
 	hasOtherTarget := len(p.Targets) == 0 || slices.ContainsFunc(p.Targets, isElsewhere)
 	return slices.ContainsFunc(p.Targets, isInside) || !hasOtherTarget
+}
+
+// isOnTargetDisk reports whether a policy for all shares goes only to local disks, and s has always stayed on one of them.
+func (r *reconciler) isOnTargetDisk(p state.Policy, s Share) bool {
+	isRemote := func(t state.PolicyTarget) bool { return t.Appliance != r.Source || model.IsVault(t.Pool) }
+	isCopied := slices.ContainsFunc(r.tasks[s.UUID], func(t Task) bool { return t.Policy == p.Name })
+	isTarget := slices.Contains(p.Targets, state.PolicyTarget{Appliance: r.Source, Pool: s.PoolName})
+	return len(p.Shares) == 0 && isTarget && !isCopied && !slices.ContainsFunc(p.Targets, isRemote)
 }
 
 // selectShares returns a goal, without tasks, for each share of p. A share that has a task of p stays

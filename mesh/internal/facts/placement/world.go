@@ -180,7 +180,7 @@ const (
 	NotUTF8               // its name
 	Excluded
 	Swap
-	OnVaultDisk     // it is on the disk of the vault that would receive it
+	OnVaultDisk     // it is on the disk of the vault or pool that would receive it
 	System          // it belongs to the operating system
 	HoldsKeys       // a readable copy would expose the keys in it
 	Transient       // a container tool creates and deletes it

@@ -127,7 +127,7 @@ func SkipReason(r placement.SkipReason) string {
 	case placement.Swap:
 		return "it holds swap space"
 	case placement.OnVaultDisk:
-		return "it is on the vault's own disk"
+		return "it is on the disk that would hold its copy"
 	case placement.System:
 		return "it belongs to the operating system"
 	case placement.HoldsKeys:
