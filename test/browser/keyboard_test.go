@@ -33,7 +33,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.wantError("Interval", "minimum")
 	left.fill("Interval", "60")
 	left.press("Add replication task")
-	left.waitForText("replicas/nas-a/photos")
+	left.waitForText("On nas-b")
 	left.waitForText("Next copy in") // the run has finished
 
 	right.open("/pools")
@@ -62,7 +62,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.waitFor(switchedOff)
 	left.open("/tasks/new")
 	left.press("Add replication task")
-	left.waitForText("replicas/nas-a/music")
+	left.waitForText("On nas-b")
 
 	right.open("/tasks/unknown")
 	right.checkLayout("error")
