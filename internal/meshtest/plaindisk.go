@@ -4,7 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"btrmesh/mesh/pools"
+	"btrmesh/btrfs"
 )
 
 // PlainDisk is a disk without btrfs, whose files are in a real directory.
@@ -41,9 +41,9 @@ func (d *PlainDisk) Unplug() {
 	d.member.Check(os.Rename(d.Path, d.drawer))
 }
 
-func (m *Member) mountedDisks() (disks []pools.Disk, _ error) {
+func (m *Member) mountedDisks() (disks []btrfs.FileSystem, _ error) {
 	for path := range m.plainDisks.Range {
-		disks = append(disks, pools.Disk{Path: path.(string), Type: "ext4", Device: "/dev/sdb1"}) //nolint:forcetypeassert // see PlugIn
+		disks = append(disks, btrfs.FileSystem{Path: path.(string), Type: "ext4", Device: "/dev/sdb1"}) //nolint:errcheck // see PlugIn
 	}
 	return disks, nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
@@ -82,8 +83,8 @@ func (a *API) placeOnDisk(ctx context.Context, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var disk pools.Disk
-	if i := slices.IndexFunc(disks, func(d pools.Disk) bool { return d.Path == path }); i >= 0 {
+	var disk btrfs.FileSystem
+	if i := slices.IndexFunc(disks, func(d btrfs.FileSystem) bool { return d.Path == path }); i >= 0 {
 		disk = disks[i]
 	}
 	if disk.IsSystem {

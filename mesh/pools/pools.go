@@ -37,7 +37,7 @@ type Set struct {
 	Open  func(Place) (*Pool, error)
 	Watch func(ctx context.Context, changed func()) error // watches the mount table
 	Fstab func() []string                                 // lists the mount points in /etc/fstab
-	Disks func() ([]Disk, error)                          // lists the mounted file systems of all types
+	Disks func() ([]btrfs.FileSystem, error)              // lists the mounted file systems of all types
 	Meant func() []Meant                                  // lists the pools that tasks and grants refer to
 	Ready func(context.Context, *Pool)                    // called with a pool that was mounted, before it is used
 	Moved func()                                          // called when a pool appears or disappears
@@ -61,7 +61,7 @@ type Set struct {
 // mounts.
 func New(want []Place, log *slog.Logger) *Set {
 	set := &Set{
-		Log: log, Want: want, Mounts: stall.NewMounts(btrfs.AwaitResponse), Watch: btrfs.WatchMounts, Fstab: Fstab, Disks: mountedDisks,
+		Log: log, Want: want, Mounts: stall.NewMounts(btrfs.AwaitResponse), Watch: btrfs.WatchMounts, Fstab: Fstab, Disks: btrfs.MountedFileSystems,
 		Meant: func() []Meant { return nil }, Ready: func(context.Context, *Pool) {}, Moved: func() {},
 		usages: map[btrfs.UUID]*poolUsage{},
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
@@ -28,11 +29,11 @@ func (svc *Service) Destinations(sources []string) []control.Destination {
 	})
 }
 
-func destinations(places []pools.View, disks []pools.Disk, isUsed func(pool string) bool) []control.Destination {
+func destinations(places []pools.View, disks []btrfs.FileSystem, isUsed func(pool string) bool) []control.Destination {
 	var vaults, btrfsDisks, otherDisks []control.Destination
 	onlyPool := len(slices.DeleteFunc(slices.Clone(places), pools.View.IsVault)) == 1
 	for _, v := range places {
-		isSystem := slices.ContainsFunc(disks, func(d pools.Disk) bool { return d.Path == v.Path && d.IsSystem })
+		isSystem := slices.ContainsFunc(disks, func(d btrfs.FileSystem) bool { return d.Path == v.Path && d.IsSystem })
 		switch name, isVault := model.VaultOf(v.Name); {
 		case !v.IsOpen() || isUsed(v.Name):
 		case isVault:
@@ -51,7 +52,7 @@ func destinations(places []pools.View, disks []pools.Disk, isUsed func(pool stri
 }
 
 // isSpareDisk reports whether d looks like a disk that the owner has mounted, and needs a vault to take copies.
-func isSpareDisk(d pools.Disk) bool {
+func isSpareDisk(d btrfs.FileSystem) bool {
 	isOwners := slices.ContainsFunc(diskParents, func(parent string) bool { return nesting.Contains(parent, d.Path) })
 	return isOwners && strings.HasPrefix(d.Device, "/dev/") && d.Type != "btrfs" && !d.IsSystem && !d.ReadOnly
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 )
@@ -16,7 +17,7 @@ func TestDestinations(t *testing.T) {
 		open("system", "/"), open("tank", "/tank"), open("spare", "/mnt/spare"), open("vault/red", "/mnt/red/vault"),
 		{Place: pools.Place{Name: "vault/away", Path: "/mnt/usb/vault"}, State: control.PoolAbsent},
 	}
-	disks := []pools.Disk{
+	disks := []btrfs.FileSystem{
 		{Path: "/", Type: "btrfs", Device: "/dev/sda2", IsSystem: true},
 		{Path: "/boot", Type: "ext4", Device: "/dev/sda1"},
 		{Path: "/mnt/spare", Type: "btrfs", Device: "/dev/sdb"},

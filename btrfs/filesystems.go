@@ -1,4 +1,4 @@
-package pools
+package btrfs
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// Disk is a mounted file system of any type.
-type Disk struct {
+// FileSystem is a mounted file system of any type.
+type FileSystem struct {
 	Path     string // its mount point
 	Type     string // such as "ext4"
 	Device   string // such as "/dev/sdb1" or "server:/export"
@@ -17,17 +17,17 @@ type Disk struct {
 	ReadOnly bool
 }
 
-// mountedDisks reads the mount table. It touches none of the file systems.
-func mountedDisks() ([]Disk, error) {
+// MountedFileSystems reads the mount table. It touches none of the file systems.
+func MountedFileSystems() ([]FileSystem, error) {
 	table, err := mountinfo.GetMounts(nil)
 	if err != nil {
 		return nil, fmt.Errorf("read the mount table: %w", err)
 	}
-	return disksIn(table), nil
+	return fileSystemsIn(table), nil
 }
 
-// disksIn returns the last file system that was mounted at each path.
-func disksIn(table []*mountinfo.Info) (disks []Disk) {
+// fileSystemsIn returns the last file system that was mounted at each path.
+func fileSystemsIn(table []*mountinfo.Info) (disks []FileSystem) {
 	var root mountinfo.Info
 	for _, m := range table {
 		if m.Mountpoint == "/" {
@@ -35,11 +35,11 @@ func disksIn(table []*mountinfo.Info) (disks []Disk) {
 		}
 	}
 	for _, m := range table {
-		disks = slices.DeleteFunc(disks, func(d Disk) bool { return d.Path == m.Mountpoint })
+		disks = slices.DeleteFunc(disks, func(d FileSystem) bool { return d.Path == m.Mountpoint })
 		if m.FSType == "autofs" {
 			continue
 		}
-		disks = append(disks, Disk{
+		disks = append(disks, FileSystem{
 			Path: m.Mountpoint, Type: m.FSType, Device: m.Source,
 			IsSystem: m.Major == root.Major && m.Minor == root.Minor, ReadOnly: m.Options == "ro" || strings.HasPrefix(m.Options, "ro,"),
 		})

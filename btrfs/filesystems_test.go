@@ -1,4 +1,4 @@
-package pools
+package btrfs
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-func TestDisksIn(t *testing.T) {
+func TestFileSystemsIn(t *testing.T) {
 	table, err := mountinfo.GetMountsFromReader(strings.NewReader(`1 0 0:30 /@ / rw - btrfs /dev/sda2 rw
 2 1 0:30 /@/home /mnt2/home rw - btrfs /dev/sda2 rw
 3 1 0:35 / /mnt/idle rw - autofs systemd-1 rw
@@ -18,12 +18,12 @@ func TestDisksIn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []Disk{
+	want := []FileSystem{
 		{Path: "/", Type: "btrfs", Device: "/dev/sda2", IsSystem: true},
 		{Path: "/mnt2/home", Type: "btrfs", Device: "/dev/sda2", IsSystem: true},
 		{Path: "/mnt/usb", Type: "ext4", Device: "/dev/sdb1", ReadOnly: true},
 	}
-	if got := disksIn(table); !slices.Equal(got, want) {
+	if got := fileSystemsIn(table); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
