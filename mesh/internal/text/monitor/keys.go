@@ -3,6 +3,7 @@ package monitor
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -70,11 +71,11 @@ func stopHint(t inventory.Task, policies []state.Policy) string {
 		if !placement.Names(p, placement.Share{Name: t.ShareName, PoolName: t.PoolName}) || p.Name != t.Policy {
 			continue
 		}
-		hint := shell.Command("sudo btrmesh policy edit %s", p.Name)
+		hint := []string{shell.Command("sudo btrmesh policy edit %s", p.Name)}
 		for _, pattern := range append(slices.Clone(p.Exclude), placement.Literal(t.PoolName+":"+t.ShareName)) {
-			hint += shell.Command(" --exclude %s", pattern)
+			hint = append(hint, shell.Command("--exclude %s", pattern))
 		}
-		return hint
+		return strings.Join(hint, " ")
 	}
 	return shell.Command("sudo btrmesh task archive %s", t.Name)
 }
