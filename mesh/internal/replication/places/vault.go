@@ -91,7 +91,7 @@ func specFor(v *vaultpool.Vault, wanted receive.Received, order Order) receive.S
 	}
 	spec.SourceName = "vault"
 	if !v.State().Location.IsDirectory() { // downloads may be billed
-		const maxRepeatedPart, minInterval = 10, 128 << 20
+		const maxRepeatedPart, minInterval = 10, 96 << 20
 		spec.MaxUnsaved = max(order.Replica.Bytes/maxRepeatedPart, minInterval)
 	}
 	return spec
