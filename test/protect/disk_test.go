@@ -195,10 +195,10 @@ func TestProtect_BtrfsDiskIsAPool(t *testing.T) {
 }
 
 // passDays lets days and two hours pass. The daemon runs only at their end, which saves time.
-func passDays(a *meshtest.Member, days time.Duration) {
+func passDays(a *meshtest.Member, days int) {
 	time.Sleep(time.Minute)
 	a.Halt()
-	time.Sleep(days*day + 2*time.Hour)
+	time.Sleep(time.Duration(days)*day + 2*time.Hour)
 	a.Start()
 	time.Sleep(10 * time.Minute)
 }
