@@ -21,6 +21,17 @@ func (a *appliance) setupLink(t *testing.T) *url.URL {
 	return link
 }
 
+// openSetupLink starts a browser that is not logged in, and opens the link of "web setup" in it.
+func openSetupLink(t *testing.T, a *appliance) *tab {
+	t.Helper()
+	page := openBrowserWith(t, append(chromiumOptions("BackForwardCache"), chromedp.IgnoreCertErrors), a)
+	page.submit("Log out")
+	link := a.setupLink(t)
+	page.at = "https://" + link.Host
+	page.do(chromedp.Navigate(link.String()))
+	return page
+}
+
 func post(t *testing.T, c *http.Client, at string, form url.Values) string {
 	t.Helper()
 	answer, err := c.PostForm(at, form)
@@ -71,17 +82,13 @@ func TestWebSetup_OnlyItsLinkSetsThePassword(t *testing.T) {
 //test:full
 func TestJourney_FirstLoginAndNames(t *testing.T) {
 	a := start(t, "nas-a")
-	page := openBrowserWith(t, append(chromiumOptions("BackForwardCache"), chromedp.IgnoreCertErrors), a)
-	page.submit("Log out")
-	link := a.setupLink(t)
-	page.at = "https://" + link.Host
-	page.do(chromedp.Navigate(link.String()))
+	page := openSetupLink(t, a)
 	page.checkLayout("first-login")
 	page.set("New password", "correct horse")
 	page.submit("Save password and log in")
 
 	statusAs := func(scheme, host string) int {
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, scheme+"://"+link.Host+"/login", nil)
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, scheme+strings.TrimPrefix(page.at, "https")+"/login", nil)
 		check(t, err)
 		request.Host = host
 		answer, err := visitor(t).Transport.RoundTrip(request)

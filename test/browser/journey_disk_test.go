@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// maxStepsToFirstRestore leaves two of twelve steps for the first login, which sets the password.
-const maxStepsToFirstRestore = 10
+const maxStepsToFirstRestore = 12
 
 func TestJourney_OneNASAndADisk(t *testing.T) {
 	playOneNASAndADisk(t, (*tab).checkLinksAndWidths)
@@ -45,9 +44,11 @@ func playOneNASAndADisk(t *testing.T, checkPage pageCheck) {
 	const letter = "Dear Ada, the roof is fixed.\n"
 	command(t, "btrfs", "subvolume", "create", filepath.Join(a.pool, "documents"))
 	a.write(t, "documents/letter.txt", letter)
-	owner := openBrowser(t, a)
+	owner := openSetupLink(t, a)
 	before := owner.steps
 
+	owner.set("New password", "correct horse")
+	owner.submit("Save password and log in")
 	owner.click("Set up btrmesh")
 	checkPage(owner, "disk-setup")
 	owner.click("Add a USB disk…")

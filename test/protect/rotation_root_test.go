@@ -35,8 +35,9 @@ func TestRotation_UnmountsAndCatchesUp(t *testing.T) {
 	if _, stderr, code := a.Run("sync"); code == 0 || !strings.Contains(stderr, "not mounted") {
 		t.Errorf("without a disk, sync exits with %d:\n%s", code, stderr)
 	}
-	if out, _, code := a.Run("status", "--check"); code != control.ExitDegraded || !strings.Contains(out, "plug in nas-a:spare or nas-a:usb") {
-		t.Errorf("without a disk, the check exits with %d:\n%s", code, out)
+	a.Must("status", "--check") // the disk is not due yet
+	if out := a.Must("status"); !strings.Contains(out, "photos was last copied") || strings.Contains(out, "is safe") {
+		t.Errorf("without a disk, the status is:\n%s", out)
 	}
 	a.Kill(syscall.SIGKILL)
 	a.Start()
