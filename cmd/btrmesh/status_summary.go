@@ -97,6 +97,8 @@ func firstStep(st control.Status) []string {
 		return nil
 	case len(st.Appliances) > 1:
 		return []string{"  protect all shares: sudo btrmesh protect"}
+	case len(st.Protection) > 0: // a disk has the shares of a lost appliance, and their warning leads to the recovery
+		return nil
 	}
 	return each(stepsOfLoneAppliance(st), func(step string) string { return "  " + step })
 }

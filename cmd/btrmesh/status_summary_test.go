@@ -87,3 +87,17 @@ func TestSummary_UsesTheOwnersWordsOnlyOnATerminal(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstStep_YieldsToARecovery(t *testing.T) {
+	st := control.Status{
+		Appliances:   []control.Appliance{{}},
+		Destinations: []control.Destination{{To: "/mnt/tank", Kind: control.DestinationPool}},
+	}
+	if steps := firstStep(st); len(steps) != 2 {
+		t.Errorf("a new appliance gets the steps %q", steps)
+	}
+	st.Protection = []control.Protection{{Share: "photos", Appliance: "nas-a"}}
+	if steps := firstStep(st); steps != nil {
+		t.Errorf("an appliance with the backup disk of another gets the steps %q", steps)
+	}
+}

@@ -34,7 +34,7 @@ func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UU
 		own.CanWait = safe[t.ShareUUID]
 		cause := slices.IndexFunc(list, func(c control.Condition) bool { return stops(c, t) })
 		if cause < 0 {
-			own.Text += ": " + cmp.Or(t.Reason, "a run is in progress") + "."
+			own.Text += ": " + cmp.Or(t.Reason, "the next run has started") + "."
 			list = append(list, own)
 			continue
 		}

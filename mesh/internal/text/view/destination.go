@@ -23,22 +23,22 @@ func (svc *Service) Destinations(sources []string) []control.Destination {
 		svc.Log.Warn("disks not listed", "err", err)
 	}
 	inv := svc.Inventory.Current()
-	return destinations(svc.Pools.Places(), disks, func(pool string) bool {
+	return destinations(svc.Pools.Places(), disks, len(sources) > 0, func(pool string) bool {
 		isWriter := func(t inventory.Task) bool { return t.Target == svc.Me && t.TargetPool == pool && t.Phase.Runs() }
 		return slices.Contains(sources, pool) || slices.ContainsFunc(inv.Tasks(), isWriter)
 	})
 }
 
-func destinations(places []pools.View, disks []btrfs.FileSystem, isUsed func(pool string) bool) []control.Destination {
+// destinations offers pools only if hasShares, because an empty one may otherwise be meant for the shares.
+func destinations(places []pools.View, disks []btrfs.FileSystem, hasShares bool, isUsed func(pool string) bool) []control.Destination {
 	var vaults, btrfsDisks, otherDisks []control.Destination
-	onlyPool := len(slices.DeleteFunc(slices.Clone(places), pools.View.IsVault)) == 1
 	for _, v := range places {
 		isSystem := slices.ContainsFunc(disks, func(d btrfs.FileSystem) bool { return d.Path == v.Path && d.IsSystem })
 		switch name, isVault := model.VaultOf(v.Name); {
 		case !v.IsOpen() || isUsed(v.Name):
 		case isVault:
 			vaults = append(vaults, control.Destination{To: name, Kind: control.DestinationVault, Pool: v.Name})
-		case !onlyPool && !isSystem:
+		case hasShares && !isSystem:
 			btrfsDisks = append(btrfsDisks, control.Destination{To: v.Path, Kind: control.DestinationPool, Pool: v.Name})
 		}
 	}

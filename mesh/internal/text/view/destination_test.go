@@ -26,11 +26,13 @@ func TestDestinations(t *testing.T) {
 		{Path: "/mnt/memory", Type: "tmpfs", Device: "tmpfs"},
 		{Path: "/media/cdrom", Type: "iso9660", Device: "/dev/sr0", ReadOnly: true},
 	}
-	var got []string
-	for _, d := range destinations(places, disks, func(pool string) bool { return pool == "tank" }) {
-		got = append(got, d.To)
-	}
-	if want := []string{"red", "/mnt/spare", "/mnt/usb"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	for hasShares, want := range map[bool][]string{true: {"red", "/mnt/spare", "/mnt/usb"}, false: {"red", "/mnt/usb"}} {
+		var got []string
+		for _, d := range destinations(places, disks, hasShares, func(pool string) bool { return hasShares && pool == "tank" }) {
+			got = append(got, d.To)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with shares %v: got %q, want %q", hasShares, got, want)
+		}
 	}
 }
