@@ -114,7 +114,7 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 		return &Error{Hook: path, Err: err, Cure: "sudo btrmesh doctor --only privileges"}
 	}
 	if os.Getenv("INVOCATION_ID") != "" && suggestsSandbox(err, output) {
-		err = fmt.Errorf("%w (the service's sandbox may be the cause; see hooks.md in the manual)", err)
+		err = fmt.Errorf("%w (the service's sandbox may be the cause; see reference/hooks.md in the manual)", err)
 	}
 	hint := "sudo " + path
 	if errors.Is(err, fs.ErrPermission) {

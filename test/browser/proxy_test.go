@@ -70,7 +70,7 @@ func startNginx(t *testing.T, address, servers string) {
 
 //test:full
 func TestNginx_LoginAndLiveUpdates(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/web-ui.md")
+	manual, err := os.ReadFile("../../docs/reference/installation.md")
 	check(t, err)
 	documented := string(regexp.MustCompile("(?s)```nginx(.*?)```").FindSubmatch(manual)[1])
 	const bare = "location /btrmesh/ { proxy_pass http://127.0.0.1:8485; }"

@@ -2,7 +2,7 @@
 
 package drills
 
-// The scripts in this file follow docs/failover.md.
+// The scripts in this file follow docs/recovery.md and docs/reference/recovery.md.
 
 func (d *drill) failBackAndCleanUp() {
 	if !d.failOverAndBack() {

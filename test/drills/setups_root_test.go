@@ -35,19 +35,19 @@ func (d *drill) setUpRockstor() {
 	d.setUpQuickStart()
 }
 
-// setUpThreeTwoOne follows docs/guides/3-2-1.md.
+// setUpThreeTwoOne follows docs/concepts.md.
 func (d *drill) setUpThreeTwoOne() {
 	d.setUpQuickStart()
 	d.protectToVault()
 }
 
-// setUpVaultDisk follows docs/vaults.md.
+// setUpVaultDisk follows docs/reference/vaults.md.
 func (d *drill) setUpVaultDisk() {
 	d.installSource()
 	d.protectToVault()
 }
 
-// setUpBtrfsDisk follows docs/guides/3-2-1.md for an owner without a second machine.
+// setUpBtrfsDisk follows docs/getting-started.md for an owner without a second machine.
 func (d *drill) setUpBtrfsDisk() {
 	d.installSource("backup")
 	p := d.addUSBDisk(usbPool, "backup")
@@ -55,7 +55,7 @@ func (d *drill) setUpBtrfsDisk() {
 	d.source.mustRun("sync")
 }
 
-// setUpRotatingDisks lets two vaults take turns, like those of docs/guides/usb-disks.md.
+// setUpRotatingDisks lets two vaults take turns, like those of docs/places.md.
 func (d *drill) setUpRotatingDisks() {
 	d.setUpVaultDisk()
 	d.addVault("blue")
@@ -63,7 +63,7 @@ func (d *drill) setUpRotatingDisks() {
 	d.source.mustRun("sync")
 }
 
-// setUpRelay follows docs/tasks.md.
+// setUpRelay follows docs/reference/policies.md.
 func (d *drill) setUpRelay() {
 	d.setUpQuickStart()
 	d.relayNewReplicas(d.addHolder(relayEnd, d.target(), "nas-c"))

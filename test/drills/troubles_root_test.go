@@ -44,7 +44,7 @@ func (d *drill) loseFiles() {
 	d.loseFolder()
 }
 
-// loseFolder deletes a folder while the work around it goes on, and follows docs/rollback.md.
+// loseFolder deletes a folder while the work around it goes on, and follows docs/files.md.
 func (d *drill) loseFolder() {
 	folder := d.live.path(d.shares()[0] + "/wiki")
 	d.must(os.Mkdir(folder, 0o755))
@@ -59,7 +59,7 @@ func (d *drill) loseFolder() {
 	d.must(os.RemoveAll(folder)) // the final checks know only the files of the clients
 }
 
-// sufferRansomware encrypts the protected subvolumes, and follows docs/guides/ransomware.md.
+// sufferRansomware encrypts the protected subvolumes, and follows docs/ransomware.md.
 func (d *drill) sufferRansomware() {
 	for _, path := range d.protectedFiles() {
 		d.must(os.WriteFile(path+".locked", []byte(contentOf(path)), 0o644))
@@ -87,7 +87,7 @@ func (d *drill) protectedFiles() []string {
 	return paths
 }
 
-// loseSourceDisk follows docs/guides/lost-nas.md.
+// loseSourceDisk follows docs/recovery.md.
 func (d *drill) loseSourceDisk() {
 	d.replaceDisk(d.source, d.source.tank)
 	d.do(d.source, "recover")
@@ -97,7 +97,7 @@ func (d *drill) rollBackToLatest() {
 	d.do(d.live, slices.Concat([]string{"rollback"}, d.shares(), []string{"--to", "latest"})...)
 }
 
-// loseBackupDisk follows docs/guides/lost-nas.md for a pool, and docs/vaults.md for a vault.
+// loseBackupDisk follows docs/recovery.md for a pool, and docs/reference/vaults.md for a vault.
 func (d *drill) loseBackupDisk() {
 	p := d.places[0]
 	if p.kind == usbVault {
@@ -160,7 +160,7 @@ func (d *drill) losePlace(p *place) {
 	d.writeOffLosses()
 }
 
-// loseSource follows docs/guides/lost-nas.md.
+// loseSource follows docs/recovery.md.
 func (d *drill) loseSource() {
 	d.source.destroy()
 	d.writeOffLosses()

@@ -43,7 +43,7 @@ func (d *drill) renameSubvolumes() {
 	}
 }
 
-// excludeSubvolumes follows docs/policies.md.
+// excludeSubvolumes follows docs/reference/policies.md.
 func (d *drill) excludeSubvolumes() {
 	var flags []string
 	for _, name := range twisted {
@@ -55,15 +55,15 @@ func (d *drill) excludeSubvolumes() {
 	}
 }
 
-// retireSubvolumes follows docs/policies.md for a share that is deleted on purpose.
+// retireSubvolumes follows docs/reference/policies.md for a share that is deleted on purpose.
 func (d *drill) retireSubvolumes() {
 	for _, t := range d.deleteSubvolumes() {
 		d.do(d.live, "task", "archive", t.Name)
 	}
 }
 
-// remakeSubvolumes follows docs/tasks.md for an unrelated share that takes the name of a deleted one,
-// and docs/snapshots.md for the alarms that this raises.
+// remakeSubvolumes follows docs/reference/policies.md for an unrelated share that takes the name of a deleted one,
+// and docs/reference/snapshots.md for the alarms that this raises.
 func (d *drill) remakeSubvolumes() {
 	tasks := d.deleteSubvolumes()
 	d.createSubvolumes(twisted...)
@@ -111,7 +111,7 @@ func (d *drill) hangPlace() {
 	d.absent.host.hang()
 }
 
-// rehearseRestore tests every place, as docs/restoring.md and docs/vaults.md describe.
+// rehearseRestore tests every place, as docs/reference/restoring.md and docs/reference/vaults.md describe.
 func (d *drill) rehearseRestore() {
 	d.do(d.source, "recover", "--test")
 	for _, p := range d.placesOf(targetPool, relayEnd, usbPool) {
@@ -136,7 +136,7 @@ func (d *drill) rehearseRestore() {
 	}
 }
 
-// rollBackRecentWork follows docs/rollback.md.
+// rollBackRecentWork follows docs/files.md.
 func (d *drill) rollBackRecentWork() {
 	d.work()
 	d.rollBackToLatest()

@@ -40,7 +40,8 @@ func (d *drill) liveFiles(s *subvolume) []string {
 	return d.readTree(d.live.path(name)).goodFiles()
 }
 
-// filesInNamedSnapshots restores a subvolume from each snapshot that a data command named, as docs/rollback.md describes.
+// filesInNamedSnapshots restores a subvolume from each snapshot that a data command named,
+// as docs/reference/recovery.md describes.
 // Other commands name snapshots without suggesting that they have files which the share lacks.
 func (d *drill) filesInNamedSnapshots(s *subvolume) []string {
 	var snapshots, files []string

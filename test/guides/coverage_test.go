@@ -11,7 +11,8 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
-// referenceCommands returns the commands that docs/reference describes, and the lines of its shell blocks.
+// referenceCommands returns the commands that the generated pages of docs/reference describe, and the lines of their shell blocks.
+// The root tests follow the console blocks of the other pages.
 func referenceCommands(t *testing.T) (commands, examples []string) {
 	t.Helper()
 	pages, err := filepath.Glob("../../docs/reference/*.md")
@@ -24,6 +25,9 @@ func referenceCommands(t *testing.T) (commands, examples []string) {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if !strings.HasPrefix(string(text), "<!-- Generated") {
+			continue
 		}
 		for _, match := range usage.FindAllStringSubmatch(string(text), -1) {
 			commands = append(commands, match[1])

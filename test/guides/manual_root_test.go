@@ -61,7 +61,7 @@ func TestManual_Files(t *testing.T) {
 	r := lab.NewReader(t)
 	r.Follow("files.md", "Test a restore")
 	r.Write(r.A, "overwritten")
-	r.Follow("files.md", "Restore a file")
+	r.Follow("files.md", "Restore an earlier version")
 	wantPhoto(r, r.A, ".", "first")
 	wantPhoto(r, r.A, "photos", "first")
 
@@ -70,11 +70,11 @@ func TestManual_Files(t *testing.T) {
 	for _, name := range lost {
 		lab.MustRun(t, "install", "-D", filepath.Join(share, "beach.jpg"), filepath.Join(share, name))
 	}
-	r.Follow("tasks.md", "Copy now")
-	r.Follow("policies.md", "Protect shares")
+	r.Follow("schedules.md", "Copy now")
+	r.Follow("reference/policies.md", "Protect shares")
 	lab.MustRun(t, "rm", "-r", filepath.Join(share, "2026/harbour.jpg"), filepath.Join(share, "scans"))
 	r.Follow("files.md", "Find a file")
-	r.Follow("files.md", "Restore a folder")
+	r.Follow("files.md", "Restore deleted files")
 	for _, name := range lost {
 		if got := lab.ReadText(t, filepath.Join(share, name)); got != lab.Photo("first") {
 			t.Errorf("%s begins with %.20q, want the first photo", name, got)
@@ -82,7 +82,7 @@ func TestManual_Files(t *testing.T) {
 	}
 
 	r.A.Kill(syscall.SIGKILL)
-	r.Follow("files.md", "When the source is down")
+	r.Follow("files.md", "When the NAS is down")
 	wantPhoto(r, r.B, ".", "first")
 }
 
@@ -91,31 +91,31 @@ func TestManual_Restoring(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
 	r.Write(r.A, "overwritten")
-	r.Follow("restoring.md", "Restore a share")
-	r.Follow("restoring.md", "The plan")
-	r.Follow("restoring.md", "Replace the original")
+	r.Follow("reference/restoring.md", "Restore a share")
+	r.Follow("reference/restoring.md", "The plan")
+	r.Follow("reference/restoring.md", "Replace the original")
 	wantTree(r, r.A, "photos", "first")
 	wantTree(r, r.A, "photos-old", "overwritten")
 	wantTree(r, r.B, "photos-restored", "first")
 	deleteTree(r, r.A, "photos-old")
 	wantHealthy(r, r.A, "second")
-	r.Follow("restoring.md", "Restore from the backup disk alone")
+	r.Follow("reference/restoring.md", "Restore from the backup disk alone")
 	wantTree(r, r.B, "rescued", "second")
 	wantPhoto(r, r.B, "by-hand", "second")
-	r.Follow("restoring.md", "Verify a replica")
-	r.Follow("restoring.md", "Repair a replica")
+	r.Follow("reference/restoring.md", "Verify a replica")
+	r.Follow("reference/restoring.md", "Repair a replica")
 }
 
 //test:full
 func TestManual_Failover(t *testing.T) {
 	t.Parallel()
 	for name, failOver := range map[string]func(*lab.Reader){
-		"planned": func(r *lab.Reader) { r.Follow("failover.md", "Planned move") },
+		"planned": func(r *lab.Reader) { r.Follow("reference/recovery.md", "Planned move") },
 		"unplanned": func(r *lab.Reader) {
 			r.A.Kill(syscall.SIGTERM)
-			r.Follow("failover.md", "When the source fails")
+			r.Follow("recovery.md", "Work on the second NAS")
 			r.A.Start()
-			r.Follow("failover.md", "When the source returns")
+			r.Follow("reference/recovery.md", "When the source returns")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,15 +123,15 @@ func TestManual_Failover(t *testing.T) {
 			failOver(r)
 			wantTree(r, r.B, "photos", "first")
 			r.Write(r.B, "second")
-			r.Follow("failover.md", "Fail back")
+			r.Follow("recovery.md", "Fail back")
 			wantTree(r, r.A, "photos", "second")
-			r.Follow("failover.md", "Clean up")
+			r.Follow("reference/recovery.md", "Clean up")
 			wantGone(r, r.B, "photos")
 			wantHealthy(r, r.A, "third")
 
-			r.Follow("failover.md", "Planned move") // also works after the clean-up
+			r.Follow("reference/recovery.md", "Planned move") // also works after the clean-up
 			wantTree(r, r.B, "photos", "third")
-			r.Follow("failover.md", "Fail back")
+			r.Follow("recovery.md", "Fail back")
 			wantHealthy(r, r.A, "fourth")
 		})
 	}
@@ -156,7 +156,7 @@ func TestPromote_NoticeDeletesOldShare(t *testing.T) {
 		lab.MustRun(t, "bash", "-c", `sudo() { "$@"; }; `+deleteHint(r, r.A))
 		wantGone(r, r.A, "photos.old")
 		wantTree(r, r.A, "photos", "first")
-		r.Follow("failover.md", "Clean up")
+		r.Follow("reference/recovery.md", "Clean up")
 	}
 }
 
@@ -164,14 +164,14 @@ func TestManual_Rollback(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
 	r.Write(r.A, "mistake")
-	r.Follow("rollback.md", "Roll back a share")
+	r.Follow("files.md", "Roll back a share")
 	wantTree(r, r.A, "photos", "first")
-	r.Follow("rollback.md", "Undo a rollback")
+	r.Follow("files.md", "Undo a rollback")
 	wantTree(r, r.A, "photos", "mistake")
 	r.A.InPool("mkdir photos/wiki; echo good >photos/wiki/db")
 	r.A.Must("sync")
 	r.A.InPool("echo bad | tee photos/wiki/db photos/wiki/plugin")
-	r.Follow("rollback.md", "Roll back a folder")
+	r.Follow("files.md", "Roll back a folder")
 	r.A.WantInPool("photos/wiki/db", "good")
 	wantHealthy(r, r.A, "second")
 }

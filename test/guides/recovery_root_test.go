@@ -16,13 +16,14 @@ import (
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/test/internal/lab"
+	"btrmesh/test/internal/manual"
 )
 
 const (
-	ransomwareGuide = "guides/ransomware.md"
-	lostNASGuide    = "guides/lost-nas.md"
-	s3Guide         = "guides/s3.md"
-	usbGuide        = "guides/usb-disks.md"
+	startPage      = "getting-started.md"
+	placesPage     = "places.md"
+	ransomwarePage = "ransomware.md"
+	recoveryPage   = "recovery.md"
 )
 
 // attack adds documents to photos and copies them. It then encrypts the share, and waits for the alarm.
@@ -55,7 +56,7 @@ func TestGuide_Ransomware(t *testing.T) {
 	r := lab.NewReader(t)
 	before := attack(r)
 	for _, heading := range []string{"1. Read the alarm", "3. Find the last good state", "4. Roll back", "5. End the alarm"} {
-		r.Follow(ransomwareGuide, heading)
+		r.Follow(ransomwarePage, heading)
 	}
 	wantUnharmed(r, r.A, before)
 	wantHealthy(r, r.A, "second")
@@ -67,8 +68,8 @@ func TestGuide_RansomwareOnTheNAS(t *testing.T) {
 	r := lab.NewReader(t)
 	before := attack(r)
 	r.A.Kill(syscall.SIGKILL)
-	r.Follow(lostNASGuide, "The whole NAS died")
-	r.Follow(ransomwareGuide, "If the NAS itself is compromised")
+	r.Follow(recoveryPage, "The whole NAS died")
+	r.Follow(ransomwarePage, "If the NAS itself is compromised")
 	wantUnharmed(r, r.C, before)
 	wantHealthy(r, r.C, "second")
 }
@@ -77,18 +78,18 @@ func TestGuide_RansomwareOnTheNAS(t *testing.T) {
 func TestGuide_LostNAS(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
-	r.Follow(lostNASGuide, "Rehearse it")
+	r.Follow(recoveryPage, "Rehearse it")
 	r.A.ReplaceDisk()
-	r.Follow(lostNASGuide, "The source disk died")
+	r.Follow(recoveryPage, "The data disk died")
 	wantTree(r, r.A, "photos", "first")
 	wantHealthy(r, r.A, "second")
 
 	r.B.ReplaceDisk()
-	r.Follow(lostNASGuide, "The backup disk died")
+	r.Follow(recoveryPage, "The backup disk died")
 	wantHealthy(r, r.A, "third")
 
 	r.A.Kill(syscall.SIGKILL)
-	r.Follow(lostNASGuide, "The whole NAS died")
+	r.Follow(recoveryPage, "The whole NAS died")
 	wantTree(r, r.C, "photos", "third")
 	wantHealthy(r, r.C, "fourth")
 }
@@ -99,7 +100,7 @@ func TestGuide_LostDiskWithAVaultSendsOnlyChanges(t *testing.T) {
 	r, _ := newBucketReader(t) // the vault has the later snapshots of the same files
 	r.A.Must("sync")
 	r.A.ReplaceDisk()
-	r.Follow(lostNASGuide, "The source disk died")
+	r.Follow(recoveryPage, "The data disk died")
 	wantTree(r, r.A, "photos", "first")
 	for _, task := range []string{"photos-nas-b", "photos-raw-nas-b"} {
 		if history := r.A.Must("task", "history", task); strings.Count(history, "full") != 1 {
@@ -109,7 +110,7 @@ func TestGuide_LostDiskWithAVaultSendsOnlyChanges(t *testing.T) {
 	wantHealthy(r, r.A, "second")
 }
 
-// newBucketReader runs the quick start, and sends the shares to a bucket as the S3 guide does.
+// newBucketReader runs the quick start, and sends the shares to a bucket as the manual does.
 func newBucketReader(t *testing.T) (*lab.Reader, *s3test.Server) {
 	t.Helper()
 	server := s3test.StartReal(t, s3test.Options{Versioning: true, Restricted: true})
@@ -127,23 +128,32 @@ func newBucketReader(t *testing.T) (*lab.Reader, *s3test.Server) {
 			t.Fatal(err)
 		}
 	}
-	r.Follow(s3Guide, "Add the vault")
-	r.Follow(s3Guide, "Send the shares")
+	r.Follow(placesPage, "Add the bucket")
 	return r, server
+}
+
+// recoverFromVault follows a row of the table in "Only a vault is left". from is the location with its flags.
+func recoverFromVault(r *lab.Reader, a *lab.Appliance, vault string, from ...string) {
+	r.T.Helper()
+	stdout, stderr, code := a.Run(append([]string{"recover", "--yes", "--key-file", r.KeyFile(), "--from"}, from...)...)
+	want := "✓ Took over vault " + vault + " from nas-a. Recovery plan: ... ✓ Recovered 1 share. Replication resumes now."
+	if missing := manual.Missing(want, stdout); code != 0 || missing != "" {
+		r.T.Fatalf("recover exits with %d and lacks %q:\n%s%s", code, missing, stdout, stderr)
+	}
 }
 
 //test:full
 func TestGuide_S3And321(t *testing.T) {
 	t.Parallel()
-	r, _ := newBucketReader(t)
-	for _, heading := range []string{"Protect the copies from nas-a", "Check it", "Test it"} {
-		r.Follow("guides/3-2-1.md", heading)
-	}
+	r, server := newBucketReader(t)
+	r.Follow("second-nas.md", "Protect the copies from nas-a")
+	r.Follow(placesPage, "Check your places")
+	r.Follow("files.md", "Test a restore")
 	r.Write(r.A, "second")
 	r.A.Must("sync")
 	r.A.Kill(syscall.SIGKILL)
 	r.B.Kill(syscall.SIGKILL)
-	r.Follow(s3Guide, "Recover on a new machine")
+	recoverFromVault(r, r.C, "cloud", server.Location.String(), "--credentials", filepath.Join(r.C.Dir, "s3.env"))
 	wantTree(r, r.C, "photos", "second")
 	lab.WantCheapIncrement(t, r.C, "photos-cloud")
 }
@@ -163,7 +173,7 @@ func TestGuide_RansomwareEmptiesTheBucket(t *testing.T) {
 	server.DeleteAll(t)
 
 	r.Substitute("2026-12-20 14:00", good.Format(time.DateTime))
-	r.Follow(ransomwareGuide, "If the attacker deleted the vault")
+	r.Follow(ransomwarePage, "If the attacker deleted the vault")
 	wantTree(r, r.C, "photos", "first")
 	_, stderr, code := r.C.Run("recover", "--from", server.Location.String(), "--credentials", filepath.Join(r.C.Dir, "s3.env"),
 		"--key-file", r.KeyFile(), "--as-of", alsoGood.Format(time.DateTime), "--yes")
@@ -172,7 +182,7 @@ func TestGuide_RansomwareEmptiesTheBucket(t *testing.T) {
 	}
 }
 
-// unmount repeats an attempt that finds the disk busy, as the guide says.
+// unmount repeats an attempt that finds the disk busy, as the manual says.
 func unmount(a *lab.Appliance, path string) {
 	a.T.Helper()
 	a.Eventually(lab.Patience, path+" is unmounted", func() bool { return syscall.Unmount(path, 0) == nil })
@@ -193,7 +203,7 @@ func TestGuide_USBPools(t *testing.T) {
 	lab.MustRun(t, "mount", first.Device, usb1)
 	r := lab.ReaderOf(l)
 	r.Follow("../README.md", "Quick start")
-	r.Follow(usbGuide, "Name pools that are not mounted")
+	r.Follow("reference/policies.md", "Name pools that are not mounted")
 
 	r.Write(a, "second")
 	lab.MustRun(t, "mount", second.Device, usb2)

@@ -13,9 +13,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
-const rockstorPage = "guides/rockstor.md"
-
-// rockstorReader returns paired Rockstor appliances that have followed the guide. The pool of nas-a has quotas, with
+// rockstorReader returns paired Rockstor appliances that have followed the manual. The pool of nas-a has quotas, with
 // a group of level 2015 for the share, which has a visible snapshot.
 func rockstorReader(t *testing.T, names ...string) *lab.Reader {
 	t.Helper()
@@ -35,7 +33,7 @@ func rockstorReader(t *testing.T, names ...string) *lab.Reader {
 		btrfs quota rescan -w .`, r.A.Pool.Path())
 	writeHome(r.A, "/home", "first")
 	lab.Pair(r.A, r.B)
-	r.Follow(rockstorPage, "Protect the shares")
+	r.Follow("other-tools.md", "Protect Rockstor's shares")
 	return r
 }
 
@@ -90,7 +88,7 @@ func TestManual_Rockstor(t *testing.T) {
 
 	r.Write(r.A, "mistake")
 	wantRockstorWarning(r.A, "", "rollback", "photos", "--to", "latest")
-	r.Follow(rockstorPage, "Bring a share back")
+	r.Follow("files.md", "Roll back a share")
 	wantTree(r, r.A, "photos", "first")
 	wantPhoto(r, r.A, ".snapshots/photos/daily", "first")
 

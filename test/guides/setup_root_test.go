@@ -44,21 +44,19 @@ func serveNtfy(a *lab.Appliance) (url string, messages <-chan string) {
 	return server.URL, received
 }
 
-func TestManual_Tutorial(t *testing.T) {
+func TestManual_SecondNASAndAlerts(t *testing.T) {
 	t.Parallel()
-	const page = "tutorial.md"
+	const page = "second-nas.md"
 	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b"))
 	ntfy, messages := serveNtfy(r.A)
 	r.Substitute("https://ntfy.sh", ntfy)
 
-	r.Follow(page, "2. Check the pools and shares")
-	r.Follow(page, "3. Pair the machines")
-	r.Follow(page, "4. Protect the shares")
-	r.Follow(page, "5. Check the status")
+	r.Follow(page, "Pair the machines")
+	r.Follow(page, "Protect the shares")
 	lab.WantShares("safe safe", r.A, r.B)
-	r.Follow(page, "6. Delete a file and restore it")
+	r.Follow(startPage, "5. Delete a file and restore it")
 	wantTree(r, r.A, "photos", "first")
-	r.Follow(page, "7. Receive an alert")
+	r.Follow("alerts.md", "Get alerts on your phone")
 	select {
 	case message := <-messages: // "alert test" has waited for the server's answer
 		if !strings.HasPrefix(message, "/my-secret-topic: ") || !strings.Contains(message, "test") {
@@ -67,14 +65,25 @@ func TestManual_Tutorial(t *testing.T) {
 	default:
 		t.Error("no alert has arrived")
 	}
-	r.Follow("monitoring.md", "Check the status")
-	r.Follow("monitoring.md", "Snooze alerts")
+	r.Follow("alerts.md", "Notice a dead NAS")
+	r.Follow("alerts.md", "Check the status")
+	r.Follow("alerts.md", "Snooze alerts")
+}
+
+func TestManual_SingleTask(t *testing.T) {
+	t.Parallel()
+	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b"))
+	r.Follow("second-nas.md", "Pair the machines")
+	r.A.InPool("btrfs subvolume create documents; echo signed >documents/letter")
+	r.Follow("../README.md", "Add a task and see the mesh")
+	r.A.Must("sync")
+	r.B.WantInPool(".btrmesh/replicas/nas-a/documents/latest/letter", "signed")
 }
 
 //test:full
 func TestManual_TwoHomes(t *testing.T) {
 	t.Parallel()
-	const page = "guides/two-homes.md"
+	const page = "second-nas.md"
 	for name, connect := range map[string]func(n *lab.Internet, r *lab.Reader, routerOfA *lab.Appliance){
 		"port forward": func(_ *lab.Internet, r *lab.Reader, router *lab.Appliance) {
 			forwardPort(r, router)
@@ -95,7 +104,7 @@ func TestManual_TwoHomes(t *testing.T) {
 			lab.MustRun(r.T, "ip", "-n", r.B.Namespace, "link", "del", vpnDevice)
 			r.B.Start()
 			forwardPort(r, router)
-			r.Follow(page, "Move a paired appliance")
+			r.Follow("reference/networks.md", "Move a paired appliance")
 		},
 		"gateway": func(n *lab.Internet, r *lab.Reader, _ *lab.Appliance) {
 			server := n.AddServer("nas-c")
@@ -147,7 +156,7 @@ func linkLikeTailscale(a, b *lab.Appliance) {
 //test:full
 func TestManual_Space(t *testing.T) {
 	t.Parallel()
-	const page = "guides/space.md"
+	const page = "schedules.md"
 	r := lab.ReaderOf(lab.NewWithPoolSize(t, 512<<20, "nas-a", "nas-b"))
 	lab.Pair(r.A, r.B)
 	photos := filepath.Join(r.A.Pool.Path(), "photos")
@@ -199,7 +208,7 @@ func btrbkOf(r *lab.Reader, page string) (run func()) {
 //test:full
 func TestManual_FromBtrbk(t *testing.T) {
 	t.Parallel()
-	const page, size = "guides/from-btrbk.md", 32 << 20
+	const page, size = "other-tools.md", 32 << 20
 	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b"))
 	lab.Pair(r.A, r.B)
 	lab.Fill(t, filepath.Join(r.A.Pool.Path(), "photos"), "video", size)

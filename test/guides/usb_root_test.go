@@ -22,7 +22,7 @@ func newExt4Image(t *testing.T) string {
 	return image
 }
 
-// runUnit runs the commands of the guide's systemd unit, with an image as the disk.
+// runUnit runs the commands of the manual's systemd unit, with an image as the disk.
 func runUnit(a *lab.Appliance, image, mountPoint string) {
 	a.T.Helper()
 	ctx, cancel := context.WithTimeout(a.T.Context(), 3*lab.Patience)
@@ -30,7 +30,7 @@ func runUnit(a *lab.Appliance, image, mountPoint string) {
 	bin := a.T.TempDir()
 	lab.MustRun(a.T, "ln", "-s", lab.Program(a.T), filepath.Join(bin, "btrmesh"))
 	actual := strings.NewReplacer("LABEL=usb", image, "/mnt/usb", mountPoint)
-	for line := range strings.Lines(lab.ReadText(a.T, filepath.Join("../../docs", usbGuide))) {
+	for line := range strings.Lines(lab.ReadText(a.T, filepath.Join("../../docs", placesPage))) {
 		command, isCommand := strings.CutPrefix(line, "ExecStart=")
 		if !isCommand {
 			continue
@@ -55,11 +55,14 @@ func TestGuide_OneNASAndUSBDisks(t *testing.T) {
 	if _, diag, code := r.A.Run("protect", "--to", usb); code == 0 || !strings.Contains(diag, "--yes") {
 		t.Errorf("a script got a vault without agreeing to it: exit %d, %s", code, diag)
 	}
-	r.Follow(usbGuide, "Set it up")
+	r.Follow(startPage, "2. Check the pools and shares")
+	r.Follow(startPage, "3. Copy the shares to the disk")
 	firstKey := r.Key
-	r.Follow(usbGuide, "Unplug the disk")
+	r.Follow(startPage, "4. Check the status")
+	r.Follow(startPage, "5. Delete a file and restore it")
+	wantTree(r, r.A, "photos", "first")
 	unmount(r.A, usb)
-	r.Follow(usbGuide, "While it is away")
+	r.Follow(startPage, "6. Unplug the disk")
 	r.A.Must("status", "--check")
 
 	r.Write(r.A, "second")
@@ -71,7 +74,7 @@ func TestGuide_OneNASAndUSBDisks(t *testing.T) {
 
 	r.Write(r.A, "third")
 	lab.MustRun(t, "mount", second, usb)
-	r.Follow(usbGuide, "Rotate two disks")
+	r.Follow(placesPage, "Rotate two disks")
 	lab.WantShares("safe safe", r.A)
 	r.A.Kill(syscall.SIGKILL)
 

@@ -21,9 +21,9 @@ func TestManual_FriendAndGateway(t *testing.T) {
 	r.Substitute("gateway.example.org", r.C.Addr)
 	spare := r.Host("nas-spare")
 	lab.WriteRandom(t, filepath.Join(r.A.Pool.Path(), "photos", "video"), 3<<20)
-	r.Follow("guides/two-homes.md", "Use a rented server")
-	r.Follow("guides/friend.md", "Set it up")
-	r.Follow("guides/friend.md", "Manage guests")
+	r.Follow("second-nas.md", "Use a rented server")
+	r.Follow("places.md", "A friend's NAS")
+	r.Follow("reference/vaults.md", "Manage guests")
 	lab.WantShares("safe safe", r.A)
 
 	dir := filepath.Join(r.B.Pool.Path(), "guests", "nas-a")
@@ -40,8 +40,7 @@ func TestManual_FriendAndGateway(t *testing.T) {
 		return !strings.Contains(r.B.Must("gateway", "status"), string(control.GatewayDisconnected))
 	})
 
-	r.Substitute("friend:ID@gateway.example.org", location)
-	r.Follow("guides/friend.md", "Recover")
+	recoverFromVault(r, r.Host("nas-new"), "friend", location)
 	wantTree(r, r.Host("nas-new"), "photos", "encrypted")
 	r.Host("nas-new").Kill(syscall.SIGTERM)
 
@@ -63,7 +62,7 @@ func TestManual_Vaults(t *testing.T) {
 	}
 	usb := lab.MountExt4(t, "256M")
 	r.Substitute("/mnt/usb", usb)
-	r.Follow("vaults.md", "Add a vault on a disk")
+	r.Follow("reference/vaults.md", "Add a vault on a disk")
 	r.Write(r.A, "second")
 	r.A.Must("sync")
 	r.A.Must("replica", "verify", "photos@nas-a", "--deep")
@@ -86,7 +85,8 @@ func TestManual_Vaults(t *testing.T) {
 		}
 	}
 
-	r.Follow(lostNASGuide, "Only a vault is left")
+	r.Follow(recoveryPage, "Only a vault is left")
+	r.Follow(recoveryPage, "Do without the second NAS")
 	wantTree(r, r.C, "photos", "second")
 	lab.WantSameShare(t, "photos/raw", r.A, r.C)
 	lab.WantCheapIncrement(t, r.C, "photos-usb")

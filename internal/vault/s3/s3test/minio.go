@@ -39,18 +39,18 @@ func startMinIO(tb testing.TB, programs string, options Options) *Server {
 	return &server
 }
 
-// policyOfManual returns the access policy in the S3 guide, for the test's bucket.
+// policyOfManual returns the access policy in the manual, for the test's bucket.
 func policyOfManual() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
 	for ; dir != "/"; dir = filepath.Dir(dir) {
-		if guide, err := os.ReadFile(filepath.Join(dir, "docs/guides/s3.md")); err == nil {
+		if guide, err := os.ReadFile(filepath.Join(dir, "docs/places.md")); err == nil {
 			_, rest, _ := strings.Cut(string(guide), "```json\n")
 			policy, _, _ := strings.Cut(rest, "```")
 			return strings.ReplaceAll(policy, "nas-backup", bucketName), nil
 		}
 	}
-	return "", errors.New("no directory above the test has the S3 guide")
+	return "", errors.New("no directory above the test has docs/places.md")
 }
