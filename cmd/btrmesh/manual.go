@@ -38,6 +38,7 @@ func runManual(s *session) error {
 	b.WriteString("# SYNOPSIS\n\nbtrmesh COMMAND [ARGUMENTS] [FLAGS]\n\n")
 	fmt.Fprintf(&b, "# DESCRIPTION\n\n%s\n\n", appDetails)
 	fmt.Fprintf(&b, "# GLOBAL FLAGS\n%s\n", flagsMarkdown(describeFlags(globalFlags())))
+	fmt.Fprintf(&b, "# ARGUMENTS\n%s\n", argumentsMarkdown())
 	fmt.Fprintf(&b, "# COMMANDS\n%s\n# EXIT STATUS\n\n", commandsMarkdown())
 	for _, e := range exitCodes {
 		fmt.Fprintf(&b, "**%d**\n: %s\n\n", e.code, e.meaning)
@@ -45,12 +46,25 @@ func runManual(s *session) error {
 	return s.print(string(md2man.Render([]byte(b.String()))))
 }
 
+// argumentSyntax explains the arguments that many commands take. The help of each command repeats these sentences, and
+// the manual page and the reference print them once.
+var argumentSyntax = []string{taskSyntax, replicaSyntax, pathSyntax, timeSyntax}
+
+func argumentsMarkdown() string { return "\n- " + strings.Join(argumentSyntax, "\n- ") + "\n" }
+
+func withoutSyntax(description string) string {
+	for _, syntax := range argumentSyntax {
+		description = strings.ReplaceAll(" "+description, " "+syntax, "")
+	}
+	return strings.TrimSpace(description)
+}
+
 // commandsMarkdown describes every command, for the manual page and the reference.
 func commandsMarkdown() string {
 	var b strings.Builder
 	for _, t := range rootTopic(commands()).descendants() {
 		heading := "##" + strings.Repeat("#", strings.Count(t.path, " "))
-		fmt.Fprintf(&b, "\n%s %s\n\n%s\n", heading, t.fullName(), strings.TrimSpace(t.Usage+". "+t.Description))
+		fmt.Fprintf(&b, "\n%s %s\n\n%s\n", heading, t.fullName(), strings.TrimSpace(t.Usage+". "+withoutSyntax(t.Description)))
 		if !t.isGroup() {
 			fmt.Fprintf(&b, "\nUsage: `%s`\n%s", t.synopsis(), flagsMarkdown(t.ownFlags()))
 			fmt.Fprintf(&b, "\nExamples:\n\n```sh\n%s\n```\n", strings.Join(t.examples(), "\n"))

@@ -21,9 +21,10 @@ const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent 
 func TestReference_IsCurrent(t *testing.T) {
 	api := surface{}
 	api.addAPI(t)
-	data := struct{ About, GlobalFlags, Commands, Settings, Sample, Exits, Routes, Errors string }{
+	data := struct{ About, GlobalFlags, Arguments, Commands, Settings, Sample, Exits, Routes, Errors string }{
 		About:       appDetails,
 		GlobalFlags: flagsMarkdown(describeFlags(globalFlags())),
+		Arguments:   argumentsMarkdown(),
 		Commands:    commandsMarkdown(),
 		Settings:    settingRows(t),
 		Sample:      readText(t, "assets/config.toml"),
