@@ -80,6 +80,18 @@ func free(t *testing.T) string {
 // start runs an appliance until the test ends. settings are the lines of its configuration file.
 func start(t *testing.T, name string, settings ...string) *appliance {
 	t.Helper()
+	config := strings.Join(settings, "\n")
+	a := prepare(t, name, config)
+	a.launchUntilCleanup(t)
+	if !strings.Contains(config, "web.listen") {
+		a.run(t, "web", "listen", free(t))
+	}
+	return a
+}
+
+// prepare creates the pool and the configuration file of an appliance.
+func prepare(t *testing.T, name, config string) *appliance {
+	t.Helper()
 	program, err := buildProgram()
 	if err != nil {
 		t.Fatal(err)
@@ -98,20 +110,20 @@ func start(t *testing.T, name string, settings ...string) *appliance {
 		Pools:   []string{"tank=" + a.pool},
 		Flags:   []string{"--discover", "off"},
 	}
-	config := strings.Join(settings, "\n")
 	check(t, os.WriteFile(a.ConfigFile(), []byte(config), 0o600))
 	a.createPool(t)
+	return a
+}
+
+func (a *appliance) launchUntilCleanup(t *testing.T) {
+	t.Helper()
 	a.launch(t)
 	t.Cleanup(func() {
 		a.stop(t)
 		if t.Failed() {
-			t.Logf("log of %s:\n%s", name, a.Log())
+			t.Logf("log of %s:\n%s", a.Name, a.Log())
 		}
 	})
-	if !strings.Contains(config, "web.listen") {
-		a.run(t, "web", "listen", free(t))
-	}
-	return a
 }
 
 // createPool creates the appliance's image and mounts it until the test ends.

@@ -42,9 +42,17 @@ func openBrowser(t *testing.T, of *appliance, expected ...string) *tab {
 // openBrowserWith is like openBrowser with other options for Chromium.
 func openBrowserWith(t *testing.T, options []chromedp.ExecAllocatorOption, of *appliance, expected ...string) *tab {
 	t.Helper()
+	b := startBrowser(t, options, of.Name, expected...)
+	b.logIn(of)
+	return b
+}
+
+// startBrowser is like openBrowserWith, but does not log in. name appears in failures.
+func startBrowser(t *testing.T, options []chromedp.ExecAllocatorOption, name string, expected ...string) *tab {
+	t.Helper()
 	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
 	b := &tab{T: t, ctx: ctx, close: cancel}
-	b.setUp(of, expected)
+	b.setUp(name, expected)
 	return b
 }
 
@@ -53,12 +61,13 @@ func (b *tab) newTab(of *appliance, expected ...string) *tab {
 	b.Helper()
 	ctx, cancel := chromedp.NewContext(b.ctx)
 	other := &tab{T: b.T, ctx: ctx, close: cancel}
-	other.setUp(of, expected)
+	other.setUp(of.Name, expected)
+	other.logIn(of)
 	return other
 }
 
-// setUp prepares a new tab and logs in. It closes the tab when the test ends.
-func (b *tab) setUp(of *appliance, expected []string) {
+// setUp prepares a new tab. It closes the tab when the test ends.
+func (b *tab) setUp(name string, expected []string) {
 	b.Helper()
 	t := b.T                                                        // a subtest may replace b.T
 	expected = append(expected, "Autofocus processing was blocked") // a test may move the focus first
@@ -70,7 +79,7 @@ func (b *tab) setUp(of *appliance, expected []string) {
 				return
 			}
 			if !slices.ContainsFunc(expected, func(text string) bool { return strings.Contains(fmt.Sprint(m), text) }) {
-				t.Errorf("%s: the console says %v", of.Name, m)
+				t.Errorf("%s: the console says %v", name, m)
 			}
 		}
 	})
@@ -83,7 +92,6 @@ func (b *tab) setUp(of *appliance, expected []string) {
 	// The tests inspect pages with scripts, so the driver need not mirror each document and style sheet.
 	call(b, css.Disable, cdp.Empty{})
 	call(b, dom.Disable, cdp.Empty{})
-	b.logIn(of)
 }
 
 // call sends a command of the DevTools protocol.

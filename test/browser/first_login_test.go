@@ -21,15 +21,11 @@ func (a *appliance) setupLink(t *testing.T) *url.URL {
 	return link
 }
 
-// openSetupLink starts a browser that is not logged in, and opens the link of "web setup" in it.
-func openSetupLink(t *testing.T, a *appliance) *tab {
-	t.Helper()
-	page := openBrowserWith(t, append(chromiumOptions("BackForwardCache"), chromedp.IgnoreCertErrors), a)
-	page.submit("Log out")
-	link := a.setupLink(t)
-	page.at = "https://" + link.Host
-	page.do(chromedp.Navigate(link.String()))
-	return page
+// visit opens a link, whose appliance the tab then shows.
+func (b *tab) visit(link *url.URL) {
+	b.Helper()
+	b.at = link.Scheme + "://" + link.Host
+	b.do(chromedp.Navigate(link.String()))
 }
 
 func post(t *testing.T, c *http.Client, at string, form url.Values) string {
@@ -82,7 +78,8 @@ func TestWebSetup_OnlyItsLinkSetsThePassword(t *testing.T) {
 //test:full
 func TestJourney_FirstLoginAndNames(t *testing.T) {
 	a := start(t, "nas-a")
-	page := openSetupLink(t, a)
+	page := startBrowser(t, chromiumOptions("BackForwardCache"), a.Name)
+	page.visit(a.setupLink(t))
 	page.checkLayout("first-login")
 	page.set("New password", "correct horse")
 	page.submit("Save password and log in")

@@ -40,11 +40,12 @@ func mountExt4(t *testing.T) string {
 //nolint:thelper // a failure must name the line of its step
 func playOneNASAndADisk(t *testing.T, checkPage pageCheck) {
 	usb := mountExt4(t)
-	a := start(t, "nas-a")
+	nas, laptop := newHomeNetwork(t)
+	a := nas.start(t, "nas-a")
 	const letter = "Dear Ada, the roof is fixed.\n"
 	command(t, "btrfs", "subvolume", "create", filepath.Join(a.pool, "documents"))
 	a.write(t, "documents/letter.txt", letter)
-	owner := openSetupLink(t, a)
+	owner := laptop.openSetupLink(t, nas, a)
 	before := owner.steps
 
 	owner.set("New password", "correct horse")
