@@ -50,6 +50,7 @@ func newFake(ctx context.Context, socket string, access control.Access) (*fake, 
 	registerEveryday(s)
 	registerAlerts(s)
 	registerSpace(s)
+	registerMoves(s)
 	done := make(chan error, 1)
 	l, err := control.Listen(ctx, socket)
 	if err != nil {
