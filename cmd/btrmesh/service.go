@@ -138,6 +138,16 @@ func runWebPassword(s *session) error {
 	})
 }
 
+// visibleInput is like hiddenInput, but leaves the echo on. It suits a key that is copied from paper.
+func (s *session) visibleInput(prompt string) (string, error) {
+	if _, terminal := s.terminal(); terminal {
+		if _, err := fmt.Fprint(s.err.w, prompt+": "); err != nil {
+			return "", err
+		}
+	}
+	return s.typed()
+}
+
 // hiddenInput reads a secret from the terminal without echo, or from the first line of stdin.
 func (s *session) hiddenInput(prompt string) (string, error) {
 	f, terminal := s.terminal()

@@ -124,7 +124,7 @@ func (s *session) offerConfirmation(vault, next string) error {
 	}
 	prompt := "Print or write down the sheet, then type the key from it (Enter: later)"
 	for {
-		key, err := s.hiddenInput(prompt)
+		key, err := s.visibleInput(prompt)
 		if err != nil {
 			return err
 		}

@@ -79,7 +79,7 @@ func (s *session) recoveryKey() (string, error) {
 	if s.given(flagKeyFile) {
 		return s.fileOf(flagKeyFile)
 	}
-	key, err := s.hiddenInput("Recovery key")
+	key, err := s.visibleInput("Recovery key")
 	if err == nil && strings.TrimSpace(key) == "" {
 		return "", control.Errorf(control.CodeKeyNeeded, "no recovery key was given. Type it, or use --key-file.")
 	}

@@ -56,6 +56,17 @@ func Open(width int) (*Terminal, error) {
 	return p, nil
 }
 
+// Echo makes the terminal show what is typed, as a real one does unless the program turns that off.
+func (p *Terminal) Echo() error {
+	fd := int(p.TTY.Fd())
+	settings, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	if err != nil {
+		return err
+	}
+	settings.Lflag |= unix.ECHO
+	return unix.IoctlSetTermios(fd, unix.TCSETS, settings)
+}
+
 // Type queues a line of input for the program.
 func (p *Terminal) Type(line string) error {
 	_, err := io.WriteString(p.person, line+"\n")
