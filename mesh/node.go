@@ -171,7 +171,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.alerts = &alert.Teller{
 		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Causes: n.services.Monitor.Problems,
 		Stale: n.services.Monitor.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log, Now: n.now,
-		Link: func() string { return n.web.RemoteURL() },
+		Link: func() string { return n.web.RemoteURL() }, Names: n.services.View.Glossary,
 	}
 	n.api = api.Over(api.Engine{
 		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: n.setName,

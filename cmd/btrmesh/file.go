@@ -59,7 +59,7 @@ func runFileVersions(s *session) error {
 	return s.listFiles(a.Head, a.Raw, newTable(titles, a.Value, func(v control.FileVersion) row {
 		return row{cells: []cell{
 			textCell(v.Snapshot), s.at(v.ModifiedAt), s.fileSize(v.File), s.ago(v.TakenAt),
-			s.placeCell(strings.Join(v.Locations, ", ")),
+			s.placeCell(v.Locations...),
 		}}
 	}), "No versions.")
 }
@@ -87,7 +87,7 @@ func runFileList(s *session) error {
 	}
 	var notes []string
 	if at := a.Value.At; at != nil {
-		notes = append(notes, fmt.Sprintf("Using %s on %s.", s.snapshotLabel(*at), strings.Join(at.Locations, ", ")))
+		notes = append(notes, fmt.Sprintf("Using %s on %s.", s.snapshotLabel(*at), strings.Join(s.places(at.Locations...), ", ")))
 	}
 	t := newTable(titles, a.Value.Entries, func(e control.FileEntry) row { return s.entryRow(e.Name, e) })
 	return s.listFiles(a.Head, a.Raw, t, none, notes...)

@@ -82,7 +82,7 @@ func restoreFromDisk(ctx context.Context, disk *browse.Backup, req control.Resto
 
 // fileRestoreLines describes the result of a restore, or the plan of a dry run.
 func (s *session) fileRestoreLines(r control.FileRestore) []string {
-	what := fmt.Sprintf("%s from %s on %s", r.To, s.snapshotLabel(r.FileSnapshot), enumerate(r.Locations, "and"))
+	what := fmt.Sprintf("%s from %s on %s", r.To, s.snapshotLabel(r.FileSnapshot), enumerate(s.places(r.Locations...), "and"))
 	switch {
 	case r.Unchanged:
 		return []string{say.FileRestored(r) + "."}

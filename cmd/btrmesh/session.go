@@ -18,6 +18,7 @@ import (
 
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -38,8 +39,9 @@ type session struct {
 	dry       control.Dry
 	say.Style
 
-	now    time.Time      // time of the last response; ages are relative to it
-	backup *browse.Backup // the place of --from, once it is open
+	names  wording.Glossary // zero unless the output is a terminal
+	now    time.Time        // time of the last response; ages are relative to it
+	backup *browse.Backup   // the place of --from, once it is open
 }
 
 // newSession reads the global flags. The caller must call stop to release the signal handler.

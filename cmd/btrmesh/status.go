@@ -55,6 +55,7 @@ func runStatus(s *session) error {
 // status prints the overview once. With --check it prints only warnings, and the worst one sets the exit code.
 func (s *session) status() error {
 	a, err := call(s, control.RouteStatus, control.StatusRequest{Appliance: s.arg(0)})
+	s.learnNames(a.Value)
 	switch {
 	case err != nil:
 		return err
@@ -207,7 +208,7 @@ func (s *session) protectionTable(st control.Status) *table {
 			state := coloured(strings.ReplaceAll(p.State, "_", " "), colours[p.Level])
 			return row{false, []cell{
 				textCell(p.Share), textCell(p.Appliance), state, intCell(p.IntactCopies),
-				s.placeCell(say.Copies(p, s.now)),
+				s.namedCell(say.Copies(p, s.now)),
 			}}
 		})
 }

@@ -74,7 +74,7 @@ func (s *session) lastTestLines(st control.Status) []string {
 		return nil
 	}
 	return append([]string{""}, each(st.RecoveryTests, func(t control.LastRecoveryTest) string {
-		return "Recovery test of " + t.Appliance + ":" + t.Pool + ": " + say.LastRecoveryTest(t, s.now) + "."
+		return "Recovery test of " + s.places(t.Appliance + ":" + t.Pool)[0] + ": " + say.LastRecoveryTest(t, s.now) + "."
 	})...)
 }
 

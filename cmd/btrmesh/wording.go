@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
@@ -12,14 +14,35 @@ import (
 func (s *session) answeredBy(h control.Head) {
 	if s.out.terminal && !s.json && h.Appliance != "" {
 		s.Owner = h.Appliance
+		s.names.Self = h.Appliance
 	}
 }
 
-// named returns text with the owner's names for places, if the output is a terminal.
-func (s *session) named(text string) string { return wording.Places(s.Owner, text) }
+// named returns the daemon's sentences with the owner's names for vaults, if the output is a terminal.
+func (s *session) named(text string) string { return s.names.ForTerminal(text) }
 
-// placeCell returns a cell for a text that has the addresses of places.
-func (s *session) placeCell(text string) cell {
+// learnNames lets named recognise the appliances and shares of a status.
+func (s *session) learnNames(st control.Status) {
+	s.names.Appliances = map[string]wording.Appliance{}
+	for _, a := range st.Appliances {
+		s.names.Appliances[a.Name] = wording.Appliance{}
+	}
+	shares := each(st.Protection, func(p control.Protection) string { return p.Share })
+	s.names.Shares = func() []string { return shares }
+}
+
+// places returns the owner's names for the addresses of places, if the output is a terminal.
+func (s *session) places(addresses ...string) []string { return wording.Addresses(s.Owner, addresses) }
+
+// placeCell returns a cell for the addresses of places.
+func (s *session) placeCell(addresses ...string) cell {
+	c := textCell(strings.Join(addresses, ", "))
+	c.text = cmp.Or(strings.Join(s.places(addresses...), ", "), c.text)
+	return c
+}
+
+// namedCell returns a cell for a text that mentions places.
+func (s *session) namedCell(text string) cell {
 	c := textCell(text)
 	c.text = s.named(c.text)
 	return c

@@ -3,7 +3,7 @@
 package wording
 
 import (
-	"regexp"
+	"slices"
 	"strings"
 
 	"btrmesh/internal/model"
@@ -17,36 +17,73 @@ func Vault(self, appliance, vault string) string {
 	return vault + " of " + appliance
 }
 
-var (
-	// vaultAddress matches APPLIANCE:vault/NAME, unless that is a part of a path or of the address of a replica.
-	vaultAddress = regexp.MustCompile(`(^|[\s(])([\w.-]+):` + model.VaultPool(`([\w.-]*[\w-])`))
-	vaultPool    = regexp.MustCompile(`\bpool ` + model.VaultPool(""))
-)
-
-// Places replaces the addresses of vaults in text with their names, for the owner of the appliance self. It changes nothing
-// if self is empty.
-func Places(self, text string) string {
-	if self == "" || !strings.Contains(text, model.VaultPool("")) {
-		return text
+// Address names a place for a terminal, where a pool keeps the address that commands take. It changes nothing if self is empty.
+func Address(self, address string) string {
+	appliance, pool, _ := strings.Cut(address, ":")
+	if vault, isVault := model.VaultOf(pool); isVault && self != "" {
+		return Vault(self, appliance, vault)
 	}
-	return OutsideCommands(text, func(prose string) string {
-		prose = vaultAddress.ReplaceAllStringFunc(prose, func(address string) string {
-			match := vaultAddress.FindStringSubmatch(address)
-			return match[1] + Vault(self, match[2], match[3])
-		})
-		return vaultPool.ReplaceAllLiteralString(prose, "vault ")
-	})
+	return address
 }
 
-// OutsideCommands applies change to the part of each line that precedes a btrmesh command, which must stay safe to paste.
-func OutsideCommands(text string, change func(string) string) string {
-	var changed strings.Builder
-	for line := range strings.Lines(text) {
-		end := strings.Index(line, "btrmesh ")
-		if end < 0 {
-			end = len(line)
-		}
-		changed.WriteString(change(line[:end]) + line[end:])
+// Addresses applies Address to a list.
+func Addresses(self string, addresses []string) (names []string) {
+	for _, address := range addresses {
+		names = append(names, Address(self, address))
 	}
-	return changed.String()
+	return names
+}
+
+// Appliance is a present or former member of the mesh.
+type Appliance struct {
+	Pools  []string // without vaults
+	Former string   // its own name, if it was removed and another appliance has that name too
+}
+
+// Glossary has the names in a mesh. The zero value knows none.
+type Glossary struct {
+	Self       string               // the appliance whose owner reads the text
+	Appliances map[string]Appliance // by the name that the daemon uses
+	Shares     func() []string      // may be nil
+}
+
+// Appliance names an appliance for a page.
+func (g Glossary) Appliance(name string) string {
+	if former := g.Appliances[name].Former; former != "" {
+		return "the former " + former
+	}
+	return name
+}
+
+// Place names APPLIANCE or APPLIANCE:POOL for a page. It omits the pool of an appliance that has no other.
+func (g Glossary) Place(address string) string {
+	appliance, pool, _ := strings.Cut(address, ":")
+	vault, isVault := model.VaultOf(pool)
+	switch {
+	case isVault:
+		return Vault(g.Self, g.Appliance(appliance), vault)
+	case pool == "", slices.Equal(g.Appliances[appliance].Pools, []string{pool}):
+		return g.Appliance(appliance)
+	case appliance == g.Self:
+		return pool
+	}
+	return g.Appliance(appliance) + " (" + pool + ")"
+}
+
+// Replica names SHARE@SOURCE or SHARE@SOURCE:POOL for a page.
+func (g Glossary) Replica(address string) string {
+	at := strings.LastIndex(address, "@")
+	if at <= 0 {
+		return address
+	}
+	share := address[:at]
+	source, pool, _ := strings.Cut(address[at+1:], ":")
+	vault, isVault := model.VaultOf(pool)
+	switch {
+	case isVault && source == g.Self:
+		return share + " in " + vault
+	case pool != "":
+		return share + " from " + g.Appliance(source) + " in " + vault
+	}
+	return share + " from " + g.Appliance(source)
 }

@@ -33,6 +33,7 @@ type courier struct {
 type pass struct {
 	ledger    *ledger
 	appliance string
+	names     wording.Glossary
 	link      string
 	isHeld    func(Message) bool // selects the messages that wait for the end of quiet hours or of a snooze
 	deadline  time.Time
@@ -89,7 +90,7 @@ func (c *courier) deliver(ctx context.Context, p pass, b batch) error {
 		m.Link = p.link
 	}
 	if c.channel.isReadByPeople() {
-		m.Text = wording.Places(p.appliance, m.Text)
+		m.Text = p.names.ForTerminal(m.Text)
 	}
 	if err := c.send(ctx, m, p.deadline); err != nil {
 		c.failures[b.covers[0].id]++

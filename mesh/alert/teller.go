@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/internal/wallclock"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -33,6 +34,9 @@ type Teller struct {
 
 	// Link, if not nil, returns the URL of the web UI for alerts, or "".
 	Link func() string
+
+	// Names, if not nil, returns the names in the mesh, with which alerts call vaults as their owner does.
+	Names func() wording.Glossary
 
 	// Now is the wall clock. If it is nil, the clock of the system applies.
 	Now func() time.Time
@@ -125,6 +129,10 @@ func (t *Teller) runCouriers(ctx context.Context, c settings, isHeld func(Messag
 	})
 
 	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), isHeld: isHeld, deadline: time.Now().Add(passDuration), progress: notify}
+	p.names = wording.Glossary{Self: p.appliance}
+	if t.Names != nil {
+		p.names = t.Names()
+	}
 	if t.Link != nil {
 		p.link = t.Link()
 	}

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/replication/places"
@@ -187,6 +188,9 @@ func (a *API) Conditions() []control.Condition { return a.svc.Monitor.Conditions
 
 // Address returns where other appliances reach this one; it is empty without a network.
 func (a *API) Address() string { return a.svc.View.Address() }
+
+// Glossary returns the names in the mesh.
+func (a *API) Glossary() wording.Glossary { return a.svc.View.Glossary() }
 
 // HeldRemovals lists the removals that wait for the operator's decision.
 func (a *API) HeldRemovals() []control.HeldRemoval { return a.svc.View.HeldRemovals() }

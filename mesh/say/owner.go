@@ -42,7 +42,7 @@ func (s Style) Targets(p control.Policy) string {
 	if s.Owner == "" {
 		return Targets(p)
 	}
-	return cmp.Or(wording.Places(s.Owner, strings.Join(p.To, ", ")), control.Count(p.Copies, "other appliance"))
+	return cmp.Or(strings.Join(wording.Addresses(s.Owner, p.To), ", "), control.Count(p.Copies, "other appliance"))
 }
 
 // Holders is like the function Holders, with the label that an owner knows from "appliance trust".

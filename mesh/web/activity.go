@@ -78,7 +78,7 @@ func (s *Server) activity(r *http.Request) (any, error) {
 
 func (l locale) workOfTasks(tasks []control.Task) (running, waiting []activeWork) {
 	for _, t := range tasks {
-		w := activeWork{Text: t.Share + " to " + l.Place(t.Target, t.TargetPool), Note: l.TaskNote(t), URL: taskURL(t.Name), Progress: t.Progress}
+		w := activeWork{Text: l.TaskTitle(t), Note: l.TaskNote(t), URL: taskURL(t.Name), Progress: t.Progress}
 		if t.LocalOnly {
 			w.Text = "a restore point of " + t.Share
 		}
@@ -110,7 +110,7 @@ func (l locale) incomingWork(self string, replicas []control.Replica, operations
 	for _, o := range operations {
 		if o.EndedAt.IsZero() {
 			work = append(work, activeWork{
-				Tone: busy, Text: capital(o.Kind) + ": " + subjectName(o),
+				Tone: busy, Text: capital(o.Kind) + ": " + l.subjectName(o),
 				Note: l.Amount(o.DoneBytes) + " so far", Progress: &control.Run{},
 			})
 		}
@@ -154,9 +154,9 @@ func (s *Server) recentActivity(r *http.Request, st control.Status) ([]happening
 }
 
 // subjectName names the share, the copy or the vault that an operation works on.
-func subjectName(o control.Operation) string {
+func (l locale) subjectName(o control.Operation) string {
 	if model.IsVault(o.Subject) {
 		return poolPhrase(o.Subject)
 	}
-	return o.Subject
+	return l.plain(o.Subject)
 }

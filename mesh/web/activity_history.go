@@ -40,7 +40,7 @@ func (l locale) happenings(self string, runs []control.Run, isCut bool, events [
 		all = append(all, l.describeBatch(self, b))
 	}
 	for _, e := range events {
-		if h, isNotable := describeEvent(e); isNotable && e.Time.After(since) {
+		if h, isNotable := l.describeEvent(e); isNotable && e.Time.After(since) {
 			all = append(all, h)
 		}
 	}
@@ -91,7 +91,7 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 		case r.Peer == self:
 			peers[r.Pool] = true
 		default:
-			peers[r.Peer] = true
+			peers[l.Appliance(r.Peer)] = true
 		}
 	}
 	newest := b[0]
@@ -160,11 +160,11 @@ func (l locale) describeAmounts(bytes map[string]int64) string {
 }
 
 // describeEvent words the events that an owner would look for among the runs.
-func describeEvent(e control.Event) (happening, bool) {
+func (l locale) describeEvent(e control.Event) (happening, bool) {
 	notable := func(t tone, icon, text string) (happening, bool) {
 		return happening{At: e.Time, Tone: t, Icon: icon, Text: text}, true
 	}
-	replica, share := e.Fields["replica"], e.Fields["share"]
+	replica, share := l.CopyName(e.Fields["replica"]), e.Fields["share"]
 	switch e.Type {
 	case "replica.verified":
 		return notable(good, "shield", "Verified the copy "+replica)

@@ -35,7 +35,7 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 			Help: "You get a warning after this time. Enter off for a disk that stays plugged in.",
 		})
 	} else {
-		f.Intro = append(f.Intro, "It will take turns with "+someNames(rotation.To)+", under the policy "+rotation.Name+".")
+		f.Intro = append(f.Intro, "It will take turns with "+someNames(s.locale().Targets(rotation.To))+", under the policy "+rotation.Name+".")
 	}
 	add := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
 		req.To = []string{disk}

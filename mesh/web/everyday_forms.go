@@ -15,7 +15,11 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 	which := "all shares"
 	if share := param(r, "share"); share != "" {
 		req.Shares = []string{share}
-		which = share
+		of, err := s.subjectNamed(r.Context(), share)
+		if err != nil {
+			return nil, err
+		}
+		which = of.Share
 	}
 	work := func(ctx context.Context, j *job) (outcome, error) {
 		var last control.Sync

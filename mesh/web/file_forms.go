@@ -70,12 +70,13 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 const undoOverwrite = "To undo this, open Versions and restore the version that was overwritten. It is kept for 7 days."
 
 // undoRefill says how to reverse a restore of missing files, if that is possible.
-func undoRefill(r control.FileRestore) []string {
+func (l locale) undoRefill(r control.FileRestore) []string {
 	if r.SavedShare == "" {
 		return nil
 	}
 	folder := path.Join(r.SavedShare, r.SavedFolder)
-	return []string{"To undo this, roll all of " + folder + " back to the restore point " + r.SavedSnapshot + ". It is kept for 7 days."}
+	saved := l.plain("snapshot " + r.SavedSnapshot)
+	return []string{"To undo this, roll all of " + folder + " back to the " + saved + ". It is kept for 7 days."}
 }
 
 // pathsLeft names the paths that an overwrite has kept, if there are any.
@@ -128,11 +129,11 @@ func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 			})
 		}
 		result, err := s.API.RestoreFiles(ctx, reqs, j.bytes.Store)
-		details := describeRestores(result)
+		details := s.locale().describeRestores(result)
 		if err != nil {
-			return outcome{Details: details}, err
+			return outcome{Files: details}, err
 		}
-		return outcome{Notice: "Restored " + s.locale().Number(int64(len(result.Restored))) + " of " + count, Details: details}, nil
+		return outcome{Notice: "Restored " + s.locale().Number(int64(len(result.Restored))) + " of " + count, Files: details}, nil
 	}
 	return &form{
 		Title: "Restore " + count, Button: "Restore", Fields: []*field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
@@ -165,9 +166,9 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 	return sentences, nil
 }
 
-func describeRestores(result control.FileRestores) (details []string) {
+func (l locale) describeRestores(result control.FileRestores) (details []string) {
 	for _, r := range result.Restored {
-		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsLeft(r), r.Warnings, undoRefill(r))
+		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsLeft(r), l.plainEach(r.Warnings), l.undoRefill(r))
 	}
 	for _, name := range result.Existing {
 		details = append(details, name+" exists and was not overwritten")
@@ -202,12 +203,13 @@ func (s *Server) checkRestore(ctx context.Context, req control.RestoreFile) erro
 func (l locale) restoredFiles(r control.FileRestore) outcome {
 	result := outcome{Notice: say.FileRestored(r)}
 	if len(r.Deletions) == 0 {
-		result.Details = r.Missing
+		result.Files = r.Missing
 	}
 	for _, d := range r.Deletions {
-		result.Details = append(result.Details, say.Deleted(d, l.Exactly)+": "+say.SomePaths(d.Paths, d.Count))
+		result.Files = append(result.Files, say.Deleted(d, l.Exactly)+": "+say.SomePaths(d.Paths, d.Count))
 	}
-	result.Details = slices.Concat(result.Details, pathsLeft(r), r.Warnings, undoRefill(r))
+	result.Files = slices.Concat(result.Files, pathsLeft(r), l.undoRefill(r))
+	result.Details = slices.Clone(r.Warnings)
 	if r.SavedSnapshot != "" && !r.MissingOnly {
 		result.Details = append(result.Details, undoOverwrite)
 	}

@@ -42,8 +42,9 @@ const previewedParam = "previewed"
 
 // outcome is the result of an action.
 type outcome struct {
-	Notice  string // shown once; may be empty
-	Details []string
+	Notice  string   // shown once; may be empty
+	Files   []string // sentences that name files, shown as they are
+	Details []string // may be sentences of the daemon
 	Hints   []string // what may follow
 	// Invitation is a line for another appliance. It contains a secret, so a job must not return one.
 	Invitation string
@@ -138,7 +139,7 @@ func (f *formState) run(ctx context.Context, confirmed string) (outcome, error) 
 	if err != nil {
 		f.Consequences = nil // a part may have been done
 		failure := *control.AsError(err)
-		failure.Facts = slices.Concat(failure.Facts, result.Details)
+		failure.Facts = slices.Concat(failure.Facts, result.Files, result.Details)
 		return outcome{}, f.record(&failure)
 	}
 	return result, nil

@@ -12,14 +12,14 @@ import (
 func (s *Server) setGuard(r *http.Request) (*form, error) {
 	req := control.SetGuard{Replica: param(r, "replica")}
 	return &form{
-		Title: "Guard of " + req.Replica, Button: "Save",
+		Title: "Guard of " + s.locale().CopyName(req.Replica), Button: "Save",
 		Fields: []*field{{
 			Name: "guard", Label: "Alarm at", read: into(&req.Guard, required),
 			Help: "A percentage of the files, rotating for a share that deletes its oldest files all the time, off or default.",
 		}},
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.SetGuard(ctx, req)
-			return done("The guard of %s is now %s.", change.Replica, change.Guard), err
+			return done("The guard of %s is now %s.", s.locale().CopyName(change.Replica), change.Guard), err
 		},
 	}, nil
 }
@@ -38,7 +38,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := done("Ended the warning about %s.", someNames(wholeShares(ended.Shares)))
+			result := done("Ended the warning about %s.", s.plain(someNames(wholeShares(ended.Shares))))
 			result.Details = remainingWarnings(ended)
 			return result, err
 		},

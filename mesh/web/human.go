@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -18,6 +19,8 @@ type locale struct {
 	say.Style
 	Now  time.Time
 	Self string // the name of this appliance
+
+	names wording.Glossary
 }
 
 func (s *Server) style() say.Style {
@@ -25,7 +28,7 @@ func (s *Server) style() say.Style {
 }
 
 func (s *Server) locale() locale {
-	return locale{Style: s.style(), Now: s.API.Now(), Self: s.API.Name()}
+	return locale{Style: s.style(), Now: s.API.Now(), Self: s.API.Name(), names: s.API.Glossary()}
 }
 
 // Amount formats a size, such as "840 kB", "1.5 TB" or "22 GB".

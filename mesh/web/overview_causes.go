@@ -16,6 +16,7 @@ const (
 	codeNoChannel = "alert.no_channel"
 	codeOffline   = "appliance.offline"
 	codeAccepted  = "guard.accepted"
+	taskCodes     = "task." // a prefix
 )
 
 // Limits of a card.
@@ -59,7 +60,13 @@ type lostFiles struct {
 func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	card := causeCard{Cause: c, Tone: levelTones[c.Level], Title: headline(c.Text), IsResolved: c.Code == codeAccepted}
 	if len(c.Warnings) > 1 {
-		card.Findings = c.Warnings[:min(len(c.Warnings), maxFindings)]
+		card.Findings = slices.Clone(c.Warnings[:min(len(c.Warnings), maxFindings)])
+	}
+	for i, finding := range card.Findings {
+		card.Findings[i].Text = l.withTaskTitle(finding.Text, finding, st.Send)
+	}
+	if len(c.Warnings) > 0 {
+		card.Title = l.withTaskTitle(card.Title, c.Warnings[0], st.Send)
 	}
 	switch {
 	case !c.SnoozedUntil.IsZero():
@@ -74,6 +81,19 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 		card.Links = offlineLinks(c.Subject, st)
 	}
 	return card
+}
+
+// withTaskTitle names a task by its share and its place, if it is the subject of a condition and starts its text.
+func (l locale) withTaskTitle(text string, about control.Condition, tasks []control.Task) string {
+	i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Name == about.Subject })
+	rest, startsWithName := strings.CutPrefix(text, about.Subject+" ")
+	if !strings.HasPrefix(about.Code, taskCodes) || i < 0 || !startsWithName {
+		return text
+	}
+	if tasks[i].LocalOnly {
+		return "Saving restore points of " + tasks[i].Share + " " + rest
+	}
+	return "Copying " + l.TaskTitle(tasks[i]) + " " + rest
 }
 
 // offlineLinks returns what the owner can do about an appliance that is off on purpose, or for good.

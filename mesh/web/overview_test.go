@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -96,5 +97,15 @@ func TestMassChange_PromisesOnlyIntactRestorePoints(t *testing.T) {
 		if got := m.Assurance(); got.Tone != c.want || strings.Contains(got.Word, "music") {
 			t.Errorf("%s: got %v, want the tone %s", name, got, c.want)
 		}
+	}
+}
+
+func TestCauseCard_NamesATaskByShareAndPlace(t *testing.T) {
+	l := locale{names: wording.Glossary{Self: "nas-a"}}
+	st := control.Status{Send: []control.Task{{Name: "Bucher-backup", Share: "Bücher", Target: "nas-a", TargetPool: "backup"}}}
+	failed := control.Condition{Code: "task.failed", Subject: "Bucher-backup", Text: "Bucher-backup failed: no space."}
+	card := l.causeCardOf(control.Cause{Text: failed.Text, Warnings: []control.Condition{failed}}, st)
+	if want := "Copying Bücher to backup failed: no space"; card.Title != want {
+		t.Errorf("the title is %q, want %q", card.Title, want)
 	}
 }

@@ -26,9 +26,9 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
 		"vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
 		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark,
-		"destination": say.Destination, "silence": say.Silence,
-		"plain": plain, "capital": capital, "join": strings.Join,
-		"headline":   func(text string) string { return headline(plain(text)) },
+		"silence": say.Silence,
+		"plain":   plain, "capital": capital, "join": strings.Join,
+		"headline":   headline,
 		"sentence":   func(text string) string { return sentence(plain(text)) },
 		"aboutInput": sentence, // it may quote what the user has to type
 	}).ParseFS(templates, "templates/frame.html", "templates/parts/*.html"))

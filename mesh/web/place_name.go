@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // The daemon reports a vault as a pool of the appliance that writes it. The pages show it as a place of its own.
@@ -15,9 +16,31 @@ import (
 // Place names the holder of the copies in a pool: its appliance, or the vault that the pool stands for.
 func (l locale) Place(appliance, pool string) string {
 	if vault, isVault := model.VaultOf(pool); isVault {
-		return wording.Vault(l.Self, appliance, vault)
+		return wording.Vault(l.Self, l.Appliance(appliance), vault)
 	}
-	return appliance
+	return l.Appliance(appliance)
+}
+
+// Appliance names a present or former member.
+func (l locale) Appliance(name string) string { return l.names.Appliance(name) }
+
+// CopyName names the replica that has an address.
+func (l locale) CopyName(address string) string { return l.names.Replica(address) }
+
+// TaskTitle describes a task by its share and its place.
+func (l locale) TaskTitle(t control.Task) string {
+	if t.LocalOnly {
+		return "Restore points of " + t.Share
+	}
+	return t.Share + " to " + l.Destination(t)
+}
+
+// Destination names the place that a task copies to.
+func (l locale) Destination(t control.Task) string {
+	if t.LocalOnly {
+		return say.Destination(t)
+	}
+	return l.Target(say.Destination(t))
 }
 
 // PlaceMark is like Place, and adds the icon of a vault.
@@ -30,12 +53,7 @@ func (l locale) PlaceMark(appliance, pool string) template.HTML {
 }
 
 // Target names a place that is given as APPLIANCE or APPLIANCE:POOL.
-func (l locale) Target(address string) string {
-	if appliance, pool, _ := strings.Cut(address, ":"); model.IsVault(pool) {
-		return l.Place(appliance, pool)
-	}
-	return address
-}
+func (l locale) Target(address string) string { return l.names.Place(address) }
 
 // Targets applies Target to a list.
 func (l locale) Targets(addresses []string) (names []string) {

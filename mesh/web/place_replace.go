@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -21,7 +22,7 @@ type replacePage struct {
 	Drain      control.Drain     // zero until the replacement has started
 	New        control.Appliance // zero unless one was chosen
 	Moves      paged[drainRow]
-	Moved      int
+	Moved, All int // shares, each with its nested subvolumes
 	IsBlocked  bool
 }
 
@@ -57,12 +58,21 @@ func (s *Server) replaceGuide(r *http.Request) (any, error) {
 	for _, share := range shown.Drain.Shares {
 		moves = append(moves, drainRowOf(share, shown.Drain, tasks))
 		shown.IsBlocked = shown.IsBlocked || share.State == control.DrainBlocked
-		if share.State == control.DrainMoved {
-			shown.Moved++
-		}
 	}
+	shown.Moved, shown.All = countMoved(shown.Drain.Shares)
 	shown.Moves = paginate(r, moves, func(m drainRow) string { return m.Share + " " + m.Word })
 	return shown, nil
+}
+
+// countMoved counts the shares that some subvolumes make up, and those of which every part has moved.
+func countMoved(subvolumes []control.DrainedShare) (moved, all int) {
+	shares := wording.ByShare(subvolumes, func(s control.DrainedShare) (string, string) { return s.Pool, s.Share })
+	for _, parts := range shares {
+		if !slices.ContainsFunc(parts, func(s control.DrainedShare) bool { return s.State != control.DrainMoved }) {
+			moved++
+		}
+	}
+	return moved, len(shares)
 }
 
 // replacementCandidates returns the appliance that r names, and those that could take its place.
@@ -163,7 +173,8 @@ func (l locale) describeMoves(drain control.Drain) []control.Fact {
 	for _, p := range drain.Placed {
 		total += p.EstimateBytes
 		moved = append(moved, p.Share)
-		moves = append(moves, control.Fact{Name: "moves", Text: fmt.Sprintf("%s to %s, about %s", p.Share, p.Target, l.Amount(p.EstimateBytes))})
+		text := fmt.Sprintf("%s to %s, about %s", p.Share, l.Target(p.Target), l.Amount(p.EstimateBytes))
+		moves = append(moves, control.Fact{Name: "moves", Text: text})
 	}
 	details := slices.Concat(problems, moves)
 	facts := []control.Fact{{Name: "to copy", Text: l.CountShares(moved) + ", about " + l.Amount(total)}}

@@ -120,10 +120,20 @@ func TestHappenings_DescribeBatchesOfRuns(t *testing.T) {
 		got = append(got, h.Text+"|"+h.Note)
 	}
 	want := []string{
-		"Copied 2 shares to nas-b, nas-c|10 MB, mostly in photos", "Received cameras from nas-b|", "Verified the copy cameras@nas-b|",
+		"Copied 2 shares to nas-b, nas-c|10 MB, mostly in photos", "Received cameras from nas-b|", "Verified the copy cameras from nas-b|",
 		"Could not copy photos to nas-b|No space (2 attempts)", "Copied photos to usb1|2 kB",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCountMoved_CountsWholeShares(t *testing.T) {
+	moved, all := countMoved([]control.DrainedShare{
+		{Share: "homes", State: control.DrainMoved}, {Share: "homes/ada", State: control.DrainCopying},
+		{Share: "photos", State: control.DrainMoved}, {Share: "photos/raw", State: control.DrainMoved},
+	})
+	if moved != 1 || all != 2 {
+		t.Errorf("%d of %d moved, want 1 of 2", moved, all)
 	}
 }

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,14 +35,19 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 			if err != nil {
 				return nil, err
 			}
-			return []string{"This will " + would.Plan.Would + ". It cannot be undone."}, nil
+			return []string{
+				"This will remove " + would.Appliance + " from the mesh. It cannot be undone.",
+				"The copies of its " + s.style().CountShares(would.Shares) + " then belong to " +
+					cmp.Or(would.Successor, "the appliance that uses the invitation") + ", which can read them.",
+			}, nil
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.ReplaceAppliance(ctx, req)
 			if err == nil && made.Successor == "" {
 				return s.inviteSuccessor(ctx, made)
 			}
-			return done("Replaced %s. Next, choose Recover on the Places page of %s.", made.Appliance, made.Successor), err
+			lost := s.locale().Appliance(made.Appliance)
+			return done("Replaced %s. Next, choose Recover on the Places page of %s.", lost, made.Successor), err
 		},
 	}, err
 }
@@ -221,7 +227,7 @@ func (s *Server) testRecovery(r *http.Request) (*form, error) {
 		one.Advanced = true
 	}
 	return &form{
-		Title: "Test a recovery" + say.Prefixed(" from ", req.Scope.Place), Button: "Start the test", Fields: append(fields, foreign...),
+		Title: "Test a recovery" + say.Prefixed(" from ", s.locale().Target(req.Scope.Place)), Button: "Start the test", Fields: append(fields, foreign...),
 		Intro: []string{
 			"This restores every share from each place, one at a time, and discards it. Nothing else changes.",
 			"It transfers all data, and needs free space for the largest share.",

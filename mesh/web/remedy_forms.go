@@ -16,7 +16,7 @@ func (s *Server) keepAppliance(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	return &form{
-		Title: "Keep " + would.Appliance + " in the mesh?", Button: "Keep", Intro: plannedEffect(would.Plan),
+		Title: "Keep " + would.Appliance + " in the mesh?", Button: "Keep", Intro: s.plannedEffect(would.Plan),
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.KeepAppliance(ctx, req)
 			return done("Kept %s.", would.Appliance), err
@@ -31,7 +31,7 @@ func (s *Server) adoptPool(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	return &form{
-		Title: "Use the present disk as pool " + req.Pool + "?", Button: "Use this disk", Intro: plannedEffect(would.Plan),
+		Title: "Use the present disk as pool " + req.Pool + "?", Button: "Use this disk", Intro: s.plannedEffect(would.Plan),
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.AdoptPool(ctx, req)
 			return done("The disk is now pool %s.", req.Pool), err
@@ -40,11 +40,11 @@ func (s *Server) adoptPool(r *http.Request) (*form, error) {
 }
 
 // plannedEffect describes the plan of a dry run, which is nil if there is nothing to do.
-func plannedEffect(plan *control.Plan) []string {
+func (s *Server) plannedEffect(plan *control.Plan) []string {
 	if plan == nil {
 		return []string{"This changes nothing."}
 	}
-	return []string{"This will " + plan.Would + "."}
+	return []string{"This will " + s.plain(plan.Would) + "."}
 }
 
 func (s *Server) acknowledgeNewerWork(r *http.Request) (*form, error) {
@@ -57,6 +57,6 @@ func (s *Server) acknowledgeNewerWork(r *http.Request) (*form, error) {
 	}
 	f := button("Give up the newer work", s.API.Acknowledge, req)
 	f.Danger = true
-	f.Intro = append(plannedEffect(would.Plan), "Restore it first if you need it, because retention may then delete it.")
+	f.Intro = append(s.plannedEffect(would.Plan), "Restore it first if you need it, because retention may then delete it.")
 	return f, nil
 }

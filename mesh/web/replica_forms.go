@@ -61,7 +61,7 @@ func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 		return outcome{Notice: say.Restored(made)}, err
 	}
 	f := &form{
-		Title: "Restore " + replica.Name, Button: "Restore",
+		Title: "Restore " + s.locale().CopyName(replica.Name), Button: "Restore",
 		Intro: []string{"This creates a writable copy in pool " + replica.Pool + ". It uses no extra space until you change it."},
 		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit,
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)),
@@ -97,19 +97,19 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 				req.As = "" // the original name need not follow the rules for new names
 			}
 			made, err := s.API.PromoteReplica(ctx, req)
-			return outcome{Notice: say.Promoted(made)}, err
+			return outcome{Notice: s.plain(say.Promoted(made))}, err
 		},
 	}
 	would, err := s.API.PromoteReplica(r.Context(), control.PromoteReplica{Replica: replica.Address, Dry: dryRun})
 	switch {
 	case err == nil:
-		f.Intro = s.style().Promotion(would, s.API.Now())
+		f.Intro = s.locale().plainEach(s.style().Promotion(would, s.API.Now()))
 		f.Fixed = s.locale().previewOf(would.Restore)
 	case control.AsError(err).Code == control.CodeShareExists:
 		f.Intro = []string{"Later changes on " + replica.Source + " will not be in it, and its runs will be refused."}
 		name.Help = "The original name is taken. Choose another, or rename the existing share first."
 	case slices.Contains([]string{control.CodePartMissing, control.CodeSnapshotDamaged}, control.AsError(err).Code):
-		f.Intro = append([]string{control.AsError(err).Msg}, control.AsError(err).Facts...)
+		f.Intro = s.locale().plainEach(append([]string{control.AsError(err).Msg}, control.AsError(err).Facts...))
 	default:
 		return nil, err
 	}
@@ -166,17 +166,19 @@ func scopeFields(scope *control.VerifyScope) []*field {
 }
 
 func (s *Server) verificationForm(req *control.VerifyReplica) *form {
-	return &form{Title: "Verify " + req.Replica, Button: "Verify", submit: func(ctx context.Context) (outcome, error) {
-		return s.jobs.run(ctx, "Verifying "+req.Replica, verificationJob(s, req.Replica, s.API.VerifyReplica, *req))
+	name := s.locale().CopyName(req.Replica)
+	return &form{Title: "Verify " + name, Button: "Verify", submit: func(ctx context.Context) (outcome, error) {
+		return s.jobs.run(ctx, "Verifying "+name, verificationJob(s, req.Replica, s.API.VerifyReplica, *req))
 	}}
 }
 
 func (s *Server) repairReplica(r *http.Request) (*form, error) {
 	req := control.RepairReplica{Replica: param(r, "replica")}
+	name := s.locale().CopyName(req.Replica)
 	return &form{
-		Title: "Repair " + req.Replica, Button: "Repair", Fields: scopeFields(&req.VerifyScope),
+		Title: "Repair " + name, Button: "Repair", Fields: scopeFields(&req.VerifyScope),
 		submit: func(ctx context.Context) (outcome, error) {
-			return s.jobs.run(ctx, "Repairing "+req.Replica, verificationJob(s, req.Replica, s.API.RepairReplica, req))
+			return s.jobs.run(ctx, "Repairing "+name, verificationJob(s, req.Replica, s.API.RepairReplica, req))
 		},
 	}, nil
 }
@@ -188,7 +190,7 @@ func verificationJob[Req any](
 	return func(ctx context.Context, j *job) (result outcome, err error) {
 		err = call(ctx, req, func(o control.Operation) error {
 			if o.Verified != nil {
-				result.Notice = s.style().Verified(o)
+				result.Notice = s.plain(s.style().Verified(o))
 				for _, spoilt := range o.Verified.Spoilt {
 					result.Details = append(result.Details, spoilt.Text)
 				}
@@ -214,12 +216,13 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 	if would.LastCopy {
 		intro = append(intro, "Warning: neither the share nor another copy that is as new was found.")
 	}
+	name := s.locale().CopyName(address)
 	return &form{
-		Title: "Delete " + address + "?", Intro: intro, Button: "Delete copy", Danger: true,
+		Title: "Delete " + name + "?", Intro: intro, Button: "Delete copy", Danger: true,
 		Fields: []*field{confirmation(address)},
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.DeleteReplica(ctx, control.DeleteReplica{Replica: address})
-			return outcome{Notice: "Deleted " + address, next: "/receive"}, err
+			return outcome{Notice: "Deleted " + name, next: "/receive"}, err
 		},
 	}, nil
 }
@@ -228,7 +231,7 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 func (s *Server) acknowledge(r *http.Request) (*form, error) {
 	req := control.AcknowledgeReplica{Replica: param(r, "replica"), Snapshot: r.FormValue("alarm")}
 	f := button("End the warning", s.API.AcknowledgeReplica, req)
-	f.Title = "End the warning about " + req.Replica + " on " + s.API.Name() + "?"
+	f.Title = "End the warning about " + s.locale().CopyName(req.Replica) + " on " + s.API.Name() + "?"
 	f.Intro = []string{"Restore what you need first. A restore point from before a mass change stays pinned for at least a week."}
 	return f, nil
 }

@@ -77,7 +77,7 @@ func (s *Server) purge(r *http.Request) (*form, error) {
 	intro := slices.Concat([]string{"This permanently removes all restore points and copies, and stops all replication."},
 		factLines(say.Purged(plan)), say.AfterPurge(plan))
 	if plan.Error != nil {
-		intro = append(intro, plan.Error.Facts...)
+		intro = append(intro, s.locale().plainEach(plan.Error.Facts)...)
 	}
 	return &form{
 		Title: "Remove all of btrmesh's data from " + plan.Appliance + "?", Intro: intro, Button: "Remove all data", Danger: true,

@@ -154,7 +154,7 @@ func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
 	}
 	intro := []string{"The share becomes read-only here, its final changes are sent, and the task stops. Take back undoes this."}
 	for _, warning := range would.Warnings {
-		intro = append(intro, sentence(warning)+".")
+		intro = append(intro, sentence(s.plain(warning))+".")
 	}
 	handOver := func(ctx context.Context, j *job) (outcome, error) {
 		var warnings []string

@@ -228,9 +228,9 @@ func (s *Server) removeVault(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	intro := []string{"This will " + would.Plan.Would + "."}
+	intro := s.plannedEffect(would.Plan)
 	for _, warning := range would.Warnings {
-		intro = append(intro, "Warning: "+warning+".")
+		intro = append(intro, "Warning: "+s.plain(warning)+".")
 	}
 	return &form{
 		Title: "Remove vault " + name + "?", Button: "Remove vault", Danger: true, Intro: intro, Fields: []*field{confirmation(name)},

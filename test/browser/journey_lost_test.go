@@ -32,7 +32,7 @@ func TestJourney_LostAppliance(t *testing.T) {
 	page := openBrowser(t, source)
 	page.click("Places", "Test a recovery…")
 	page.submit("Start the test")
-	page.waitForText("nas-b:tank passed")
+	page.waitForText("nas-b passed")
 	page.waitForText("Recovery test of vault usb passed")
 	there := page.newTab(holder)
 	page.do(chromedp.Navigate("about:blank"))

@@ -54,7 +54,7 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	page.waitFor(`document.getElementById("place-nas-b").innerText.includes("photos")`)
 	page.checkLayout("places")
 	page.click("Move copies away from nas-b", "Choose the new place…")
-	page.waitForText("photos to nas-c:tank, about")
+	page.waitForText("photos to nas-c, about")
 	page.checkLayout("replace-form")
 	page.submit("Start copying")
 	page.waitForText("2 of 2 moved")

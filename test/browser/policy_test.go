@@ -33,7 +33,7 @@ func (l lab) policies() {
 	page.toggleIn(leftOut, patterns)
 	page.set("Leave out: "+patterns, "*-rescue")
 	page.waitForText("2 shares: music, photos")
-	page.waitForText("music to nas-b:tank")
+	page.waitForText("music to nas-b,")
 	l.a.wantStored(l.t, "policy list", "!everything")
 	page.submit("Protect shares")
 	l.a.wantStored(l.t, showPolicy, `"exclude":["*-rescue"]`, `"every_seconds":300`, `!"copies":0`)

@@ -30,7 +30,7 @@ func TestWeb_AddDisk(t *testing.T) {
 
 		_, err = r.A.EditPolicy(r.A.Ctx(), control.SetPolicy{Name: policies[0].Name, To: []string{"nas-a:usb2"}})
 		r.A.Check(err)
-		page.WantText("/places?do=add-disk", "It will take turns with nas-a:usb2")
+		page.WantText("/places?do=add-disk", "It will take turns with usb2")
 		page.Does("/places", "add-disk", url.Values{"pool": {"usb1"}})
 		wantTargets(2, 3600)
 

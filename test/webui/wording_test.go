@@ -114,3 +114,33 @@ func TestWeb_ProposesHourlyCopiesForAVault(t *testing.T) {
 		}
 	})
 }
+
+func TestWeb_KeepsNamesThatLookLikeAddresses(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		meshtest.PairNodes(f.Nodes[0], f.Nodes[1])
+		a := f.Nodes[0].Browse()
+		names := []string{"photos@nas-a", "old nas-b:tank", "snapshot 20261228T114705Z"}
+		files := map[string]string{}
+		for _, name := range names {
+			files[name] = "good"
+		}
+		a.NewShare("photos", files)
+		a.NewShare("20261228T114705Z", meshtest.NumberedFiles(0, 20, "good"))
+		a.NewShare("scans@nas-b", meshtest.NumberedFiles(0, 20, "good"))
+		a.ProtectAll()
+		a.WantSynced()
+		for _, name := range names {
+			form := "/files?do=restore-file&share=tank:photos&path=" + url.QueryEscape(name)
+			a.WantText(form, "<h1>Restore "+name+"</h1>")
+			a.WantText(form, "the newest version of "+name+".")
+			a.WantText(form+"+2", "photos/"+name+" 2")
+		}
+		for _, share := range []string{"20261228T114705Z", "scans@nas-b"} {
+			a.Write(share, meshtest.NumberedFiles(0, 20, "encrypted"))
+		}
+		a.WantSynced()
+		time.Sleep(time.Minute)
+		a.WantText("/", "files in 20261228T114705Z")
+		a.WantText("/?do=acknowledge-all&from=nas-a", "about 20261228T114705Z, scans@nas-b.")
+	})
+}
