@@ -14,9 +14,9 @@ const rockstorHome = "/opt/rockstor"
 // machine describes the machine as it is when the node starts.
 func (n *Node) machine() monitor.Config {
 	dir := n.cfg.StateDir
-	keys, err := shares.FindKeys(filepath.Join(dir, keyName), filepath.Join(dir, "vaults"))
-	if err != nil { // it needs the same privilege as sending does
-		n.log.Warn("subvolume of the keys not found", "err", err)
+	keys, err := shares.FindKeys(n.store, n.now(), filepath.Join(dir, keyName), filepath.Join(dir, "vaults"))
+	if err != nil { // finding it needs the same privilege as sending does
+		n.log.Warn("subvolume of the keys not recorded", "err", err)
 	}
 	_, err = os.Stat(rockstorHome)
 	return monitor.Config{

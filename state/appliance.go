@@ -34,6 +34,8 @@ type Appliance struct {
 
 	FormerPlaces  []FormerPlace  `cbor:"41,keyasint,omitzero"` // may include those that are back
 	RecoveryTests []RecoveryTest `cbor:"42,keyasint,omitzero"` // one for each place
+
+	KeyPlaces []KeyPlace `cbor:"45,keyasint,omitzero"`
 }
 
 // FormerPlace is a place to which a lost appliance sent the shares that this one has recovered.

@@ -12,6 +12,8 @@ import (
 	"btrmesh/state"
 )
 
+const codeHoldsKeys = "share.holds_keys"
+
 // withheldNotes returns a note for each share that policies leave out for its keys, and one for the system subvolumes.
 func (a *API) withheldNotes() (notes []control.Condition) {
 	var system []placement.Skipped
@@ -22,7 +24,8 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 			names = append(names, s.Share.Name)
 			continue
 		}
-		notes = append(notes, view.Condition("share.holds_keys", s.Share.PoolName+":"+s.Share.Name, control.Note, nil,
+		subject := s.Share.PoolName + ":" + s.Share.Name
+		notes = append(notes, view.Condition(codeHoldsKeys, subject, control.Note, a.holdsKeysHints(subject),
 			"%s is left out: %s.", s.Share.Name, view.SkipReason(s.Reason)))
 	}
 	if len(system) > 0 {
@@ -31,6 +34,15 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 			"the subvolumes of the operating system are left out: %s.", btrfs.Some(names)))
 	}
 	return notes
+}
+
+// holdsKeysHints returns the commands that give a share an encrypted copy, or accept that it has none.
+func (a *API) holdsKeysHints(share string) []string {
+	encrypt := "btrmesh vault add --help  # a copy in a vault is encrypted"
+	if vaults := a.svc.Vaults.All(); len(vaults) > 0 {
+		encrypt = shell.Command("sudo btrmesh protect %s --to %s --every 1h  # a copy in a vault is encrypted", share, vaults[0].Name())
+	}
+	return []string{encrypt, shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", codeHoldsKeys, share)}
 }
 
 // keysWarnings warns if a task would put the keys into a readable copy.
@@ -43,7 +55,7 @@ func (a *API) keysWarnings(share btrfs.Share, targetPool string, localOnly bool)
 
 // namedKeysWarnings is like keysWarnings for the shares that a policy names.
 func (a *API) namedKeysWarnings(ctx context.Context, p state.Policy) (warnings []string) {
-	if len(a.svc.Monitor.Keys) == 0 {
+	if a.svc.Monitor.Keys.IsEmpty() {
 		return nil
 	}
 	for name, pool := range a.Engine.Pools.All(ctx) {

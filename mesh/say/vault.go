@@ -105,5 +105,5 @@ func (Style) VaultContents(c control.VaultChange) []control.Fact {
 }
 
 // RekeyLimits says what a new recovery key does not protect against.
-const RekeyLimits = "the data is not encrypted anew. Whoever has opened the vault with the old key, or has that key and an earlier copy " +
+const RekeyLimits = "the data is not re-encrypted. Anyone who has opened the vault with the old key, or has that key and an earlier copy " +
 	"or version of its files, can also read all later data. In that case, add a new vault"

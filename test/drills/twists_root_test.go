@@ -142,7 +142,7 @@ func (d *drill) rollBackRecentWork() {
 	d.rollBackToLatest()
 }
 
-// useRestic makes stock restic write every snapshot file and the index anew.
+// useRestic makes stock restic rewrite every snapshot file and the index.
 func (d *drill) useRestic() {
 	for _, p := range d.placesOf(usbVault) {
 		if p.disk.dir == "" { // it is unplugged

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/distro"
 	"btrmesh/test/internal/lab"
@@ -91,7 +93,7 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 	a.System.Bind(a.System.Top("@/var-clone"), "/mnt2/var-clone")
 
 	wantText(a.Must("protect", "--share", "@/va*"), "@/var: it contains the keys", "@/var-clone: it contains the keys")
-	wantText(status(), "@/var is left out: it contains the keys")
+	wantText(status(), "@/var is left out: it contains the keys", "vault add --help", "notice dismiss share.holds_keys")
 	a.Declines(warning, "task", "add", "/var", "--to", "nas-b", "--every", "1h")
 	a.Declines(warning, "policy", "add", "var", "--share", "@/var", "--to", "nas-b", "--every", "1h")
 	a.Declines(warning, "protect", "/var")
@@ -114,15 +116,7 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 	if !lab.HasKeyOf(a, b) {
 		t.Fatal("nas-b lacks the share that was named")
 	}
-	exposure := func() (found control.Condition) {
-		for _, c := range lab.JSONOf[control.Status](t, status()).Warnings {
-			if c.Code == "keys.exposed" {
-				found = c
-			}
-		}
-		return found
-	}
-	exposed := exposure()
+	exposed := exposure(a)
 	if exposed.Level != control.Degraded || exposed.Subject != "nas-b:tank" || len(exposed.Hints) != 3 {
 		t.Fatalf("status reports %+v", exposed)
 	}
@@ -130,18 +124,101 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 	a.Must("status", "--check")
 	a.Must("notice", "dismiss", "keys.exposed", "--undo")
 
-	paste := func(on *lab.Appliance, hint string) {
-		t.Helper()
-		_, command, _ := strings.Cut(hint, "sudo btrmesh ")
-		on.Must(append([]string{"--yes"}, strings.Fields(command)...)...)
-	}
 	paste(a, exposed.Hints[0])
-	if left := exposure(); len(left.Hints) != 2 {
+	if left := exposure(a); len(left.Hints) != 2 {
 		t.Errorf("with the replica still there, status reports %+v", left)
 	}
 	paste(b, exposed.Hints[1])
-	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure().Code == "" })
+	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure(a).Code == "" })
 	if lab.HasKeyOf(a, b) {
 		t.Error("nas-b still has the key")
 	}
+}
+
+func warningOf(a *lab.Appliance, code string) control.Condition {
+	a.T.Helper()
+	for _, c := range lab.JSONOf[control.Status](a.T, a.Must("status", "--json")).Warnings {
+		if c.Code == code {
+			return c
+		}
+	}
+	return control.Condition{}
+}
+
+func exposure(a *lab.Appliance) control.Condition {
+	a.T.Helper()
+	return warningOf(a, "keys.exposed")
+}
+
+func paste(on *lab.Appliance, hint string) {
+	on.T.Helper()
+	_, command, _ := strings.Cut(hint, "sudo btrmesh ")
+	words, _, ok := shell.Split(command)
+	if !ok {
+		on.T.Fatalf("%q is not a simple command", hint)
+	}
+	on.Must(append([]string{"--yes"}, words...)...)
+}
+
+// moveState moves the state directory from @/var to a subvolume of its own, which is mounted at the same path.
+func moveState(a *lab.Appliance) {
+	a.T.Helper()
+	a.Kill(syscall.SIGTERM)
+	lab.MustRun(a.T, "btrfs", "subvolume", "create", a.System.Top("state"))
+	lab.MustRun(a.T, "sh", "-ec", `chmod 700 "$1"; mv "$0"/* "$1"`, a.System.Path(distro.StateDir), a.System.Top("state"))
+	a.System.Bind(a.System.Top("state"), distro.StateDir)
+	a.Start()
+}
+
+func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
+	t.Parallel()
+	a, b := pairOn(t, distro.OpenSUSE)
+	lab.MustRun(t, "btrfs", "subvolume", "delete", a.System.Top("@/var/lib/machines"))
+	a.Must("protect", "/var")
+	a.Must("sync")
+	moveState(a)
+	time.Sleep(time.Second) // the times of snapshots are whole seconds
+	a.Must("sync")
+	exposed := exposure(a)
+	if exposed.Level != control.Degraded || len(exposed.Hints) != 2 || !lab.HasKeyOf(a, b) {
+		t.Fatalf("while an earlier snapshot has the keys, status reports %+v", exposed)
+	}
+	paste(b, exposed.Hints[0])
+	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure(a).Code == "" })
+	if lab.HasKeyOf(a, b) {
+		t.Error("nas-b still has the key")
+	}
+	lab.WantShares("safe", a)
+}
+
+func TestKeysExposed_CoversClones(t *testing.T) {
+	t.Parallel()
+	a, b := pairOn(t, distro.OpenSUSE)
+	lab.MustRun(t, "btrfs", "subvolume", "delete", a.System.Top("@/var/lib/machines"))
+	lab.MustRun(t, "btrfs", "subvolume", "snapshot", a.System.Top("@/var"), a.System.Top("@/clone"))
+	a.System.Bind(a.System.Top("@/clone"), "/mnt2/clone")
+	moveState(a)
+	a.Must("protect", "--share", "@/cl*", "--share", "photos")
+	a.Must("sync")
+	if lab.HasKeyOf(a, b) {
+		t.Fatal("the clone was copied without being named")
+	}
+
+	a.Must("vault", "add", "usb", distro.Tank+"/vault", "--key-file", distro.Tank+"/sheet")
+	paste(a, warningOf(a, "share.holds_keys").Hints[0])
+	a.Must("sync")
+	a.Eventually(lab.Patience, "the note ends", func() bool { return warningOf(a, "share.holds_keys").Subject != "system:@/clone" })
+	if exposed := exposure(a); exposed.Code != "" {
+		t.Errorf("with a copy in a vault, status reports %+v", exposed)
+	}
+
+	a.Must("task", "add", "/mnt2/clone", "--to", "nas-b", "--every", "1h")
+	a.Must("sync")
+	exposed := exposure(a)
+	if len(exposed.Hints) != 3 || !lab.HasKeyOf(a, b) {
+		t.Fatalf("with a readable copy of the clone, status reports %+v", exposed)
+	}
+	paste(a, exposed.Hints[0])
+	paste(b, exposed.Hints[1])
+	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure(a).Code == "" })
 }

@@ -43,7 +43,7 @@ func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantText("/setup", "First copy complete for 1 of 1 share")
 
-		a.WantText("/vaults/usb?do=rekey-vault", "not encrypted anew")
+		a.WantText("/vaults/usb?do=rekey-vault", "not re-encrypted")
 		sheet = a.Get(a.Does("/vaults/usb", "rekey-vault", url.Values{}))
 		wantRefused(a, "/vaults/usb", url.Values{"do": {"confirm-vault"}, "key": {key}}, "key")
 		found = regexp.MustCompile(`id="key">([^<]+)`).FindStringSubmatch(sheet.Body.String())

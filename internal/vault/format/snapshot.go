@@ -29,7 +29,7 @@ type Snapshot struct {
 	Original       *ID       `json:"original,omitempty"` // the file from which restic made this one
 	Excludes       []string  `json:"excludes,omitempty"`
 
-	// Record is stored twice. restic drops this member whenever it writes a snapshot anew, but earlier releases read no other.
+	// Record is stored twice. restic drops this member whenever it rewrites a snapshot, but earlier releases read no other.
 	// The second copy is an entry of Excludes, which restic keeps and, unlike a tag, neither lists nor lets anyone change.
 	Record json.RawMessage `json:"btrmesh,omitempty"`
 }

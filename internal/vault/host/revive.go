@@ -111,7 +111,7 @@ func (r revival) retire(h backend.Handle) error {
 	return r.store.retire(r.root, h)
 }
 
-// restore links a version to its name, unless it is there. It arrives anew; the deleted name keeps its earlier times.
+// restore links a version to its name, unless it is there. It counts as a new arrival; the deleted name keeps its earlier times.
 func (r revival) restore(v version) error {
 	other, isTaken := r.current[v.file]
 	if isTaken && other.inode == v.inode {

@@ -236,6 +236,8 @@ type Task struct {
 	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share
 	Remnant     string   `json:"remnant,omitempty"`      // if the share is gone, the newest local snapshot
 
+	Keys shares.KeyPresence `json:"-"` // in its share; known only on the source
+
 	// ShareExists is set for an archived task whose share is still there. Such a task has no Drift.
 	ShareExists bool `json:"share_exists,omitempty"`
 	// StillWritable is set if the share has stood down and is not read-only.

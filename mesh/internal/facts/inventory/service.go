@@ -16,6 +16,7 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/clock"
 	"btrmesh/mesh/internal/support/contact"
 	membership "btrmesh/mesh/member"
@@ -39,6 +40,7 @@ type Deps struct {
 	Pools   *pools.Set
 	Catalog *catalog.Catalog
 	Clock   *clock.Watch
+	Keys    shares.Keys
 	Fresh   *runs.Fresh
 	Runs    *runs.Set
 	Steps   *runs.Steps

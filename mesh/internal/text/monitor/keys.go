@@ -2,17 +2,19 @@ package monitor
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -20,15 +22,31 @@ import (
 
 const codeKeysExposed = "keys.exposed"
 
-// exposedKeys warns about each pool that has or gets a copy of the subvolume with this appliance's keys. A dismissed
-// warning is a notice.
+// trackKeys updates and returns the records of the subvolumes that have or had this appliance's keys.
+func (svc *Service) trackKeys(me state.Appliance, inv *inventory.Inventory) []state.KeyPlace {
+	tasks := inv.TasksOf(svc.Me)
+	places := health.TrackKeys(me.KeyPlaces, inv, tasks, svc.Now())
+	if reflect.DeepEqual(places, me.KeyPlaces) {
+		return places
+	}
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeAppliance(func(me *state.Appliance) { me.KeyPlaces = health.TrackKeys(me.KeyPlaces, inv, tasks, svc.Now()) })
+	})
+	if err != nil { // status must work on a full disk
+		svc.Log.Warn("copies of the keys not recorded", "err", err)
+	}
+	return places
+}
+
+// exposedKeys warns about each pool that has or gets a copy of this appliance's keys. A dismissed warning is a notice.
 func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
-	remedies := svc.exposures(inv)
+	remedies := svc.exposures(svc.trackKeys(me, inv), inv)
 	for _, place := range slices.Sorted(maps.Keys(remedies)) {
 		hints := append(remedies[place],
 			shell.Command("sudo btrmesh notice dismiss %s %s  # if you trust everyone who can read it", codeKeysExposed, place))
 		c := view.Condition(codeKeysExposed, place, control.Note, hints,
-			"the copies on %s include %s, unencrypted. Whoever reads them can act as %s and open its vaults.", place, svc.StateDir, svc.Name())
+			"the copies on %s include the keys of %s, unencrypted. Anyone who can read them can act as %[2]s and open its vaults.",
+			place, svc.Name())
 		if !isDismissed(me, c) {
 			c.Level = control.Degraded
 		}
@@ -38,28 +56,37 @@ func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (l
 }
 
 // exposures returns the commands that end the exposure of the keys, by APPLIANCE:POOL.
-func (svc *Service) exposures(inv *inventory.Inventory) map[string][]string {
+func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory) map[string][]string {
 	remedies := map[string][]string{}
-	var subvolumes []btrfs.UUID
-	for _, k := range svc.Keys {
-		subvolumes = append(subvolumes, k.Subvolume)
+	add := func(holder certs.ID, pool, hint string) {
+		if at := svc.Peers.NameOf(holder) + ":" + pool; !slices.Contains(remedies[at], hint) {
+			remedies[at] = append(remedies[at], hint)
+		}
+	}
+	hasKeys := func(subvolume btrfs.UUID) bool {
+		i := state.IndexOfKeyPlace(places, subvolume)
+		return i >= 0 && places[i].LeftAt.IsZero()
 	}
 	report, _ := inv.Member(svc.Me)
 	for _, t := range inv.TasksOf(svc.Me) {
-		hasKeys := slices.ContainsFunc(svc.Keys, func(k shares.KeyPlace) bool { return k.Subvolume == t.Share.Subvolume })
 		goesToPool := t.Kind == lifecycle.Replicate && !model.IsVault(t.TargetPool)
 		_, hasCopy := inv.Copy(t.Route())
-		if hasKeys && goesToPool && (t.Phase.Runs() || (hasCopy && t.Phase != task.Archived)) {
-			place := svc.Peers.NameOf(t.Target) + ":" + t.TargetPool
-			remedies[place] = append(remedies[place], stopHint(t, report.Policies))
+		if hasKeys(t.Share.Subvolume) && goesToPool && (t.Phase.Runs() || (hasCopy && t.Phase != task.Archived)) {
+			add(t.Target, t.TargetPool, stopHint(t, report.Policies))
 		}
 	}
-	for _, subvolume := range slices.Compact(subvolumes) {
-		for _, c := range inv.CopiesOf(subvolume) {
-			if !model.IsVault(c.PoolName) {
-				place := svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
-				remedies[place] = append(remedies[place], svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica delete %s", c.Address)))
+	for _, place := range places {
+		unlisted := slices.Clone(place.CopiedTo)
+		for _, c := range health.CopiesWithKeys(inv, place) {
+			hint := shell.Command("sudo btrmesh replica delete %s", c.Address)
+			if writer, _ := inv.Writer(c.Route()); writer.Phase.Runs() && !hasKeys(c.Share) {
+				hint = shell.Command("sudo btrmesh snapshot delete %s --before 'just now'  # after the next run; it keeps the newest", c.Address)
 			}
+			add(c.ID.Holder, c.PoolName, svc.View.On(c.ID.Holder, hint))
+			unlisted = slices.DeleteFunc(unlisted, func(at state.PolicyTarget) bool { return at.Appliance == c.ID.Holder && at.Pool == c.PoolName })
+		}
+		for _, at := range unlisted {
+			add(at.Appliance, at.Pool, svc.View.On(at.Appliance, "btrmesh replica list  # mount the pool, and delete the replica with the keys"))
 		}
 	}
 	return remedies

@@ -114,7 +114,7 @@ func PlacementReason(r placement.Reason) string {
 
 // KeysWarning warns about a readable copy of the share that contains the keys.
 func KeysWarning(share string) string {
-	return share + " contains the keys of btrmesh. Whoever can read a copy in a pool can act as this appliance and open its vaults"
+	return share + " contains the keys of btrmesh. Anyone who can read a copy in a pool can act as this appliance and open its vaults"
 }
 
 // SkipReason says why a policy leaves out a share.
