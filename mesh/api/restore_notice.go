@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/input"
+	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
@@ -127,8 +131,8 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.StaysDisabled:
 		return shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", n.Task)
 	case recovery.PolicyKept:
-		return shell.Command("policy %s stays as it is here, although it had other places or copies before. Check it: btrmesh policy show %[1]s",
-			n.Names[0])
+		return "the earlier policy " + n.Policy.Name + " is not restored, because one with other rules has its name here. " +
+			"To have both: " + addPolicyCommand(*n.Policy)
 	case recovery.SettingsGuessed:
 		return "the settings of " + subject + " are only partly known; check its tasks afterwards, and add any policy again"
 	case recovery.OtherHolder:
@@ -144,4 +148,34 @@ func describeNotice(n recovery.Notice) string {
 			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))
 	}
 	return about(fmt.Sprintf("notice %d", n.Kind))
+}
+
+// addPolicyCommand returns the command that adds an omitted policy under its free name.
+func addPolicyCommand(p recovery.OmittedPolicy) string {
+	words := []string{shell.Command("sudo btrmesh policy add %s", p.FreeName)}
+	add := func(flag string, values ...string) {
+		for _, value := range values {
+			words = append(words, "--"+flag, shell.Quote(value))
+		}
+	}
+	if len(p.Shares) == 0 {
+		words = append(words, "--all")
+	}
+	add("share", p.Shares...)
+	add("exclude", p.Exclude...)
+	add("to", p.To...)
+	if len(p.To) == 0 {
+		replaceAfter := "off"
+		if p.ReplaceAfter > 0 {
+			replaceAfter = input.SecondsText(int64(p.ReplaceAfter / time.Second))
+		}
+		add("copies", strconv.FormatInt(p.Copies, 10))
+		add("replace-after", replaceAfter)
+	}
+	for _, in := range setting.Inputs() {
+		if text := in.Text(p.Settings); text != "" && text != in.Text(setting.Defaults(false)) {
+			add(in.Name, text)
+		}
+	}
+	return strings.Join(words, " ")
 }

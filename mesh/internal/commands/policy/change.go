@@ -109,11 +109,11 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	if err != nil {
 		return Change{}, err
 	}
-	change := Change{Status: Status{Policy: p}, Unchanged: sameRules(old, p) && old.Disabled == p.Disabled}
+	change := Change{Status: Status{Policy: p}, Unchanged: SameRules(old, p) && old.Disabled == p.Disabled}
 	if change.Unchanged {
 		return change, nil
 	}
-	if !sameRules(old, p) { // a script that repeats or pauses a policy must not accept anyone
+	if !SameRules(old, p) { // a script that repeats or pauses a policy must not accept anyone
 		if change.Accepted, err = svc.takeConsent(ctx, r, req, p, dry); err != nil {
 			return Change{}, err
 		}
@@ -133,8 +133,8 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	return change, nil
 }
 
-// sameRules reports whether two policies are equal apart from being enabled.
-func sameRules(a, b state.Policy) bool {
+// SameRules reports whether two policies are equal apart from being enabled.
+func SameRules(a, b state.Policy) bool {
 	sameShares := slices.Equal(a.Shares, b.Shares) && slices.Equal(a.Exclude, b.Exclude)
 	sameHolders := slices.Equal(a.Targets, b.Targets) && a.Copies == b.Copies && a.ReplaceAfter == b.ReplaceAfter
 	return sameShares && sameHolders && len(setting.Changed(a.Settings, b.Settings)) == 0

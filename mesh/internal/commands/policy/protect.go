@@ -294,7 +294,7 @@ func (w wish) withOptions(p state.Policy) (state.Policy, error) {
 // changes reports whether the request changes how p treats the shares that it already has.
 func (w wish) changes(p state.Policy) bool {
 	wanted, invalid := w.withOptions(p)
-	return invalid != nil || !sameRules(p, wanted)
+	return invalid != nil || !SameRules(p, wanted)
 }
 
 func (w wish) extendNamed(p state.Policy) (Request, error) {

@@ -39,7 +39,7 @@ const (
 	PlannedAfterMassChange // Snapshot
 	StaysDisabled          // Task
 	SettingsGuessed
-	PolicyKept     // the policy Names[0] of the lost appliance had other places
+	PolicyKept     // the stored namesake of Policy stays
 	OtherHolder    // Appliance has copies of the appliance Lost, which Successor replaces
 	OtherVault     // the lost appliance also wrote to the vault Pool
 	DiskAway       // Pool of Appliance was not searched, because it is unplugged
@@ -100,4 +100,5 @@ type Notice struct {
 	Count                      int
 	Names                      []string
 	Flags                      btrfs.InodeFlags
+	Policy                     *OmittedPolicy
 }

@@ -120,7 +120,8 @@ func (r *recovering) run(ctx context.Context) error {
 		return err
 	}
 	r.WakeUp()
-	r.notices = append(r.notices, untrustedHolders(recovered)...)
+	omitted := seq.Filter(r.plan.notices, func(n Notice) bool { return n.Kind == PolicyKept })
+	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered))
 	return r.shortfall(failed)
 }
 

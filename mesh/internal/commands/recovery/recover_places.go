@@ -28,10 +28,9 @@ func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 	case best.Guessed:
 		s.notices = append(s.notices, Notice{Kind: SettingsGuessed, Share: s.name})
 	}
-	isOwnNamesake := func(own state.Policy) bool { return own.Name == best.Task.Policy && !own.Recovered }
-	if i := slices.IndexFunc(p.policies, isOwnNamesake); i >= 0 && best.Policy != nil {
-		if own := p.policies[i]; own.Copies != best.Policy.Copies || len(own.Targets) != len(best.Policy.Targets) {
-			p.note(Notice{Kind: PolicyKept, Names: []string{own.Name}})
+	for _, at := range s.shelves {
+		if at.Policy != nil {
+			svc.noteNameTaken(p, *at.Policy)
 		}
 	}
 	for _, t := range best.Siblings {

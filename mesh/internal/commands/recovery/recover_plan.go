@@ -189,9 +189,7 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 	if p.policies, err = state.Read(svc.Store, (*state.Tx).Policies); err != nil {
 		return fmt.Errorf("read policies: %w", err)
 	}
-	p.inherited = seq.Filter(p.inherited, func(other state.Policy) bool {
-		return !slices.ContainsFunc(p.policies, func(own state.Policy) bool { return own.Name == other.Name && !own.Recovered })
-	})
+	svc.dropTakenNames(p)
 	known, err := svc.planInherited(ctx, p, slices.Clone(table.Tasks))
 	if err != nil {
 		return err

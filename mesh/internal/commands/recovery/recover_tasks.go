@@ -82,38 +82,6 @@ func recoveredSettings(s task.Settings) task.Settings {
 	return s
 }
 
-// policiesFor returns the policies to store for the shares that have no problem. A stored policy stays as it is.
-// The version from a vault takes precedence, then that of a trusted holder. A holder gains no share by reporting a
-// policy, because a policy sends only to trusted appliances; see withholdTrust.
-func (svc *Service) policiesFor(p *recoveryPlan, shares []*lostShare) ([]state.Policy, error) {
-	var trusted, others []state.Policy
-	for _, s := range shares {
-		for _, t := range s.tasks {
-			if s.problem != nil || t.shelf == nil || t.shelf.Policy == nil {
-				continue
-			}
-			isTrusted, err := svc.trustsHolder(t.shelf)
-			if err != nil {
-				return nil, err
-			}
-			if isTrusted {
-				trusted = append(trusted, *t.shelf.Policy)
-			} else {
-				others = append(others, *t.shelf.Policy)
-			}
-		}
-	}
-	policies := slices.Clone(p.inherited)
-	for _, reported := range slices.Concat(trusted, others) {
-		isNamed := func(other state.Policy) bool { return other.Name == reported.Name }
-		if !slices.ContainsFunc(policies, isNamed) && !slices.ContainsFunc(p.policies, isNamed) {
-			reported.Recovered = true
-			policies = append(policies, reported)
-		}
-	}
-	return policies, nil
-}
-
 // storeTasks stores the unfinished tasks of s, disabled.
 func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
