@@ -235,3 +235,14 @@ func TestAway_OnlyDiskWarnsWhenItIsOverdue(t *testing.T) {
 		}
 	})
 }
+
+func TestDisk_WithAnUnconfirmedKeyIsUpToDate(t *testing.T) {
+	withLoneAppliance(t, func(a *meshtest.Member) {
+		_, err := a.Protect(a.Ctx(), toDisk(a.NewPlainDisk().Path))
+		a.Check(err)
+		time.Sleep(2*time.Minute + 7*time.Second)
+		if st := a.Overview(); st.Disks[0].State != control.DiskReady || st.Exit() == control.ExitOK {
+			a.T.Errorf("the disk is %s, want it ready and a warning of the key: %+v", st.Disks[0].State, st.Warnings)
+		}
+	})
+}

@@ -123,12 +123,17 @@ func copyTime(inv *inventory.Inventory, t inventory.Task) time.Time {
 
 // diskState judges the pool that tasks write into.
 func diskState(inv *inventory.Inventory, holder inventory.Member, tasks []inventory.Task, now time.Time) DiskState {
+	pool, _ := holder.Pool(tasks[0].TargetPool)
 	isBehind := func(t inventory.Task) bool {
 		c, _ := inv.Copy(t.Route())
-		isCurrent := c.State == inventory.Intact && !c.Offline && Lateness(now.Sub(inv.AsOf(c)), t.Settings) == OK
-		return !isCurrent || t.Failing
+		isIntact := c.State == inventory.Intact || c.State == inventory.Unconfirmed // the key has a warning of its own
+		isCurrent := isIntact && Lateness(now.Sub(inv.AsOf(c)), t.Settings) == OK
+		return !isCurrent || t.Failing || (c.Offline && !pool.Complete)
 	}
-	pool, _ := holder.Pool(tasks[0].TargetPool)
+	hasWork := func(t inventory.Task) bool {
+		c, _ := inv.Copy(t.Route())
+		return t.Due || c.Offline // a vault that has returned awaits its check
+	}
 	switch {
 	case !holder.Online || now.Sub(holder.KnownAt()) > MaxReportAge:
 		return DiskUnknown
@@ -136,7 +141,7 @@ func diskState(inv *inventory.Inventory, holder inventory.Member, tasks []invent
 		return DiskAway
 	case slices.ContainsFunc(tasks, isBehind):
 		return DiskUpdating
-	case pool.Busy || slices.ContainsFunc(tasks, func(t inventory.Task) bool { return t.Due }):
+	case pool.Busy || slices.ContainsFunc(tasks, hasWork):
 		return DiskInUse
 	default:
 		return DiskReady
