@@ -203,9 +203,13 @@ func (r *reconciler) copiesKeysUnasked(g Goal) (Task, bool) {
 
 // whyUnable says why a holder cannot take a copy of s, optionally in one named pool.
 func whyUnable(s Share, h *Holder, only string) Shortage {
-	switch i := slices.IndexFunc(h.Pools, func(p Pool) bool { return only == "" || p.Name == only }); {
+	isWanted := func(p Pool) bool { return p.Name == only || (only == "" && !model.IsVault(p.Name)) }
+	own := slices.IndexFunc(h.Pools, func(p Pool) bool { return isWanted(p) && p.UUID == s.Pool })
+	switch i := slices.IndexFunc(h.Pools, func(p Pool) bool { return isWanted(p) && p.UUID != s.Pool }); {
 	case !h.Online || h.Silent:
 		return Shortage{Cause: Offline, Holder: h.ID}
+	case i < 0 && own >= 0:
+		return Shortage{Cause: SamePool, Holder: h.ID, Pool: h.Pools[own].Name}
 	case i < 0:
 		return Shortage{Cause: NotGranted, Holder: h.ID, Pool: only}
 	case h.Pools[i].Shares.RefusesPart(s.Name):

@@ -210,3 +210,15 @@ func BenchmarkReconcile_Growth(b *testing.B) {
 		})
 	}
 }
+
+func TestReconcile_TargetInThePoolOfTheShare(t *testing.T) {
+	for _, name := range []string{"tank", ""} {
+		m := newMesh(1, "a")
+		m.Shares[0].Pool = pool(0)
+		m.policy.Shares = []string{"a"}
+		m.policy.Targets = []state.PolicyTarget{{Appliance: appliance(0), Pool: name}}
+		if got := m.step().Goals[0].Shortage; got.Cause != SamePool || got.Pool != "tank" {
+			t.Errorf("with the target pool %q, the shortage is %+v", name, got)
+		}
+	}
+}

@@ -159,6 +159,7 @@ const (
 	ShareRefused       // the grant for Pool of Holder lists other shares
 	PartRefused        // Holder runs an older release, and its grant for Pool lists only the enclosing share
 	NoRoom             // on Holder
+	SamePool           // Pool is the only one that Holder offers, and has the share itself
 	KeysNotNamed       // the share has the keys, its policy does not name it, and Task copies it from before that rule
 	Failed             // adding the task failed with Err; only the caller sets it
 )

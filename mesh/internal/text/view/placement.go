@@ -65,6 +65,9 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 			allow + shell.Command(" --add-share %s", g.Share.Name)
 	case placement.NoRoom:
 		return holder + " has no room for ~" + control.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
+	case placement.SamePool:
+		return "the share is in pool " + s.Pool + " itself, and a copy needs another disk",
+			shell.Command("btrmesh policy show %s  # name another target, or exclude the share, with policy edit", g.Policy)
 	case placement.KeysNotNamed:
 		return "it contains the keys of btrmesh, so it gets no further readable copy unless a policy names it",
 			shell.Command("sudo btrmesh task archive %s", s.Task)
