@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 )
 
 // Appliance is the single record in which a node describes itself.
@@ -24,6 +25,8 @@ type Appliance struct {
 
 	ClockSeen        time.Time `cbor:"30,keyasint,omitzero"` // the last stored reading of the wall clock
 	ClockSteadySince time.Time `cbor:"31,keyasint,omitzero"` // the first reading after its last jump
+
+	ClockStepsBack []model.StepBack `cbor:"46,keyasint,omitzero"`
 
 	RestoreTest RestoreTest `cbor:"32,keyasint,omitzero"` // the last one that succeeded, unless one has failed since
 	AlertTests  []AlertTest `cbor:"33,keyasint,omitzero"` // the channels that passed the last test

@@ -201,3 +201,74 @@ func TestWrongClock_OldReportAllowsNoDeletion(t *testing.T) {
 		})
 	}
 }
+
+// withDiskAway runs test two days after the only disk was unplugged. It may be away for three.
+func withDiskAway(t *testing.T, skew time.Duration, test func(a *meshtest.Member, disk *meshtest.PlainDisk)) {
+	t.Helper()
+	withLoneAppliance(t, func(a *meshtest.Member) {
+		a.SetClock(skew)
+		disk := a.NewPlainDisk()
+		req := toDisk(disk.Path)
+		req.Set.AwaySeconds = new(int64(3 * day / time.Second))
+		protectToDisk(a, req)
+		a.WantSynced()
+		disk.Unplug()
+		a.Write("photos", map[string]string{"note": "meanwhile"})
+		passDays(a, 1)
+		passDays(a, 1)
+		meshtest.WantProtection("away away", a)
+		test(a, disk)
+	})
+}
+
+func TestWrongClock_ProlongsNoAbsenceOfADisk(t *testing.T) {
+	for name, clock := range map[string]struct{ before, after time.Duration }{
+		"back by a day":          {0, -day},
+		"back by a week":         {0, -7 * day},
+		"back by years":          {0, -meshtest.TenYears},
+		"ahead by years":         {0, meshtest.TenYears},
+		"was ahead and is fixed": {meshtest.TenYears, 0},
+	} {
+		for how, setClock := range map[string]func(*meshtest.Member, time.Duration){
+			"while running": (*meshtest.Member).SetSkew, "across a restart": (*meshtest.Member).SetClock,
+		} {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				withDiskAway(t, clock.before, func(a *meshtest.Member, disk *meshtest.PlainDisk) {
+					setClock(a, clock.after)
+					passDays(a, 1)
+					meshtest.WantProtection("late late", a)
+					a.OnlyCause("disk.overdue", 2)
+
+					setClock(a, clock.after-40*time.Hour)
+					time.Sleep(time.Minute)
+					meshtest.WantProtection("late late", a)
+
+					disk.PlugIn()
+					time.Sleep(10 * time.Minute)
+					meshtest.WantProtection("safe safe", a)
+					disk.Unplug()
+					passDays(a, 1)
+					meshtest.WantProtection("away away", a)
+				})
+			})
+		}
+	}
+}
+
+func TestWrongClock_LeavesTheDueDateOnceItIsFixed(t *testing.T) {
+	for _, skew := range []time.Duration{meshtest.TenYears, -meshtest.TenYears} {
+		t.Run(skew.String(), func(t *testing.T) {
+			withDiskAway(t, 0, func(a *meshtest.Member, _ *meshtest.PlainDisk) {
+				due := a.Overview().Disks[0].DueAt
+				a.SetClock(skew)
+				time.Sleep(time.Minute)
+				a.SetClock(0)
+				time.Sleep(time.Minute)
+				meshtest.WantProtection("away away", a)
+				if got := a.Overview().Disks[0].DueAt; got.Sub(due).Abs() > time.Minute {
+					a.T.Errorf("the disk is due at %s, want %s", got, due)
+				}
+			})
+		})
+	}
+}

@@ -398,6 +398,9 @@ func (r *Report) carryOver(earlier Report, isWritten func(Route) bool) {
 		isRemovedVault := unplugged && model.IsVault(c.PoolName)
 		if unreadable || (unplugged && !isRemovedVault && isWritten(c.Route())) {
 			c.Offline = true
+			if stepBack := earlier.At.Sub(r.At); stepBack > maxAhead && !c.AsOf.IsZero() { // the copy keeps its age
+				c.AsOf = c.AsOf.Add(-stepBack)
+			}
 			r.Copies = append(r.Copies, c)
 		}
 	}

@@ -51,13 +51,15 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	for _, r := range replicas.Items {
 		report.Copies = append(report.Copies, svc.Describe(r, report.At))
 	}
+	clock := svc.Clock.Read()
 	for _, t := range tasks {
 		entry := svc.Task(t).Of(table.Of(t))
 		if entry.Failing {
 			entry.Failure, entry.TargetOff = svc.failure(t)
 		}
-		if t.MayBeAway() {
-			entry.CreatedAt = t.Created
+		if t.MayBeAway() { // a step back of the clock must not lengthen the disk's leave
+			entry.CreatedAt = clock.Earliest(t.Created)
+			entry.AsOf = clock.Earliest(entry.AsOf)
 			entry.Due = svc.isDue(t)
 		}
 		report.Tasks = append(report.Tasks, entry)

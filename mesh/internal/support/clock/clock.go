@@ -4,6 +4,7 @@ package clock
 import (
 	"cmp"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +20,9 @@ const (
 	maxConfirmedGap = 180 * 24 * time.Hour // if the clock of another member agrees
 	maxDisagreement = time.Hour
 )
+
+// maxStepsKept limits the stored steps back.
+const maxStepsKept = 4
 
 // Deps are the dependencies of a Watch.
 type Deps struct {
@@ -38,6 +42,8 @@ type Watch struct {
 	seenAt      time.Time // the monotonic time of that reading
 	steadySince time.Time
 	beforeGap   time.Time // steadySince before a gap that a member can still confirm; otherwise zero
+
+	stepsBack []model.StepBack // replaced, but never modified
 }
 
 // New returns a Watch. It does no I/O.
@@ -66,6 +72,7 @@ func (w *Watch) restore() {
 	w.seen = cmp.Or(me.ClockSeen, now)
 	w.seenAt = time.Now()
 	w.steadySince = cmp.Or(me.ClockSteadySince, now)
+	w.stepsBack = me.ClockStepsBack
 }
 
 // advance takes a reading. It also returns the size of a jump since the previous one, or zero.
@@ -78,13 +85,31 @@ func (w *Watch) advance() (reading model.Clock, jump time.Duration) {
 	w.seenAt = time.Now()
 	if unexplained < -maxStepBack || unexplained > maxGap {
 		jump = unexplained
+		w.stepsBack = w.stepsAfter(jump, now)
 		w.beforeGap = time.Time{}
 		if unexplained > 0 && unexplained <= maxConfirmedGap {
 			w.beforeGap = w.steadySince
 		}
 		w.steadySince = now
 	}
-	return model.Clock{Now: now, SteadySince: w.steadySince}, jump
+	return model.Clock{Now: now, SteadySince: w.steadySince, StepsBack: w.stepsBack}, jump
+}
+
+// stepsAfter returns the steps back as of a jump that has led to the reading now. The caller holds mu.
+func (w *Watch) stepsAfter(jump time.Duration, now time.Time) []model.StepBack {
+	steps := slices.Clone(w.stepsBack)
+	if jump > 0 {
+		if last := len(steps) - 1; last >= 0 && jump >= steps[last].By-maxDisagreement { // it corrects that step
+			return steps[:last]
+		}
+		return steps
+	}
+	step := model.StepBack{Last: now.Add(-jump), By: -jump}
+	if step.By > maxGap { // it may correct the previous jump, before which the clock was right
+		step.First = w.steadySince
+	}
+	steps = append(steps, step)
+	return steps[max(len(steps)-maxStepsKept, 0):]
 }
 
 // Hear takes the time that another member has just reported. If it agrees, the last gap was real.
@@ -116,10 +141,11 @@ func (w *Watch) Save() error {
 
 func (w *Watch) put(tx *state.Tx) error {
 	w.mu.Lock()
-	seen, steadySince := w.seen, w.steadySince
+	seen, steadySince, stepsBack := w.seen, w.steadySince, w.stepsBack
 	w.mu.Unlock()
 	return tx.ChangeAppliance(func(me *state.Appliance) {
 		me.ClockSeen = seen
 		me.ClockSteadySince = steadySince
+		me.ClockStepsBack = stepsBack
 	})
 }
