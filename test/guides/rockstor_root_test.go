@@ -149,3 +149,38 @@ func TestRockstor_RecoverOntoNewInstallation(t *testing.T) {
 		t.Error("nas-b has the key of nas-c")
 	}
 }
+
+// addRootShare creates a share in the pool ROOT. Rockstor puts it inside the subvolume at "/".
+func addRootShare(a *lab.Appliance, name string) {
+	a.T.Helper()
+	lab.MustRun(a.T, "btrfs", "subvolume", "create", a.System.Path(name))
+	a.System.Bind(a.System.Path(name), "/mnt2/"+name)
+}
+
+//test:full
+func TestRockstor_RecoverSharesOfTheSystemDisk(t *testing.T) {
+	t.Parallel()
+	r := rockstorReader(t, "nas-c")
+	a, b, c := r.A, r.B, r.C
+	for _, name := range []string{"docs", "rockons"} {
+		addRootShare(a, name)
+		writeHome(a, "/mnt2/"+name, name)
+	}
+	a.Must("protect")
+	a.Must("sync")
+	a.Kill(syscall.SIGKILL)
+	addRootShare(c, "rockons") // the owner has created it again
+	lab.Pair(b, c)
+	b.Must("appliance", "replace", "nas-a", "nas-c", "--yes")
+
+	c.Must("recover", "--yes")
+	wantHome(c, "/docs", "docs")
+	wantHome(c, "/mnt2/rockons", "rockons")
+	wantListing(c, "photos", "photos/raw")
+	writeHome(c, "/docs", "later")
+	c.Must("sync")
+	if got := lab.ReadText(t, b.Newest("nas-c", "docs")+"/notes"); got != "later" {
+		t.Errorf("the replica of docs has %q", got)
+	}
+	lab.WantShares("safe safe safe safe safe", c)
+}
