@@ -246,3 +246,21 @@ func TestDisk_WithAnUnconfirmedKeyIsUpToDate(t *testing.T) {
 		}
 	})
 }
+
+func TestProtect_DiskJoinsTheRotationOfAllShares(t *testing.T) {
+	withLoneAppliance(t, func(a *meshtest.Member) {
+		first := a.NewPlainDisk()
+		some := toDisk(first.Path)
+		some.Name = "archive"
+		some.Shares = []string{"photos"}
+		protectToDisk(a, some)
+		first.Unplug()
+		second := a.NewPlainDiskAt(first.Path)
+		all := protectToDisk(a, toDisk(second.Path))
+		second.Unplug()
+		joined := protectToDisk(a, toDisk(a.NewPlainDiskAt(first.Path).Path))
+		if all.Policy.Name == some.Name || joined.Policy.Name != all.Policy.Name || len(joined.Policy.To) != 2 {
+			a.T.Errorf("the third disk is in %s with %q, want it in %s", joined.Policy.Name, joined.Policy.To, all.Policy.Name)
+		}
+	})
+}

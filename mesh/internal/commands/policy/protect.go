@@ -74,8 +74,8 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	o := svc.observe(ctx, r)
 	w := wish{Request: req, shares: shares, policies: r.policies, present: placement.Reconcile(r.policies, o.World, o.tasks)}
 	w.hasPeers = len(svc.Peers.Others()) > 0
-	if i := slices.IndexFunc(r.policies, svc.RotatesLocalDisks); i >= 0 && (req.JoinRotation || !selects && w.fitsRotation(r.policies[i])) {
-		w.rotation = &r.policies[i]
+	if !selects {
+		w.rotation = w.chooseRotation(seq.Filter(r.policies, svc.RotatesLocalDisks))
 	}
 	chosen, err := w.choose()
 	if err != nil {
@@ -128,6 +128,18 @@ type wish struct {
 }
 
 func (w wish) isForAll() bool { return len(w.shares) == 0 && len(w.Shares) == 0 }
+
+// chooseRotation returns the rotation that the requested disks join, or nil. It prefers one that has them already.
+func (w wish) chooseRotation(rotations []state.Policy) *state.Policy {
+	if !w.JoinRotation {
+		rotations = seq.Filter(rotations, w.fitsRotation)
+	}
+	if len(rotations) == 0 {
+		return nil
+	}
+	hasDisks := func(p state.Policy) bool { return containsAll(p.Targets, w.Targets) }
+	return &rotations[max(slices.IndexFunc(rotations, hasDisks), 0)]
+}
 
 // fitsRotation reports whether disks should take turns with those of p, although the request does not say so.
 func (w wish) fitsRotation(p state.Policy) bool {
@@ -214,8 +226,11 @@ func (w wish) keepsTargets(p state.Policy) bool {
 	if len(w.Targets) == 0 {
 		return w.Copies == 0 || len(p.Targets) == 0
 	}
-	isOther := func(to state.PolicyTarget) bool { return !slices.Contains(p.Targets, to) }
-	return len(w.Targets) == len(p.Targets) && !slices.ContainsFunc(w.Targets, isOther)
+	return containsAll(p.Targets, w.Targets) && containsAll(w.Targets, p.Targets)
+}
+
+func containsAll(list, wanted []state.PolicyTarget) bool {
+	return !slices.ContainsFunc(wanted, func(to state.PolicyTarget) bool { return !slices.Contains(list, to) })
 }
 
 // isCoveredBy reports whether p already selects all requested shares.
