@@ -29,7 +29,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	}
 	resolveEnds := func(ctx context.Context, share, to, pool string, localOnly bool) (tasks.Ends, error) {
 		ends, err := a.resolveEnds(ctx, share, to, pool, localOnly)
-		m.Warnings = append(m.Warnings, a.keysWarnings(ends.Share, pool, localOnly)...)
+		m.Warnings = append(m.Warnings, a.keysWarnings(ctx, ends, pool, localOnly)...)
 		return ends, err
 	}
 	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: resolveEnds, Targets: a.resolveTargets}

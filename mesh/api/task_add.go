@@ -65,7 +65,7 @@ func (a *API) addTask(
 	if err != nil {
 		return control.TaskChange{}, runs.Preview{}, err
 	}
-	warnings := a.keysWarnings(ends.Share, added.Task.TargetPool, req.LocalOnly)
+	warnings := a.keysWarnings(ctx, ends, added.Task.TargetPool, req.LocalOnly)
 	if req.DryRun {
 		would := a.previewTask(added, ends)
 		would.Facts = append(would.Facts, say.Warnings(warnings)...)

@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state"
@@ -46,11 +47,19 @@ func (a *API) holdsKeysHints(share string) []string {
 }
 
 // keysWarnings warns if a task would put the keys into a readable copy.
-func (a *API) keysWarnings(share btrfs.Share, targetPool string, localOnly bool) []string {
-	if localOnly || model.IsVault(targetPool) || !a.svc.Monitor.Keys.AreIn(share) {
+func (a *API) keysWarnings(ctx context.Context, ends tasks.Ends, targetPool string, localOnly bool) []string {
+	if localOnly || model.IsVault(targetPool) || ends.Pool == nil {
 		return nil
 	}
-	return []string{view.KeysWarning(share.Name)}
+	pool, leave, err := a.Engine.Pools.Look(ctx, a.Engine.Pools.Of(ends.Pool.UUID, ends.Pool.Name))
+	if err != nil { // the task cannot run either, and status warns once it can
+		return nil
+	}
+	defer leave()
+	if !a.svc.Monitor.Keys.AreIn(pool, ends.Share) {
+		return nil
+	}
+	return []string{view.KeysWarning(ends.Share.Name)}
 }
 
 // namedKeysWarnings is like keysWarnings for the shares that a policy names.
@@ -61,7 +70,7 @@ func (a *API) namedKeysWarnings(ctx context.Context, p state.Policy) (warnings [
 	for name, pool := range a.Engine.Pools.All(ctx) {
 		listed, _ := pool.Shares.Shares(ctx) // a policy takes nothing from a pool that cannot be listed
 		for _, s := range listed {
-			share := placement.Share{Name: s.Name, PoolName: name, HasKeys: a.svc.Monitor.Keys.AreIn(s)}
+			share := placement.Share{Name: s.Name, PoolName: name, HasKeys: a.svc.Monitor.Keys.AreIn(pool, s)}
 			if placement.Names(p, share) && placement.Selects(p, share) && placement.ExposesKeys(p, share) {
 				warnings = append(warnings, view.KeysWarning(s.Name))
 			}

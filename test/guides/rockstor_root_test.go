@@ -179,7 +179,7 @@ func TestRockstor_RecoverSharesOfTheSystemDisk(t *testing.T) {
 	wantListing(c, "photos", "photos/raw")
 	writeHome(c, "/docs", "later")
 	c.Must("sync")
-	if got := lab.ReadText(t, b.Newest("nas-c", "docs")+"/notes"); got != "later" {
+	if got := lab.ReadText(t, b.Newest("nas-a", "docs")+"/notes"); got != "later" { // the directory keeps its name
 		t.Errorf("the replica of docs has %q", got)
 	}
 	lab.WantShares("safe safe safe safe safe", c)

@@ -160,12 +160,12 @@ func paste(on *lab.Appliance, hint string) {
 	on.Must(append([]string{"--yes"}, words...)...)
 }
 
-// moveState moves the state directory from @/var to a subvolume of its own, which is mounted at the same path.
+// moveState copies the state directory from @/var to a subvolume of its own, and mounts that over the original.
 func moveState(a *lab.Appliance) {
 	a.T.Helper()
 	a.Kill(syscall.SIGTERM)
 	lab.MustRun(a.T, "btrfs", "subvolume", "create", a.System.Top("state"))
-	lab.MustRun(a.T, "sh", "-ec", `chmod 700 "$1"; mv "$0"/* "$1"`, a.System.Path(distro.StateDir), a.System.Top("state"))
+	lab.MustRun(a.T, "cp", "-a", a.System.Path(distro.StateDir)+"/.", a.System.Top("state"))
 	a.System.Bind(a.System.Top("state"), distro.StateDir)
 	a.Start()
 }
@@ -177,6 +177,11 @@ func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
 	a.Must("protect", "/var")
 	a.Must("sync")
 	moveState(a)
+	if hidden := exposure(a); len(hidden.Hints) != 3 {
+		t.Fatalf("while the mount hides the original, status reports %+v", hidden)
+	}
+	lab.MustRun(t, "sh", "-ec", `rm -r "$0"/*`, a.System.Top("@"+distro.StateDir))
+	a.Must("status")
 	time.Sleep(time.Second) // the times of snapshots are whole seconds
 	a.Must("sync")
 	exposed := exposure(a)
@@ -204,7 +209,8 @@ func TestKeysExposed_CoversClones(t *testing.T) {
 		t.Fatal("the clone was copied without being named")
 	}
 
-	a.Must("vault", "add", "usb", distro.Tank+"/vault", "--key-file", distro.Tank+"/sheet")
+	a.System.Bind(lab.MountExt4(t, "256M"), "/mnt/usb")
+	a.Must("vault", "add", "usb", "/mnt/usb/vault", "--key-file", filepath.Join(a.Dir, "sheet"))
 	paste(a, warningOf(a, "share.holds_keys").Hints[0])
 	a.Must("sync")
 	a.Eventually(lab.Patience, "the note ends", func() bool { return warningOf(a, "share.holds_keys").Subject != "system:@/clone" })

@@ -137,7 +137,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 		c.byName[s.Name] = s.UUID
 		c.shares = append(c.shares, localShare{
 			Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID], live: restoration.Promoted || restoration.InPlace,
-			hasKeys: svc.Keys.AreIn(s),
+			hasKeys: svc.Keys.AreIn(pool, s),
 		})
 	}
 	for _, t := range bound {

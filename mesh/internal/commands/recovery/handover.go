@@ -264,7 +264,7 @@ func (h *handingOver) addPart(ctx context.Context, outer state.Task, rel string,
 	if err != nil {
 		return fmt.Errorf("find the nested subvolume %s: %w", rel, err)
 	}
-	if h.Keys.AreIn(share) {
+	if h.Keys.AreIn(pool, share) {
 		return control.Usage("the nested subvolume %s contains the keys of btrmesh, so a handover does not send it.", share.Name).
 			Fact("move the state directory out of the share")
 	}

@@ -55,7 +55,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 			_, isReverting := reversions.Pending(t.ShareUUID)
 			entry.ShareExists = ok && share.UUID == t.ShareUUID && !isReverting && reversionsErr == nil
 			if entry.ShareExists {
-				entry.Keys = svc.keysIn(pool, share)
+				entry.Keys = svc.Keys.PresenceIn(pool, share)
 			}
 			continue
 		}
@@ -79,7 +79,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 		}
 		if entry.Drift == "" {
 			entry.ShareName, resolved[i] = share.Name, share
-			entry.Keys = svc.keysIn(pool, share)
+			entry.Keys = svc.Keys.PresenceIn(pool, share)
 		}
 	}
 
@@ -115,17 +115,6 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 			}
 		}
 	}
-}
-
-func (svc *Service) keysIn(pool *pools.Pool, share btrfs.Share) shares.KeyPresence {
-	if svc.Keys.IsEmpty() {
-		return shares.KeysAbsent
-	}
-	presence, err := pools.Read(pool, func() (shares.KeyPresence, error) { return svc.Keys.PresenceIn(share), nil })
-	if err != nil {
-		return shares.KeysUnknown
-	}
-	return presence
 }
 
 func (svc *Service) resolve(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Share, Drift) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
@@ -78,45 +79,76 @@ const (
 )
 
 // AreIn reports whether a share has the keys: in the state directory, or as a clone, a restored copy or a leftover of it.
-func (keys Keys) AreIn(s btrfs.Share) bool { return keys.PresenceIn(s) == KeysPresent }
+func (keys Keys) AreIn(pool *pools.Pool, s btrfs.Share) bool {
+	return keys.PresenceIn(pool, s) == KeysPresent
+}
 
 // PresenceIn is like AreIn, but tells a share without the keys from one that cannot be read.
-func (keys Keys) PresenceIn(s btrfs.Share) KeyPresence {
+func (keys Keys) PresenceIn(pool *pools.Pool, s btrfs.Share) KeyPresence {
 	isFormerPlace := state.IndexOfKeyPlace(keys.known, s.UUID) >= 0
 	switch {
 	case state.IndexOfKeyPlace(keys.current, s.UUID) >= 0:
 		return KeysPresent
-	case s.MadeFrom.IsZero() && !isFormerPlace:
+	case keys.IsEmpty(), s.MadeFrom.IsZero() && !isFormerPlace:
 		return KeysAbsent
-	case s.Path == "":
+	}
+	switch found, err := pools.Read(pool, func() (bool, error) { return keys.search(pool, s) }); {
+	case err != nil:
 		return KeysUnknown
+	case found:
+		return KeysPresent
 	}
-	presence := KeysAbsent
-	for _, place := range keys.known {
-		for _, path := range place.Paths {
-			switch found, err := hasKeyAt(filepath.Join(s.Path, path)); {
-			case found:
-				return KeysPresent
-			case err != nil:
-				presence = KeysUnknown
-			}
-		}
-	}
-	return presence
+	return KeysAbsent
 }
 
-// hasKeyAt reports whether path is a file, or a directory with the key of a vault.
-func hasKeyAt(path string) (bool, error) {
-	info, err := os.Lstat(path)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return false, nil
-	}
+// search looks at each known path in a share. It goes through the pool, because a mount may hide files at the share's path.
+func (keys Keys) search(pool *pools.Pool, s btrfs.Share) (bool, error) {
+	root, err := pool.OpenUUID(s.UUID)
 	if err != nil {
 		return false, err
 	}
-	if !info.IsDir() {
-		return info.Mode().IsRegular(), nil
+	defer root.Close() //nolint:errcheck // opened for reading
+	for _, place := range keys.known {
+		for _, at := range place.Paths {
+			if found, err := hasKeyAt(root, at, true); found || err != nil {
+				return found, err
+			}
+		}
 	}
-	found, err := fs.Glob(os.DirFS(path), "*/key")
-	return len(found) > 0, err
+	return false, nil
+}
+
+// hasKeyAt reports whether a snapshot of root would have a file at a path or, with mayBeVaults, the key of a vault below it.
+func hasKeyAt(root *os.File, at string, mayBeVaults bool) (bool, error) {
+	file, err := btrfs.OpenBeneath(root, at, os.O_RDONLY|syscall.O_NONBLOCK)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
+		return false, nil
+	case errors.Is(err, syscall.EXDEV): // a mount may hide it
+		return true, nil
+	case err != nil:
+		return false, err
+	}
+	defer file.Close() //nolint:errcheck // opened for reading
+	var top, found syscall.Stat_t
+	if err := errors.Join(syscall.Fstat(int(root.Fd()), &top), syscall.Fstat(int(file.Fd()), &found)); err != nil {
+		return false, err
+	}
+	kind := found.Mode & syscall.S_IFMT
+	switch {
+	case found.Dev != top.Dev: // it is in a nested subvolume
+		return false, nil
+	case kind != syscall.S_IFDIR || !mayBeVaults:
+		return kind == syscall.S_IFREG, nil
+	}
+	vaults, err := file.Readdirnames(0)
+	if err != nil {
+		return false, err
+	}
+	for _, name := range vaults {
+		if found, err := hasKeyAt(root, filepath.Join(at, name, "key"), false); found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
 }
