@@ -48,8 +48,10 @@ func playOneNASAndADisk(t *testing.T, checkPage pageCheck) {
 	owner := laptop.openSetupLink(t, nas, a)
 	before := owner.steps
 
+	checkPage(owner, "disk-login")
 	owner.set("New password", "correct horse")
 	owner.submit("Save password and log in")
+	checkPage(owner, "disk-new")
 	owner.click("Set up btrmesh")
 	checkPage(owner, "disk-setup")
 	owner.click("Add a USB disk…")

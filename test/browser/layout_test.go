@@ -68,12 +68,17 @@ func (b *tab) checkLinks(name string) {
 	}
 }
 
-// checkWidth resizes the tab and checks that the page fits.
+// checkWidth resizes the tab and checks that the page fits, and that its texts have room.
 func (b *tab) checkWidth(name string, width int64) {
 	b.Helper()
 	b.do(chromedp.EmulateViewport(width, 900))
 	if over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 		b.Errorf("%s is %d pixels wider than %d", name, over, width)
+	}
+	const squeezed = `[...document.querySelectorAll("h1, h2, p, small")]
+		.filter(e => e.offsetWidth > 1 && e.offsetWidth < 64 && e.offsetHeight > 48).map(e => e.innerText).join()`
+	if texts := evaluate[string](b, squeezed); texts != "" {
+		b.Errorf("%s squeezes text into a narrow column at %d pixels: %s", name, width, texts)
 	}
 }
 
