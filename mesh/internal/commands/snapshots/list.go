@@ -157,7 +157,11 @@ func (svc *Service) listLocal(ctx context.Context, s Subject) ([]Snapshot, error
 func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) model.Listing[Snapshot] {
 	listing, err := svc.askTarget(ctx, t.Target, places.Selector{Pool: t.TargetPool, Key: t.Replica(), Keep: keep})
 	if err != nil {
-		listing.Gaps = append(listing.Gaps, model.Gap{Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool, Reason: err.Error()})
+		reason := err.Error()
+		if refusal, isRefusal := errors.AsType[*wire.Refusal](err); isRefusal && refusal.Text != "" {
+			reason = refusal.Text
+		}
+		listing.Gaps = append(listing.Gaps, model.Gap{Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool, Reason: reason})
 	}
 	return listing
 }

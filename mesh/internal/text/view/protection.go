@@ -179,9 +179,21 @@ func displacedBy(p health.Protection) (name string) {
 	return name
 }
 
+// offlineCopy returns the best of the copies that cannot be confirmed. A disk that is away as planned is not the problem.
+func offlineCopy(p health.Protection) health.Copy {
+	unplanned := slices.DeleteFunc(slices.Clone(p.Copies), func(c health.Copy) bool { return !c.Offline || c.Excused })
+	if len(unplanned) > 0 {
+		p.Copies = unplanned
+	}
+	return bestCopy(p)
+}
+
+func (svc *Service) lastSeen(c health.Copy) string {
+	return "offline, last seen " + control.Ago(svc.Now().Sub(c.ObservedAt))
+}
+
 func (svc *Service) shareProblem(p health.Protection) string {
 	best := bestCopy(p)
-	offline := "offline, last seen " + control.Ago(svc.Now().Sub(best.ObservedAt))
 	switch p.Status {
 	case health.Pending:
 		return "is waiting for " + svc.Peers.NameOf(mainTask(p).Target) + " to confirm its first copy"
@@ -191,11 +203,12 @@ func (svc *Service) shareProblem(p health.Protection) string {
 			text += " and " + control.Duration(best.Age.Round(time.Second)) + " old"
 		}
 		if best.Offline {
-			text += " (" + offline + ")"
+			text += " (" + svc.lastSeen(best) + ")"
 		}
 		return text
 	case health.Offline:
-		return "has its copy on " + svc.Place(best.Copy) + ", which is " + offline
+		lost := offlineCopy(p)
+		return "has its copy on " + svc.Place(lost.Copy) + ", which is " + svc.lastSeen(lost)
 	case health.Incomplete:
 		if len(p.Omits) == 0 {
 			return "is only partly replicated: its copy on " + svc.Place(best.Copy) +
