@@ -151,8 +151,9 @@ func (l locale) describeAmounts(bytes map[string]int64) string {
 	if total == 0 {
 		return ""
 	}
+	hasSeveral := len(wholeShares(slices.Collect(maps.Keys(bytes)))) > 1
 	for share, n := range bytes {
-		if len(bytes) > 1 && 2*n > total {
+		if hasSeveral && 2*n > total {
 			return l.Amount(total) + ", mostly in " + share
 		}
 	}

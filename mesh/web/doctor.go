@@ -19,9 +19,20 @@ func (s *Server) doctor(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	st, err := s.API.Status(r.Context(), control.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	// The first finding about the shares is the verdict, whose headline counts them as the other pages do.
+	i := slices.IndexFunc(checks, func(c control.Check) bool { return c.Name == protectionCheck })
+	if i >= 0 && st.Verdict.Headline != "" && checks[i].Text == st.Verdict.Text+"." {
+		checks[i].Text = st.Verdict.Headline + "."
+	}
 	notices, err := s.API.Notices(r.Context(), control.None{})
 	return shownDoctor{checks, seq.Filter(notices, func(n control.Notice) bool { return n.Dismissed })}, err
 }
+
+const protectionCheck = "protection"
 
 // checkTitles names the checks for people. A check without an entry keeps its name.
 var checkTitles = map[string]string{
@@ -29,7 +40,7 @@ var checkTitles = map[string]string{
 	"udp-buffers": "Network buffers", "clock": "Clock", "port": "Network address", "service": "Replication switch",
 	"vaults": "Vaults", "members": "Pairing", "reach": "Connections", "data": "Data transfer", "version": "Versions",
 	"grants": "Access to other pools", "base": "Common restore points", "late": "Schedules", "replicas": "Copies kept here",
-	"alerts": "Alerts", "protection": "Safety of shares",
+	"alerts": "Alerts", "gateways": "Gateways", protectionCheck: "Safety of shares",
 }
 
 // finding holds the results of a check that are equally bad.

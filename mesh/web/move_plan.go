@@ -74,6 +74,11 @@ func (p movePlan) cautions() []string {
 	for _, c := range p.Shares {
 		list = append(list, c.Warnings...)
 	}
+	for i, warning := range list {
+		if choice, namesFlag := strings.CutSuffix(warning, " with --to"); namesFlag {
+			list[i] = choice + " on the page of the share, and roll back to it"
+		}
+	}
 	return list
 }
 

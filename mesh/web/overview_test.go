@@ -109,3 +109,10 @@ func TestCauseCard_NamesATaskByShareAndPlace(t *testing.T) {
 		t.Errorf("the title is %q, want %q", card.Title, want)
 	}
 }
+
+func TestMovePlan_CautionNamesNoFlag(t *testing.T) {
+	plan := movePlan{ShareOperation: control.ShareOperation{Warnings: []string{"if it is intact, choose it with --to"}}}
+	if got := plan.cautions()[0]; got != "if it is intact, choose it on the page of the share, and roll back to it" {
+		t.Error(got)
+	}
+}

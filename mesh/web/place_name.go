@@ -63,6 +63,14 @@ func (l locale) Targets(addresses []string) (names []string) {
 	return names
 }
 
+// freeSpace returns the end of a label for a pool, such as ", 2 TB free".
+func (l locale) freeSpace(p control.Pool) string {
+	if p.FreeBytes == nil {
+		return ""
+	}
+	return ", " + l.Amount(*p.FreeBytes) + " free"
+}
+
 // poolPhrase returns "pool NAME" or "vault NAME".
 func poolPhrase(pool string) string {
 	if vault, isVault := model.VaultOf(pool); isVault {

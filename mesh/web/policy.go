@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/internal/input"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -60,12 +61,7 @@ func (l locale) showPolicy(p control.Policy) shownPolicy {
 // policyStanding returns the state of one or more policies together.
 func (l locale) policyStanding(policies ...control.Policy) (tone, string) {
 	enabled := seq.Filter(policies, func(p control.Policy) bool { return p.Enabled })
-	var selected, lacking int64
-	for _, p := range enabled {
-		all, complete := l.Selected(p)
-		selected += all
-		lacking += all - complete
-	}
+	selected, lacking := countSelected(enabled)
 	switch {
 	case len(policies) == 0:
 		return idle, "None"
@@ -77,6 +73,25 @@ func (l locale) policyStanding(policies ...control.Policy) (tone, string) {
 		return warn, l.Count(lacking, "share") + " with too few copies"
 	}
 	return good, l.Count(selected, "share") + " with all copies"
+}
+
+// countSelected counts the shares of some policies, and those that lack a copy. A share counts once, however many select it.
+func countSelected(policies []control.Policy) (all, lacking int64) {
+	type id struct{ pool, name string }
+	lacksCopy := map[id]bool{}
+	for _, p := range policies {
+		for _, share := range p.Selected {
+			of := id{share.Pool, share.Share}
+			lacksCopy[of] = lacksCopy[of] || share.Copies < p.WantedCopies() || share.Shortage != ""
+		}
+	}
+	shares := wording.ByShare(slices.Collect(maps.Keys(lacksCopy)), func(of id) (string, string) { return of.pool, of.name })
+	for _, parts := range shares {
+		if slices.ContainsFunc(parts, func(of id) bool { return lacksCopy[of] }) {
+			lacking++
+		}
+	}
+	return int64(len(shares)), lacking
 }
 
 // shortagesOf groups the shares that have too few places by the reason.

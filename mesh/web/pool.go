@@ -11,15 +11,21 @@ import (
 type shownPools struct {
 	Pools      []control.Pool
 	Shares     paged[control.Share]
-	Appliances []control.Appliance // excludes this appliance
+	Appliances []control.Appliance     // excludes this appliance
+	Tasks      map[string]control.Task // by name
 }
 
 func (s *Server) pools(r *http.Request) (any, error) {
 	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
 	shares, sharesErr := s.API.Shares(r.Context(), control.Where{})
 	others, othersErr := s.otherAppliances(r.Context())
+	tasks, tasksErr := s.API.Tasks(r.Context(), control.TasksRequest{})
+	byName := map[string]control.Task{}
+	for _, t := range tasks {
+		byName[t.Name] = t
+	}
 	rows := paginate(r, shares, func(share control.Share) string { return share.Pool + ":" + share.Name })
-	return shownPools{pools, rows, others}, errors.Join(err, sharesErr, othersErr)
+	return shownPools{pools, rows, others, byName}, errors.Join(err, sharesErr, othersErr, tasksErr)
 }
 
 // Ungranted lists the appliances that have no access to a pool.

@@ -16,7 +16,7 @@ import (
 func (s *Server) poolOptions(none string, pools []control.Pool) []option {
 	options := []option{{"", none}}
 	for _, p := range pools {
-		options = append(options, option{p.Name, p.Name + s.style().Size(", %s free", p.FreeBytes)})
+		options = append(options, option{p.Name, p.Name + s.locale().freeSpace(p)})
 	}
 	return options
 }

@@ -43,10 +43,11 @@ func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *restor
 	}
 	for _, space := range plan.Space {
 		text := fmt.Sprintf("This needs %s in pool %s, which has %s free.", l.Amount(space.NeedBytes), space.Pool, l.Amount(space.FreeBytes))
-		if space.Fits() {
-			p.Steps = append(p.Steps, text)
-		} else {
+		switch {
+		case !space.Fits():
 			p.Cautions = append(p.Cautions, text+" That is not enough.")
+		case space.NeedBytes > 0:
+			p.Steps = append(p.Steps, text)
 		}
 	}
 	for _, gap := range plan.Gaps {

@@ -31,7 +31,7 @@ type laneLabel struct {
 	Y        int
 	Text     string
 	IsVault  bool
-	Unlisted bool // the place did not list its restore points
+	Unlisted string // why the place did not list its restore points; empty if it did
 }
 
 type timelineZone struct {
@@ -77,8 +77,14 @@ func timelineCardOf(points restorePoints, places []sharePlace, files fileBrowser
 	last := len(history) - 1 // the layout counts from the oldest
 	card.Chart = timeline.Lay(layoutPoints(history, places), len(places), last-selected, points.Now)
 	for i, p := range places {
-		isUnlisted := p.Copy != nil && p.Copy.Offline && !slices.ContainsFunc(history, p.has)
-		label := laneLabel{Y: card.Lanes[i], Text: shortened(p.Name, maxLaneLabel), IsVault: p.IsVault(), Unlisted: isUnlisted}
+		label := laneLabel{Y: card.Lanes[i], Text: shortened(p.Name, maxLaneLabel), IsVault: p.IsVault()}
+		switch {
+		case p.Copy == nil || !p.Copy.Offline || slices.ContainsFunc(history, p.has):
+		case p.Copy.Away:
+			label.Unlisted = "away"
+		default:
+			label.Unlisted = "offline"
+		}
 		if label.IsVault {
 			label.Text = shortened(p.Name, maxLaneLabel-2) // its icon takes room
 		}

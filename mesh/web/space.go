@@ -40,17 +40,17 @@ func (l locale) KeptAs(use control.SpaceUse) (parts []string) {
 
 // Freeing says what a deletion removes, and how much space that frees.
 func (l locale) Freeing(o control.SpaceOption) string {
-	what := "the read-only share " + o.Subject + " and its restore points"
+	what := "the read-only share and its restore points"
 	switch o.Action {
 	case control.DeleteOld:
-		what = l.Count(o.Snapshots, "old restore point") + " of " + o.Subject
+		what = l.Count(o.Snapshots, "old restore point")
 		if o.Unsent > 0 {
 			what += ", " + l.Number(o.Unsent) + " not yet copied"
 		}
 	case control.DeletePinned:
-		what = "the pinned restore point of " + o.Subject + " from " + l.When(o.TakenAt)
+		what = "the pinned restore point from " + l.When(o.TakenAt)
 	case control.DeleteWholeReplica:
-		what = "the whole copy " + o.Subject
+		what = "the whole copy"
 	}
 	return l.Amount(o.FreesBytes) + ": " + what
 }

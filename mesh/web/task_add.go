@@ -194,7 +194,7 @@ func (s *Server) targetOptions(ctx context.Context) ([]option, error) {
 	var granted, closed, local []option
 	for _, p := range pools {
 		address := p.Appliance + ":" + p.Name
-		label := address + s.style().Size(", %s free", p.FreeBytes)
+		label := p.Appliance + ", " + p.Name + s.locale().freeSpace(p)
 		switch {
 		case p.Self:
 			local = append(local, option{address, label + " (this appliance)"})

@@ -6,8 +6,9 @@ import (
 )
 
 // openers are first words of messages that are not names.
-var openers = strings.Fields("a all an both cannot choose disk first give invalid it many nested no none nothing only other pool possible " +
-	"replicas restores retention runs several shares snapshot snapshots the there these this too unknown unsent vault wrong")
+var openers = strings.Fields("a all an at both cannot choose disk first give invalid it its many nested no none nothing only other " +
+	"pool possible replicas restores retention runs several shares snapshot snapshots " +
+	"the there these this too unknown unsent vault wrong")
 
 // sentence capitalises a message, unless it may start with a name, whose case matters.
 func sentence(message string) string {

@@ -32,7 +32,7 @@ func withThreeTwoOne(t *testing.T, test func(a, b *meshtest.Browser)) {
 }
 
 var (
-	internalTerm = regexp.MustCompile(`\S*(vault/|@nas-|\d{8}T\d{6}Z|[Hh]olders|[Gg]rants|[Dd]rain)\S*`)
+	internalTerm = regexp.MustCompile(`\S*(vault/|@nas-|nas-.:tank|\d{8}T\d{6}Z|[Hh]olders|[Gg]rants|[Dd]rain)\S*`)
 	command      = regexp.MustCompile(`<code.*?</code>`)
 )
 
@@ -56,6 +56,9 @@ func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 		wantPlain(a, "/shares", "All (2)", "Held here (0)")
 		wantPlain(b, "/shares", "All (2)", "Held here (2)")
 		wantPlain(a, "/policies", "2 shares with all copies")
+		wantPlain(a, "/settings", "2 shares with all copies")
+		wantPlain(a, "/pools", "cloud Up to date")
+		wantPlain(a, "/tasks/new")
 		a.WantText("/places", "nas-a copies 2 shares to cloud.")
 		if verdict := a.Overview().Verdict; verdict.Text != "all 4 replicated shares are safe" {
 			a.T.Errorf("the API says %q", verdict.Text)
@@ -75,6 +78,7 @@ func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 		}
 		wantPlain(a, "/shares/tank:documents")
 		wantPlain(a, "/?do=rollback&state=alarm")
+		wantPlain(a, "/doctor", "2 of 2 replicated shares at risk")
 		if text := a.OnlyCause("guard.mass_change", 3).Text; !strings.HasPrefix(text, "possible ransomware: ") {
 			a.T.Errorf("the alert says %q", text)
 		}
