@@ -117,7 +117,7 @@ func (l lab) failover() {
 	l.left.open(taskPage)
 	l.left.click("Unsent changes")
 	l.left.waitForText("unsent")
-	l.left.click("pictures", "Send in full…", "Send in full")
+	l.left.click("the last copy", "Send in full…", "Send in full")
 	l.a.wantStored(l.t, "task history pictures --limit 1", `"kind":"full"`, `"result":"ok"`)
 
 	handOver := func() {
