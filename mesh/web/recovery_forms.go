@@ -227,7 +227,8 @@ func (s *Server) testRecovery(r *http.Request) (*form, error) {
 		one.Advanced = true
 	}
 	return &form{
-		Title: "Test a recovery" + say.Prefixed(" from ", s.locale().Target(req.Scope.Place)), Button: "Start the test", Fields: append(fields, foreign...),
+		Title:  "Test a recovery" + say.Prefixed(" from ", s.locale().Target(req.Scope.Place)),
+		Button: "Start the test", Fields: append(fields, foreign...),
 		Intro: []string{
 			"This restores every share from each place, one at a time, and discards it. Nothing else changes.",
 			"It transfers all data, and needs free space for the largest share.",
