@@ -96,7 +96,7 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 	}
 	newest := b[0]
 	names := wholeShares(slices.Collect(maps.Keys(bytes)))
-	shares := names[0]
+	shares := l.plain(names[0]) // a relay or a recovery sends a replica, and has its address
 	if len(names) > 1 {
 		shares = l.Count(int64(len(names)), "share")
 	}
