@@ -42,7 +42,7 @@ func taskCommand() *cli.Command {
 			run: forEachTask(runTaskEdit),
 		},
 		leaf{name: "rename", args: []string{"TASK", "NAME"}, dry: true, slow: true, run: runTaskRename},
-		leaf{name: "archive", args: task, dry: true, run: runTaskArchive},
+		leaf{name: "archive", args: task, dry: true, run: forEachTask(runTaskArchive)},
 		leaf{name: "enable", args: task, dry: true, run: forEachTask(runTaskEnable)},
 		leaf{
 			name: "disable", args: task, dry: true, run: forEachTask(runTaskDisable, flagRelease),

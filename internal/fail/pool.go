@@ -6,6 +6,12 @@ import (
 	"btrmesh/mesh/control"
 )
 
+// PartAbsorbed reports that the share outer has ordinary files in the place of the nested subvolume of a task.
+func PartAbsorbed(pool, part, outer, task string) *control.Error {
+	return control.Fail(control.CodeNotASubvolume,
+		"part", part, "outer", outer, "address", pool+":"+part, "task", task, "beside", part+"-restored")
+}
+
 // NotASubvolume reports a plain directory given as a share.
 func NotASubvolume(path string) *control.Error {
 	return control.Fail(control.CodeNotASubvolume, "path", path)

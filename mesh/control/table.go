@@ -119,6 +119,9 @@ var table = []row{
 	{CodeNotASubvolume, ExitConflict, "{path} is a directory, not a btrfs subvolume, so it cannot be snapshotted.\n" +
 		"to convert it: sudo btrfs subvolume create {'path'}.new && sudo cp -a --reflink {'path'}/. {'path'}.new/\n" +
 		"then: sudo mv -T {'path'} {'path'}.old && sudo mv -T {'path'}.new {'path'}"},
+	{CodeNotASubvolume, ExitConflict, "{part} is no longer a subvolume; the files now at its path belong to {outer}.\n" +
+		"hint: to accept that and keep its snapshots: sudo btrmesh task archive {address}\n" +
+		"hint: if files are missing: sudo btrmesh task restore {task} --as {beside}"},
 	{CodeNotBtrfs, ExitConflict, "{path} is {type}; a pool must be a mounted btrfs file system.\nbtrfs mounts: {mounts}"},
 	{CodePoolAbsent, ExitConflict, "pool {pool} is not mounted at {path} ({there}). Nothing was written.\n" +
 		"hint: sudo mount {path}"},

@@ -45,6 +45,8 @@ func (e *PausedError) Error() string { return e.Until + ", when its window opens
 type ShareGoneError struct {
 	Share string
 	Err   error
+	// AbsorbedBy names the enclosing share if that has ordinary files at the path of this one, and copies them.
+	AbsorbedBy string
 }
 
 func (e *ShareGoneError) Error() string { return fmt.Sprintf("share %s: %v", e.Share, e.Err) }
@@ -146,6 +148,9 @@ func (e Explainer) Explain(err error) *control.Error {
 	)
 	if self, ok := errors.AsType[selfExplained](err); ok {
 		return self.Explanation()
+	}
+	if gone, ok := errors.AsType[*ShareGoneError](err); ok && gone.AbsorbedBy != "" {
+		return fail.PartAbsorbed(e.Task.PoolName, e.Task.Share, gone.AbsorbedBy, e.Task.Name)
 	}
 	switch {
 	case errors.As(err, &refused):

@@ -12,7 +12,9 @@ func (d *drill) awaitAlarms(subvolumes []*subvolume, places ...*place) {
 	for _, p := range places {
 		hasAllAlarms := func() bool {
 			replicas := p.host.replicas()
-			return !slices.ContainsFunc(subvolumes, func(s *subvolume) bool { return !s.excluded && !hasAlarm(replicas, p, s) })
+			return !slices.ContainsFunc(subvolumes, func(s *subvolume) bool {
+				return !s.excluded && !s.isDirectory && !hasAlarm(replicas, p, s)
+			})
 		}
 		if p.isAvailable() && !eventually(*patience, hasAllAlarms) {
 			d.fail(hintsLeadHome, "%s does not raise an alarm for every mass change", p)

@@ -82,7 +82,7 @@ func (d *drill) safeShares() []liveShare {
 func (d *drill) protectedShares() []liveShare {
 	var shares []liveShare
 	for _, s := range d.subvolumes {
-		if name, exists := s.nameOn(d.live); exists && !s.excluded {
+		if name, exists := s.nameOn(d.live); exists && !s.excluded && !s.isDirectory {
 			shares = append(shares, d.readShare(d.live, name))
 		}
 	}

@@ -21,6 +21,8 @@ type subvolume struct {
 	names    []string // its paths in the tank, the latest first; a recovery may bring an earlier one back
 	files    []string // the good files that must not vanish, the oldest first
 	excluded bool
+
+	isDirectory bool // it has become a plain directory, which has no copy apart from that of its share
 }
 
 func (s *subvolume) name() string { return s.names[0] }

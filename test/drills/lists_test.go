@@ -33,6 +33,7 @@ const (
 	earlierFailover twist = "earlier-failover"
 	killed          twist = "killed"
 	resticUsed      twist = "restic-used"
+	flattened       twist = "flattened"
 )
 
 // A trouble is an incident from which the owner recovers.
@@ -61,7 +62,7 @@ var (
 	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor}
 	twists = []twist{
 		plain, added, renamed, excluded, deleted, remade, clientSaves, placeAway, placeHangs,
-		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed,
+		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed, flattened,
 	}
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
@@ -143,5 +144,6 @@ var (
 		{btrfsDisk, placeAway, ransomware},
 		{vaultDisk, resticUsed, sourceLost},
 		{rockstor, plain, plannedMove},
+		{threeTwoOne, flattened, sourceDiskDead},
 	}
 )

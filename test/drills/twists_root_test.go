@@ -30,6 +30,7 @@ var twistScripts = map[twist]twistScript{
 	earlierFailover: {before: func(d *drill) { d.failOverAndBack() }},
 	killed:          {during: func(d *drill) { d.disturb = d.killDuring }},
 	resticUsed:      {during: (*drill).useRestic},
+	flattened:       {before: (*drill).flattenPart},
 }
 
 // twisted names the share and the nested part that a twist changes.
@@ -83,6 +84,18 @@ func (d *drill) remakeSubvolumes() {
 		d.awaitAlarms(created, p)
 		d.do(p.host, "acknowledge")
 	}
+}
+
+// flattenPart replaces a nested subvolume by a plain directory with the same files. Only the hints tell the owner what to do.
+func (d *drill) flattenPart() {
+	s := d.subvolume("photos/raw")
+	path := d.live.path(s.name())
+	d.system("cp", "-a", path, path+".new")
+	d.system("btrfs", "subvolume", "delete", path)
+	d.must(os.Rename(path+".new", path))
+	s.isDirectory = true
+	d.sync()
+	d.followHints()
 }
 
 // deleteSubvolumes gives up the twisted subvolumes with their files, and returns their tasks.

@@ -60,7 +60,10 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 			continue
 		}
 		if !ok || share.UUID != t.ShareUUID || table.Of(t).Renamed.From != "" {
-			share, entry.Drift = svc.resolve(ctx, pool, t)
+			found, err := svc.Catalog.In(pool).Find(ctx, t)
+			share = found.Subvolume
+			entry.Drift = driftOf(t, found, err)
+			entry.AbsorbedBy = shares.AbsorbedBy(err)
 		}
 		if isBack := entry.Drift == "" || entry.Drift == RolledBack; isBack && entry.Role == shares.Deleted {
 			entry.Role = shares.Live
@@ -117,21 +120,21 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 	}
 }
 
-func (svc *Service) resolve(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Share, Drift) {
-	found, err := svc.Catalog.In(pool).Find(ctx, t)
+// driftOf interprets the result of looking for the share of t.
+func driftOf(t state.Task, found shares.Found, err error) Drift {
 	switch {
 	case shares.IsGone(err):
-		return btrfs.Share{}, Deleted
+		return Deleted
 	case err != nil:
-		return btrfs.Share{}, Unreadable
+		return Unreadable
 	case found.Subvolume.UUID == t.ShareUUID:
-		return found.Subvolume, ""
+		return ""
 	case found.IsFollowedBy(t):
-		return found.Subvolume, RolledBack
+		return RolledBack
 	case found.Relation == shares.Undecided:
-		return found.Subvolume, Undecided
+		return Undecided
 	default:
-		return found.Subvolume, Replaced
+		return Replaced
 	}
 }
 

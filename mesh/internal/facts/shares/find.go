@@ -5,8 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"os"
 	"slices"
+	"strings"
+	"syscall"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -48,15 +52,21 @@ func (p Pool) Find(ctx context.Context, t state.Task) (Found, error) {
 	if isInPlace && record.Renamed.From == "" {
 		return Found{match: match{named, Same}, Record: record}, nil
 	}
+	gone := &runs.ShareGoneError{Share: record.Name, Err: cmp.Or(nameErr, runs.ErrNamesake)}
 	if nameErr != nil && !errors.Is(nameErr, fs.ErrNotExist) {
-		return Found{}, &runs.ShareGoneError{Share: record.Name, Err: nameErr}
+		if gone.AbsorbedBy, err = p.absorberOf(ctx, record.Name, nameErr); err != nil {
+			return Found{}, fmt.Errorf("inspect %s: %w", record.Name, err)
+		}
+		if gone.AbsorbedBy == "" { // the share must not follow its subvolume away from a placeholder, or from files that nothing copies
+			return Found{}, gone
+		}
 	}
 	m, err := p.search(ctx, t, record)
 	if err != nil {
 		return Found{}, fmt.Errorf("look for %s: %w", record.Name, err)
 	}
 	if m.Relation == Gone {
-		return Found{}, &runs.ShareGoneError{Share: record.Name, Err: cmp.Or(nameErr, runs.ErrNamesake)}
+		return Found{}, gone
 	}
 	found := Found{match: m, Record: record}
 	if m.Relation == Same && m.Subvolume.Name != record.Name {
@@ -67,7 +77,61 @@ func (p Pool) Find(ctx context.Context, t state.Task) (Found, error) {
 
 // IsGone reports whether an error of Find means that the share has no subvolume.
 func IsGone(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) || errors.Is(err, runs.ErrNamesake)
+	return errors.Is(err, fs.ErrNotExist) || isOrdinaryData(err) || errors.Is(err, runs.ErrNamesake)
+}
+
+// isOrdinaryData reports whether the lookup of a share failed because a directory, file or link has its name.
+func isOrdinaryData(err error) bool {
+	return errors.Is(err, btrfs.ErrNotSubvolume) || nesting.IsOccupied(err)
+}
+
+// AbsorbedBy returns runs.ShareGoneError.AbsorbedBy for an error of Find.
+func AbsorbedBy(err error) string {
+	if gone, ok := errors.AsType[*runs.ShareGoneError](err); ok {
+		return gone.AbsorbedBy
+	}
+	return ""
+}
+
+// absorberOf returns the name of the share that has ordinary data at the path of a part, or "". nameErr is the error of
+// looking that part up. An empty directory is no data: a snapshot has one in the place of each part.
+func (p Pool) absorberOf(ctx context.Context, name string, nameErr error) (string, error) {
+	if !isOrdinaryData(nameErr) {
+		return "", nil
+	}
+	for _, dir := range slices.Backward(nesting.Parents(name)) {
+		outer, err := p.Disk.Share(ctx, dir)
+		if IsGone(err) {
+			continue
+		}
+		if err != nil || outer.Path == "" {
+			return "", err
+		}
+		isVacant, err := pools.Read(p.Disk, func() (bool, error) { return isVacant(outer.Path + strings.TrimPrefix(name, dir)) })
+		if err != nil || isVacant {
+			return "", err
+		}
+		return outer.Name, nil
+	}
+	return "", nil
+}
+
+// isVacant reports whether a path is missing or an empty directory.
+func isVacant(path string) (bool, error) {
+	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return true, nil
+	case nesting.IsOccupied(err):
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	if _, err = dir.Readdirnames(1); errors.Is(err, io.EOF) {
+		return true, nil
+	}
+	return false, err
 }
 
 // reread returns t as it is stored, and its record. A run of another task may have moved both since t was read.

@@ -234,6 +234,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Undecided:
 		return "was replaced by a subvolume that may also belong to another share of that name"
 	case health.Deleted:
+		if outer := mainTask(p).AbsorbedBy; outer != "" {
+			return "is no longer a subvolume; the files now at its path belong to " + outer
+		}
 		return "was deleted, or replaced by a new share of the same name"
 	case health.Orphaned:
 		if svc.AwaitsRecovery(p) {

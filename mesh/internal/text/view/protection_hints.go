@@ -68,6 +68,9 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case health.Undecided:
 		return on(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:
+		if t.AbsorbedBy != "" {
+			return on(source, fail.PartAbsorbed(p.PoolName, p.Name, t.AbsorbedBy, t.Name).Hints...)
+		}
 		if hints := svc.failbackHints(p.Tasks...); len(hints) > 0 {
 			return hints
 		}
