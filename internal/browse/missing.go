@@ -80,7 +80,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 			}
 		}
 	}
-	for _, p := range seq.Filter(deleted, h.hasEntryFor) {
+	for _, p := range seq.Filter(deleted, h.hasDirectoryFor) {
 		f.warn(h.becameDirectory(p))
 	}
 	if req.At == "" {

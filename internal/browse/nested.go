@@ -87,10 +87,21 @@ func (h *history) hasEntryFor(p *part) bool {
 	return h.share.Dir != "" && err == nil
 }
 
+// hasDirectoryFor reports whether the live share has a plain directory at the path of a part.
+func (h *history) hasDirectoryFor(p *part) bool {
+	dir, err := filetree.OpenDir(h.share.Dir, p.Path)
+	if err != nil {
+		return false
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	_, err = btrfs.Info(dir)
+	return err != nil
+}
+
 // becameDirectory is the warning for a deleted subvolume whose files were restored in its place.
 func (h *history) becameDirectory(p *part) string {
-	return "the nested subvolume " + control.EscapePath(p.Path) + " came back as a plain directory, so its own tasks fail. " +
-		shell.Command("For the subvolume, move that directory away and run: sudo btrmesh recover %s", path.Join(h.share.Path, p.Path))
+	return "the nested subvolume " + control.EscapePath(p.Path) + " came back as a plain directory, which is copied with its share. " +
+		shell.Command("To end its own tasks, run: sudo btrmesh task archive %s", path.Join(h.share.Path, p.Path))
 }
 
 // leftEmpty is the warning for a nested subvolume that becomes an empty directory.

@@ -175,6 +175,9 @@ func (r *restoring) warn(warning string) {
 }
 
 func (r *restoring) run(ctx context.Context) error {
+	if r.canRecreate() {
+		return r.recreate(ctx)
+	}
 	if r.dest.Exists { // before the staging directory would become part of the snapshot
 		if err := r.saveBeforeOverwrite(ctx); err != nil {
 			return err

@@ -39,6 +39,33 @@ func (r *restoring) openLive(name string) (*filetree.Destination, error) {
 	return dest.Destination, nil
 }
 
+// canRecreate reports whether r puts a whole deleted share back at its path, as it was in one snapshot.
+func (r *restoring) canRecreate() bool {
+	share := r.history.share
+	if share.Recreate == nil || r.history.path != "." || r.accept.damage {
+		return false
+	}
+	isAtOwnPath := slices.Contains(share.Addresses, control.UnescapePath(r.dest.name))
+	isFree := !r.dest.Exists && r.dest.MissingParents == 0
+	mixesTimes := slices.ContainsFunc(r.parts, func(p *part) bool { return p.State == nesting.Found && !p.Exact })
+	return isAtOwnPath && isFree && !mixesTimes
+}
+
+func (r *restoring) recreate(ctx context.Context) error {
+	bytes, err := r.history.share.Recreate(ctx, r.root.snapshot.name, r.accept.missing)
+	if err != nil {
+		return err
+	}
+	for _, p := range r.parts {
+		if p.State == nesting.Missing && !p.Tentative {
+			r.warn(leftEmpty(p.Path))
+		}
+	}
+	r.finished.Entries++
+	r.finished.Bytes += bytes
+	return r.report(filetree.Totals{})
+}
+
 // restoreParts fills the placeholders of the restored tree. Those without a snapshot become empty directories.
 func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 	for _, p := range r.parts {

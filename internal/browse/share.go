@@ -39,6 +39,10 @@ type Share struct {
 	// FolderRollbacks is like Rollback for single folders, by path. No snapshot records them.
 	FolderRollbacks map[string]model.Rollback
 
+	// Recreate brings a deleted share back from the named snapshot, as a subvolume that continues its tasks and has its own
+	// parts. It returns the estimated size. It is nil if the share exists, or no task awaits it.
+	Recreate func(ctx context.Context, snapshot string, allowMissing bool) (bytes int64, err error)
+
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location
 }

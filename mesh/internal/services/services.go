@@ -209,11 +209,14 @@ func New(a Appliance) *Set {
 		Gateways: a.Gateways, RequestRun: s.Source.RequestRun,
 	})
 	noteUnreadable := func(ctx context.Context, found catalog.Unreadable) { s.Verify.NoteUnreadable(ctx, found) } // it is built later
+	recreate := func(ctx context.Context, t state.Task, snapshot string, allowMissing bool) (int64, error) {
+		return s.Recovery.Recreate(ctx, t, snapshot, allowMissing) // likewise
+	}
 	s.Files = files.New(files.Deps{
 		Limits: a.Limits,
 		Me:     a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
-		Vaults: s.Vaults, Source: s.Source, NoteUnreadable: noteUnreadable,
+		Vaults: s.Vaults, Source: s.Source, NoteUnreadable: noteUnreadable, Recreate: recreate,
 	})
 	s.Storage = pooladmin.New(pooladmin.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Source: s.Source,

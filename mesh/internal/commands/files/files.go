@@ -48,6 +48,8 @@ type Deps struct {
 	MayRead   func(ctx context.Context, reader certs.ID, replica places.Selector) bool // the read rule
 	// Save takes and pins a snapshot of the share of some tasks, and returns its name.
 	Save func(ctx context.Context, tasks []state.Task, keep time.Duration) (string, error)
+	// Recreate restores the deleted share of a task under its own name, from the named snapshot.
+	Recreate func(ctx context.Context, t state.Task, snapshot string, allowMissing bool) (bytes int64, err error)
 	// NoteUnreadable records damage that a read has found.
 	NoteUnreadable func(context.Context, catalog.Unreadable)
 }

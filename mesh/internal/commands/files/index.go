@@ -173,6 +173,11 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, shares.Lineage(t))
 		share.LostFlags = cmp.Or(share.LostFlags, btrfs.InodeFlags(t.InodeFlags).Warning())
 	}
+	if i := slices.IndexFunc(s.tasks, func(t state.Task) bool { return t.Enabled }); i >= 0 && s.Path == "" {
+		share.Recreate = func(ctx context.Context, snapshot string, allowMissing bool) (int64, error) {
+			return c.Recreate(ctx, s.tasks[i], snapshot, allowMissing)
+		}
+	}
 	if slices.ContainsFunc(c.own, func(other *ownShare) bool { return other != s && other.Name == s.Name }) {
 		share.Name = qualified
 	}

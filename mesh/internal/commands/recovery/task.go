@@ -45,6 +45,16 @@ func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) 
 	})
 }
 
+// Recreate restores the deleted share of a task under its own name, from the named snapshot, and returns its estimated size.
+func (svc *Service) Recreate(ctx context.Context, t state.Task, snapshot string, allowMissing bool) (bytes int64, err error) {
+	req := Request{As: t.Share, Snapshot: Selector{Text: snapshot}, Accept: Tolerance{Missing: allowMissing}}
+	outcome, err := svc.restoreTask(ctx, t, req, progress{}, false)
+	for _, part := range outcome.Plan.Parts {
+		bytes += part.Bytes
+	}
+	return bytes, err
+}
+
 // PreviewTaskRestore returns what RestoreTask would do.
 func (svc *Service) PreviewTaskRestore(ctx context.Context, t state.Task, req Request) (Outcome, error) {
 	if req.As == "" {
