@@ -156,7 +156,7 @@ func TestAssess(t *testing.T) {
 		"part is whole":                {func(m *mesh) { m.nest() }, "safe safe"},
 		"part is late":                 {func(m *mesh) { m.nest().AsOf = now.Add(-10 * time.Minute) }, "incomplete late"},
 		"part is in another pool":      {func(m *mesh) { m.nest().ID.Pool = btrfs.UUID{5} }, "incomplete safe"},
-		"part was deleted":             {func(m *mesh) { m.nest(); m.a.Tasks[1].Drift = inventory.Deleted }, "safe deleted!"},
+		"part was deleted":             {func(m *mesh) { m.nest(); m.a.Tasks[1].Drift = inventory.Deleted }, "incomplete deleted!"},
 		"part is excluded":             {func(m *mesh) { m.requireRaw(); m.a.Skipped = []btrfs.UUID{raw} }, "safe"},
 		"part is paused":               {func(m *mesh) { m.requireRaw(); m.a.Paused = []btrfs.UUID{raw} }, "safe"},
 		"part has no copy":             {func(m *mesh) { m.requireRaw() }, "incomplete"},

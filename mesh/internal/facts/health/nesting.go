@@ -73,7 +73,7 @@ func missingParts(
 func judgeNesting(all []Protection) {
 	var unsafe []Protection
 	for _, p := range all {
-		if p.Status != Safe && p.Status != Deleted {
+		if p.Status != Safe {
 			unsafe = append(unsafe, p)
 		}
 	}
