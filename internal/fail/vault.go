@@ -1,6 +1,7 @@
 package fail
 
 import (
+	"strconv"
 	"time"
 
 	"btrmesh/internal/shell"
@@ -25,6 +26,11 @@ func VaultLocked(vault, host string, since time.Time) *control.Error {
 
 // VaultFull reports that the storage of a vault has no room.
 func VaultFull(vault string) *control.Error { return control.Fail(control.CodeNoSpace, "vault", vault) }
+
+// VaultFullForTask is like VaultFull, and suggests that a task keep only its last few snapshots there.
+func VaultFullForTask(vault, task string, last int) *control.Error {
+	return control.Fail(control.CodeNoSpace, "vault", vault, "task", task, "keep", "last="+strconv.Itoa(last))
+}
 
 // NeedsBtrfs reports that the copy in a vault cannot be used in the requested way.
 func NeedsBtrfs(vault string) *control.Error {

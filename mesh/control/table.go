@@ -192,7 +192,8 @@ var table = []row{
 	{CodeKeyNeeded, ExitUsage, "{text}"},
 	{CodeWrongKey, ExitNotAllowed, "{text}"},
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full. Keep fewer snapshots with --keep-target, or give it more room.\n" +
-		"hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}"},
+		"hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}\n" +
+		"hint: to keep fewer snapshots: sudo btrmesh task edit {task} --keep-target {keep} --dry-run"},
 	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.

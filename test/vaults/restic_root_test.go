@@ -382,3 +382,26 @@ func TestVault_LeftoversOfAFailedRunMakeRoom(t *testing.T) {
 		t.Error("the restored file differs")
 	}
 }
+
+//test:full
+func TestVault_SuggestedRetentionMakesRoomInTheNextRun(t *testing.T) {
+	t.Parallel()
+	vault := filepath.Join(lab.MountExt4(t, "64M"), "vault")
+	a := lab.New(t, "nas-a").Nodes[0]
+	share := a.Share("photos")
+	a.Start()
+	a.Must("vault", "add", "usb", vault, "--key-file", filepath.Join(a.Dir, "key"))
+	a.Must("protect", "--to", "usb", "--every", "1h", "--yes")
+	stderr, code := "", 0
+	for run := 0; code == 0 && run < 10; run++ {
+		lab.WriteRandom(t, filepath.Join(share, "large"), 10<<20)
+		_, stderr, code = a.Run("sync")
+	}
+	_, hint, _ := strings.Cut(stderr, "to keep fewer snapshots: sudo btrmesh ")
+	command, _, found := strings.Cut(hint, " --dry-run")
+	if !found {
+		t.Fatalf("sync exits with %d: %s", code, stderr)
+	}
+	a.Must(append(strings.Fields(command), "--yes")...)
+	a.Must("sync")
+}

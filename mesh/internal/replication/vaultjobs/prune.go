@@ -66,7 +66,8 @@ func (svc *Service) Cancel(ctx context.Context, v *vaultpool.Vault) (operation.S
 	return running.Status(), context.Cause(ctx)
 }
 
-// storeOrReclaim stores a snapshot. If the leftovers of failed runs fill the vault, it prunes them and tries once more.
+// storeOrReclaim stores a snapshot. If expired snapshots or the leftovers of failed runs fill the vault, it prunes them
+// and tries once more.
 func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (receive.Received, error) {
 	var added atomic.Int64
 	counted := u
@@ -78,8 +79,15 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (recei
 	if err == nil {
 		s.setFilledWith(0)
 	}
-	if !errors.Is(err, backend.ErrFull) || !s.mayReclaim(u.Subject.CTransID) {
+	if !errors.Is(err, backend.ErrFull) {
 		return got, err
+	}
+	hasDeleted, retainErr := s.applyRetention(ctx) // a lower retention is the owner's remedy, and only a run applies it
+	if hasDeleted {
+		s.setFilledWith(0)
+	}
+	if retainErr != nil || !s.mayReclaim(u.Subject.CTransID) {
+		return got, errors.Join(err, retainErr)
 	}
 	madeRoom, pruneErr := s.reclaim(ctx, added.Load())
 	if pruneErr != nil {

@@ -127,8 +127,9 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	if isFull || err == nil {
 		s.svc.changeCare(s.vault, func(c *care) { c.isFull = isFull })
 	}
-	if isFull { // a lower retention is the owner's remedy, and only a run applies it
-		return errors.Join(err, s.makeRoom(ctx))
+	if isFull {
+		s.svc.Vaults.RequestAttention() // for a prune
+		return s.suggestRetention(err)
 	}
 	if err != nil {
 		return err
@@ -150,17 +151,26 @@ func (s *Session) subjectOf(u Upload) receive.Subject {
 	return subject
 }
 
-// makeRoom applies the task's retention after a run that found the vault full, and asks for a prune.
-func (s *Session) makeRoom(ctx context.Context) error {
-	defer s.svc.Vaults.RequestAttention()
+// suggestRetention adds a lower retention to the explanation of a full vault, if the replica has snapshots to spare.
+func (s *Session) suggestRetention(err error) error {
+	if len(s.entries) < 2 || s.vault.State().Location.Kind() == vaultpool.AtFriend {
+		return err
+	}
+	return &vaultpool.Error{Explained: fail.VaultFullForTask(s.vault.Name(), s.task.Name, len(s.entries)/2), Cause: err}
+}
+
+// applyRetention applies the task's retention although its run has failed, and reports whether that deleted snapshots.
+func (s *Session) applyRetention(ctx context.Context) (hasDeleted bool, err error) {
 	if len(s.entries) == 0 {
-		return nil
+		return false, nil
 	}
 	newest := s.entries[len(s.entries)-1]
 	if newest.Lineage != shares.Lineage(s.task) { // the policy is that of an unrelated share
-		return nil
+		return false, nil
 	}
-	return s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)
+	err = s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)
+	replica, _ := s.vault.Replica(s.task.Replica())
+	return len(replica.Snapshots) < len(s.entries), err
 }
 
 // Tidy follows a successful Store. It clears the marks of the snapshots that the run has healed, and applies the guard
