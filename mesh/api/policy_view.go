@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/plan"
@@ -170,10 +171,31 @@ func (a *API) keepHint(b policy.ByProduct) []string {
 	if len(b.Policy.Targets) == 0 {
 		words = append(words, fmt.Sprintf("--copies %d", b.Policy.Copies))
 	}
-	for _, to := range b.Policy.Targets {
+	if b.Policy.Settings.MayBeAway() {
+		words = append(words, shell.Command("--away %s", input.SecondsText(b.Policy.Settings.AwaySeconds)))
+	}
+	for _, to := range a.placesFor(b) {
 		words = append(words, shell.Command("--to %s", a.svc.View.Target(to)))
 	}
 	return []string{strings.Join(words, " ")}
+}
+
+// placesFor returns the targets of the policy that skips b. If all are unplugged, it prefers a place that is at hand and
+// receives the original of b.
+func (a *API) placesFor(b policy.ByProduct) []state.PolicyTarget {
+	inv := a.svc.Inventory.Current()
+	var atHand []state.PolicyTarget
+	for _, t := range inv.TasksOf(a.Me) {
+		isOfOriginal := t.Pool == b.Share.Pool && t.ShareName == b.Share.Original && t.Kind == lifecycle.Replicate
+		if isOfOriginal && t.Phase.Runs() && !inv.IsAway(t) {
+			atHand = append(atHand, state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool})
+		}
+	}
+	isAtHand := func(to state.PolicyTarget) bool { return slices.Contains(atHand, to) }
+	if !b.Policy.Settings.MayBeAway() || len(atHand) == 0 || slices.ContainsFunc(b.Policy.Targets, isAtHand) {
+		return b.Policy.Targets
+	}
+	return atHand[:1]
 }
 
 // deleteHint returns the command that deletes a by-product, or nothing if it is not mounted.

@@ -256,3 +256,16 @@ func TestStatus_LeadsFromAnEmptyPoolToTheFailback(t *testing.T) {
 		a.WantFile("photos/raw", "two", "away")
 	})
 }
+
+func TestStatus_LeadsAReturnedSourceToTheFailback(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Halt()
+		time.Sleep(time.Minute)
+		b.Succeeds(b.TryFailover(a))
+		a.Start()
+		time.Sleep(5 * time.Second)
+		if len(a.HintsWith("failback --all --from nas-b")) == 0 {
+			a.T.Errorf("the hints are %q", a.HintsWith(""))
+		}
+	})
+}

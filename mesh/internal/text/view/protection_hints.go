@@ -85,6 +85,9 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case health.Offline, health.SourceOffline:
 		return []string{"btrmesh pool list --all"}
 	default:
+		if hints := svc.standInHints(p.Tasks...); p.Status == health.NoCopy && len(hints) > 0 {
+			return hints
+		}
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
 	}
 }
@@ -100,8 +103,13 @@ func (svc *Service) IsLostWithDisk(p health.Protection) bool {
 // failbackHints returns the way home for a share that is gone from its source and in use on a stand-in, or nil. A restore
 // would lack the work done there.
 func (svc *Service) failbackHints(tasks ...inventory.Task) []string {
+	return svc.standInHints(seq.Filter(tasks, func(t inventory.Task) bool { return t.Drift == inventory.Deleted })...)
+}
+
+// standInHints returns the commands of a failback if the share of the tasks is in use on a stand-in, or nil.
+func (svc *Service) standInHints(tasks ...inventory.Task) []string {
 	for _, t := range tasks {
-		if t.Drift != inventory.Deleted || t.StandIn || t.ID.IsZero() || !svc.Members.Has(t.Target) {
+		if t.StandIn || t.ID.IsZero() || !svc.Members.Has(t.Target) {
 			continue
 		}
 		home := t.Share.Appliance
