@@ -2,14 +2,15 @@ package fail
 
 import (
 	"fmt"
+	"strings"
 
 	"btrmesh/mesh/control"
 )
 
 // PartAbsorbed reports that the share outer has ordinary files in the place of the nested subvolume of a task.
 func PartAbsorbed(pool, part, outer, task string) *control.Error {
-	return control.Fail(control.CodeNotASubvolume,
-		"part", part, "outer", outer, "address", pool+":"+part, "task", task, "beside", part+"-restored")
+	beside := strings.ReplaceAll(part, "/", "-") + "-restored" // inside the share, it would be a part without a copy
+	return control.Fail(control.CodeNotASubvolume, "part", part, "outer", outer, "address", pool+":"+part, "task", task, "beside", beside)
 }
 
 // NotASubvolume reports a plain directory given as a share.

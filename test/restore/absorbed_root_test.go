@@ -46,8 +46,8 @@ func TestSync_PartThatBecameADirectoryNeedsOneHint(t *testing.T) {
 	if _, stderr, code = a.Run("sync"); code == 0 || !strings.Contains(stderr, hint) {
 		t.Fatalf("with other files, sync exits with %d: %s", code, stderr)
 	}
-	a.Must("task", "restore", "photos-raw-nas-b", "--as", "photos/raw-restored")
-	a.InPool(`cd photos; cmp 2 raw-restored/2; btrfs subvolume delete raw-restored`)
+	a.Must("task", "restore", "photos-raw-nas-b", "--as", "photos-raw-restored")
+	a.InPool(`cmp photos/2 photos-raw-restored/2; btrfs subvolume delete photos-raw-restored`)
 	a.Must(strings.Fields(hint)[2:]...)
 	a.Must("sync")
 	a.Must("status", "--check")
