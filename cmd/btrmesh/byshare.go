@@ -1,28 +1,19 @@
 package main
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
-
-// tasksOfShare returns the tasks of a share if err says that its name selects several.
-func tasksOfShare(err error) []string {
-	e, ok := errors.AsType[*control.Error](err)
-	if !ok || e.Code != control.CodeAmbiguous || e.Args["tasks"] == "" {
-		return nil
-	}
-	return strings.Split(e.Args["tasks"], "\n")
-}
 
 // forEachTask makes a command act on all tasks of a share. It stays ambiguous with any of the flags unless.
 func forEachTask(run func(*session) error, unless ...boolFlag) func(*session) error {
 	return func(s *session) error {
 		err := run(s)
-		tasks := tasksOfShare(err)
+		tasks := fail.TasksOfShare(err)
 		if len(tasks) == 0 || slices.ContainsFunc(unless, s.has) {
 			return err
 		}

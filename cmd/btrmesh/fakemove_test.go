@@ -20,7 +20,7 @@ func handleMove[Req any](s *control.Server, route control.Route[Req, control.Sha
 		return send(control.ShareOperation{
 			Operation: control.Operation{Kind: kind, EndedAt: sampleTime},
 			Peer:      "nas-b",
-			Shares:    []control.ShareChange{{
+			Shares: []control.ShareChange{{
 				Share: "photos", Pool: "tank", Snapshot: "20261123T100000Z", TakenAt: sampleTime, Warnings: []string{"a client has it open"},
 			}},
 		})

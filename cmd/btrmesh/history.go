@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -71,7 +72,7 @@ func runHistory(s *session) error {
 
 func runTaskHistory(s *session) error {
 	err := s.taskHistory()
-	if len(tasksOfShare(err)) == 0 {
+	if len(fail.TasksOfShare(err)) == 0 {
 		return err
 	}
 	return s.history(control.RouteHistory, control.HistoryRequest{Task: s.arg(0), Send: true}, "No matching runs.",

@@ -2,6 +2,8 @@ package fail
 
 import (
 	"cmp"
+	"errors"
+	"strings"
 	"time"
 
 	"btrmesh/internal/shell"
@@ -109,4 +111,13 @@ func ShareUndecided(share, task string) *control.Error {
 		Fact("nothing is copied or pruned until you decide").
 		Hint(shell.Command("sudo btrmesh task run %s --full  # if it continues the share of this task", task)).
 		Hint(shell.Command("sudo btrmesh task archive %s  # if it does not", task))
+}
+
+// TasksOfShare returns the tasks of a share if err says that its name selects several.
+func TasksOfShare(err error) []string {
+	e, ok := errors.AsType[*control.Error](err)
+	if !ok || e.Code != control.CodeAmbiguous || e.Args["tasks"] == "" {
+		return nil
+	}
+	return strings.Split(e.Args["tasks"], "\n")
 }

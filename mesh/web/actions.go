@@ -40,7 +40,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"add-local":    (*Server).addLocalTask,
 	"edit":         withTask((*Server).editTask),
 	"rename":       withTask((*Server).renameTask),
-	"archive":      withTask((*Server).archiveTask),
+	"archive":      (*Server).archiveTask,
 	"release":      withTask((*Server).releaseTask),
 	"restore-task": withTask((*Server).restoreTask),
 	"handover":     withTask((*Server).handOver),

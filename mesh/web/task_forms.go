@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -98,11 +100,29 @@ func (s *Server) renameTask(_ context.Context, t control.Task) (*form, error) {
 	}, nil
 }
 
-func (s *Server) archiveTask(_ context.Context, t control.Task) (*form, error) {
-	f := button("Archive", s.API.ArchiveTask, control.TaskRequest{Task: t.Name})
-	f.Title = "Archive " + t.Name + "?"
-	f.Intro = []string{"The task stops and is hidden. Its history, restore points and copy are kept. Enable it to bring it back."}
-	return f, nil
+// archiveTask archives one task, or all tasks of a share.
+func (s *Server) archiveTask(r *http.Request) (*form, error) {
+	t, err := s.API.Task(r.Context(), control.TaskRequest{Task: param(r, "task")})
+	names := fail.TasksOfShare(err)
+	intro := "The tasks stop and are hidden. Their history, restore points and copies are kept. Enable them to bring them back."
+	if len(names) == 0 {
+		if err != nil {
+			return nil, err
+		}
+		names = []string{t.Name}
+		intro = "The task stops and is hidden. Its history, restore points and copy are kept. Enable it to bring it back."
+	}
+	return &form{
+		Title: "Archive " + strings.Join(names, " and ") + "?", Button: "Archive", Intro: []string{intro},
+		submit: func(ctx context.Context) (outcome, error) {
+			for _, name := range names {
+				if _, err := s.API.ArchiveTask(ctx, control.TaskRequest{Task: name}); err != nil {
+					return outcome{}, err
+				}
+			}
+			return outcome{}, nil
+		},
+	}, nil
 }
 
 func (s *Server) releaseTask(_ context.Context, t control.Task) (*form, error) {

@@ -100,3 +100,21 @@ func TestWeb_RestoreSelectedNamesItsRestorePoint(t *testing.T) {
 		}
 	})
 }
+
+func TestWeb_ArchivesAllTasksOfAShare(t *testing.T) {
+	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, _ *meshtest.Member, first string) {
+		add := control.AddTask{Share: "photos", Name: "second"}
+		add.LocalOnly = true
+		add.EverySeconds = 3600
+		_, err := a.AddTask(a.Ctx(), add)
+		a.Check(err)
+		time.Sleep(time.Minute)
+		a.Browse().Does("/", "archive", url.Values{"task": {"tank:photos"}})
+		for _, name := range []string{first, add.Name} {
+			got, err := a.Task(a.Ctx(), control.TaskRequest{Task: name})
+			if err != nil || got.Phase != task.Archived {
+				f.T.Errorf("task %s is %v (%v)", name, got.Phase, err)
+			}
+		}
+	})
+}
