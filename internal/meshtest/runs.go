@@ -97,3 +97,18 @@ func (m *Member) WantLastRun(task, kind string, number uint64) {
 		m.T.Errorf("history of %s: %v", task, m.RunLog(task))
 	}
 }
+
+// SyncDuring runs a sync, and calls event after delay. It returns the result and the time that the sync took.
+func (m *Member) SyncDuring(delay time.Duration, event func()) (control.Sync, time.Duration) {
+	m.T.Helper()
+	done := make(chan struct{})
+	time.AfterFunc(delay, func() {
+		defer close(done)
+		event()
+	})
+	began := time.Now()
+	result := m.syncShares()
+	took := time.Since(began)
+	<-done
+	return result, took
+}

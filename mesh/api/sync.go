@@ -79,6 +79,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	result := a.syncProgress(ended)
 	result.Done = !req.DryRun
 	result.Waiting = ""
+	ended, retired := splitRetired(ended)
 	for _, one := range ended {
 		result.Copies = append(result.Copies, a.syncCopy(one))
 	}
@@ -92,13 +93,31 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 		result.Copies = appendUnlisted(result.Copies, omitted)
 	}
-	for _, t := range selected {
-		if !t.Enabled {
+	for _, t := range slices.Concat(selected, retired) {
+		if !t.Enabled && t.Phase != task.Archived {
 			result.Disabled = append(result.Disabled, t.Name)
 		}
 	}
 	result.Error = syncError(result.Copies)
 	return send(result)
+}
+
+// splitRetired takes out the tasks that were retired during the sync, if another place has copied their share.
+func splitRetired(all []tasks.Syncing) (rest []tasks.Syncing, retired []state.Task) {
+	isCopied := map[btrfs.UUID]bool{}
+	for _, one := range all {
+		if one.State == tasks.SyncCopied && !one.Task.LocalOnly {
+			isCopied[one.Task.ShareUUID] = true
+		}
+	}
+	for _, one := range all {
+		if one.State == tasks.SyncRetired && isCopied[one.Task.ShareUUID] {
+			retired = append(retired, one.Task)
+		} else {
+			rest = append(rest, one)
+		}
+	}
+	return rest, retired
 }
 
 // snapshotUnsent snapshots the shares that no place has taken, so that the status shows a mass change in them.
@@ -111,7 +130,7 @@ func (a *API) snapshotUnsent(ctx context.Context, all []tasks.Syncing) {
 		}
 	}
 	for _, one := range all {
-		if isCopied[one.Task.ShareUUID] || one.State == tasks.SyncRefused {
+		if isCopied[one.Task.ShareUUID] || one.State == tasks.SyncRefused || one.State == tasks.SyncRetired {
 			continue
 		}
 		if err := a.svc.Source.SnapshotUnsent(ctx, one.Task, since); err != nil { // the sync fails anyway, with the first cause
@@ -312,7 +331,10 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 			Hint(shell.Command("btrmesh task show %s", t.Name))
 	case tasks.SyncAway:
 		shown.Result = control.ResultAway
-	case tasks.SyncRefused:
+	case tasks.SyncRetired:
+		shown.Error = control.Errorf(control.CodeSyncIncomplete, "its task was stopped during the sync, and no other place took the copy.").
+			Hint("sudo btrmesh sync")
+	case tasks.SyncRefused, tasks.SyncOffline:
 		shown.Error = control.AsError(one.Err)
 	}
 	return shown

@@ -191,6 +191,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone,
 		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview, Question: s.VaultJobs.Question,
+		VaultOutage:      s.VaultJobs.Outage,
 		MayTakeBack:      s.Source.MayTakeBack,
 		ReversionStopped: func(share btrfs.UUID) error { return s.Recovery.Stopped(share) }, // it is built later
 	})

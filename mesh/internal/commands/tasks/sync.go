@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -18,6 +21,10 @@ import (
 
 // requestsPerTransaction keeps the requests of a large appliance within the limits of the store.
 const requestsPerTransaction = 64
+
+// outageGrace is how long Sync waits for a place that is offline. A run that fails by itself in that time names a more
+// exact cause, and a place that has just returned is noticed.
+const outageGrace = 15 * time.Second
 
 // SyncState says how far the requested run of a task has got.
 type SyncState uint8
@@ -29,8 +36,10 @@ const (
 	SyncFailed                       // Run ended without success
 	SyncUnreachable                  // Run is the failed attempt of another task to reach the same appliance
 	SyncBlocked                      // the scheduler does not start it; see Reason
-	SyncRefused                      // it cannot be requested, or was stopped; see Err
+	SyncRefused                      // it cannot be requested or continued; see Err
 	SyncAway                         // its disk may be unplugged, and is
+	SyncOffline                      // its place is offline, though its run may still be retrying; see Err
+	SyncRetired                      // it was disabled or archived meanwhile
 )
 
 // Syncing is one task during Sync.
@@ -42,11 +51,12 @@ type Syncing struct {
 	Reason       string    // why it waits or is blocked
 	Err          error
 
-	request RunRequest
+	request  RunRequest
+	onlineAt time.Time // when its place was last not known to be offline, or else the start of the sync
 }
 
-// Sync requests a run of each task and returns when all have ended or cannot start. It calls report with
-// their progress. The runs continue if ctx ends.
+// Sync requests a run of each task and returns when all have ended, cannot start or wait for a place that is
+// offline. It calls report with their progress. The runs continue if ctx ends.
 func (svc *Service) Sync(ctx context.Context, tasks []state.Task, report func([]Syncing) error) ([]Syncing, error) {
 	all, err := svc.PlanSync(tasks)
 	if err != nil {
@@ -64,6 +74,7 @@ func (svc *Service) Sync(ctx context.Context, tasks []state.Task, report func([]
 			}
 		}
 		svc.giveUpOnUnreachable(all)
+		svc.giveUpOnOffline(all)
 		if len(pending(all)) == 0 {
 			return true, nil
 		}
@@ -106,17 +117,51 @@ func pending(all []Syncing) []*Syncing {
 
 func (svc *Service) requestPending(all []Syncing) error {
 	for batch := range slices.Chunk(pending(all), requestsPerTransaction) {
-		var tasks []state.Task
-		for _, one := range batch {
-			tasks = append(tasks, one.Task)
-		}
-		requests, err := svc.requestRuns(tasks, false)
-		if err != nil {
+		if err := svc.requestBatch(batch); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// requestBatch requests the runs in one transaction. It leaves out the tasks that have been retired since they were read.
+func (svc *Service) requestBatch(batch []*Syncing) error {
+	var tasks []state.Task
+	for _, one := range batch {
+		tasks = append(tasks, one.Task)
+	}
+	requests, refusal := svc.requestRuns(tasks, false)
+	if refusal == nil {
 		for i, one := range batch {
 			one.request = requests[i]
+			one.onlineAt = time.Now()
 		}
+		return nil
+	}
+	var rest []*Syncing
+	for _, one := range batch {
+		if err := svc.noteRetirement(one); err != nil {
+			return err
+		}
+		if one.State != SyncRetired {
+			rest = append(rest, one)
+		}
+	}
+	if len(rest) == len(batch) {
+		return refusal
+	}
+	return svc.requestBatch(rest)
+}
+
+// noteRetirement sets SyncRetired if the task has been disabled or archived. A handover or a lack of trust is no retirement.
+func (svc *Service) noteRetirement(one *Syncing) error {
+	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(one.Task.Name) })
+	if err != nil {
+		return fmt.Errorf("read task %s: %w", one.Task.Name, err)
+	}
+	if !t.Enabled && !t.Unconfirmed && !lifecycle.PhaseOf(t).InHandover() {
+		one.Task = t
+		one.State = SyncRetired
 	}
 	return nil
 }
@@ -157,7 +202,10 @@ func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 	case isPlanCurrent && (step.Blocked || step.Kind == plan.Pause):
 		one.State = SyncBlocked
 	}
-	return nil
+	if one.State == SyncPending || one.State == SyncCopied {
+		return nil
+	}
+	return svc.noteRetirement(one) // which also cancels or blocks a run
 }
 
 // checkNotHalfRestored fails if the runs of a task wait for a rollback or failback that only the owner can resume.
@@ -206,4 +254,37 @@ func (svc *Service) giveUpOnUnreachable(all []Syncing) {
 			one.Run = attempt
 		}
 	}
+}
+
+// giveUpOnOffline stops waiting once only offline places are left. Their runs may retry for many minutes.
+func (svc *Service) giveUpOnOffline(all []Syncing) {
+	waiting := pending(all)
+	outages := make([]error, len(waiting))
+	for i, one := range waiting {
+		outages[i] = svc.outageOf(one.Task)
+		if outages[i] == nil {
+			one.onlineAt = time.Now()
+		}
+	}
+	if slices.ContainsFunc(waiting, func(one *Syncing) bool { return time.Since(one.onlineAt) < outageGrace }) {
+		return
+	}
+	for i, one := range waiting {
+		one.State = SyncOffline
+		one.Err = outages[i]
+	}
+}
+
+// outageOf returns why the place of t is offline, or nil.
+func (svc *Service) outageOf(t state.Task) error {
+	switch {
+	case t.LocalOnly:
+		return nil
+	case t.Target == svc.Me:
+		return svc.VaultOutage(t)
+	case svc.Peers.Get(t.Target).Online:
+		return nil
+	}
+	name := svc.Peers.NameOf(t.Target)
+	return control.Errorf(control.CodePeerUnreachable, "%s does not answer.", name).Hint(shell.Command("btrmesh status %s", name))
 }

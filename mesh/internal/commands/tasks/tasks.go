@@ -59,6 +59,8 @@ type Deps struct {
 	ReversionStopped func(share btrfs.UUID) error
 	// Question makes the next run of a task ask its target even if that is a vault and the share is unchanged.
 	Question func(state.Task)
+	// VaultOutage returns why the vault of a task has been unusable since the last Question, or nil.
+	VaultOutage func(state.Task) error
 }
 
 // Service manages the tasks of an appliance. Its methods take exact task names.

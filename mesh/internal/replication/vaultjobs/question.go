@@ -20,6 +20,17 @@ func (svc *Service) Question(t state.Task) {
 	}
 }
 
+// Outage returns why the vault of t cannot be used. It returns nil if t has no vault, or if no probe has answered the
+// last Question yet. It does no I/O.
+func (svc *Service) Outage(t state.Task) error {
+	for _, v := range svc.Vaults.All() {
+		if svc.writesTo(t, v) {
+			return v.Outage()
+		}
+	}
+	return nil
+}
+
 // consult brings the local record up to date before a run that was requested. A scheduled run causes no request here.
 func (svc *Service) consult(ctx context.Context, t state.Task) error {
 	name, _ := model.VaultOf(t.TargetPool)

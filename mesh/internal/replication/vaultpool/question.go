@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/mesh/pools"
@@ -33,6 +34,15 @@ func (v *Vault) AwaitAnswer(ctx context.Context) error {
 		return &pools.Error{View: v.View()}
 	}
 	return context.Cause(ctx)
+}
+
+// Outage returns why the vault cannot be used, as an error for users. It returns nil while a Question is open.
+func (v *Vault) Outage() error {
+	status := v.Status()
+	if status.Problem == nil || status.IsQuestioned() {
+		return nil
+	}
+	return fail.PoolAbsent(v.describe(status.Problem))
 }
 
 // QuestionAll questions and probes every vault. It leaves slow probes to finish in the background.

@@ -1,0 +1,82 @@
+package protect
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// withSlowChange runs test on nas-a, whose next runs of photos take several seconds.
+func withSlowChange(t *testing.T, to []string, test func(a, b, c *meshtest.Member)) {
+	t.Helper()
+	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		a.MustProtect(meshtest.HourlyTo(to...), "photos")
+		a.WantSynced()
+		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 2<<20)})
+		a.Volume.Slow(256 << 10)
+		test(a, f.Nodes[1], f.Nodes[2])
+	})
+}
+
+func cancelAndDisable(a *meshtest.Member, task string) {
+	if _, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Now: true}); err != nil {
+		a.T.Error(err)
+	}
+}
+
+// With a gateway, the run waits two minutes for another path.
+func TestSync_GivesUpOnAnApplianceThatGoesOffline(t *testing.T) {
+	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
+		h.PairThroughRentedServer()
+		h.WantPath(10*time.Second, "direct")
+		meshtest.ThrottledShare(128 << 10)(h.A)
+		h.A.Add("photos", h.B, 3600)
+		result, took := h.A.SyncDuring(3*time.Second, func() {
+			h.Silence(h.B, true)
+			h.B.Halt()
+		})
+		if result.Error == nil || !strings.Contains(result.Error.Text(), "nas-b:tank") || took > time.Minute {
+			t.Fatalf("after %s, sync ended with %+v", took, result.Error)
+		}
+	})
+}
+
+func TestSync_LeavesOutATaskThatIsRetiredMeanwhile(t *testing.T) {
+	withSlowChange(t, []string{"nas-b", "nas-c"}, func(a, _, c *meshtest.Member) {
+		result, _ := a.SyncDuring(2*time.Second, func() { cancelAndDisable(a, "photos-nas-b") })
+		if result.Error != nil || !slices.Equal(result.Disabled, []string{"photos-nas-b"}) {
+			a.T.Errorf("sync ended with %+v, %+v", result, result.Error)
+		}
+		c.WantReplicaOf(a, "photos")
+	})
+}
+
+func TestSync_FailsIfTheOnlyTaskIsRetiredMeanwhile(t *testing.T) {
+	withSlowChange(t, []string{"nas-b"}, func(a, _, _ *meshtest.Member) {
+		result, _ := a.SyncDuring(2*time.Second, func() { cancelAndDisable(a, "photos-nas-b") })
+		if result.Error == nil || !strings.Contains(result.Error.Text(), "no other place took the copy") {
+			a.T.Errorf("sync ended with %+v, %+v", result, result.Error)
+		}
+	})
+}
+
+func TestSync_SucceedsWhileADrainRetiresATask(t *testing.T) {
+	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		a.MustProtect(control.SetPolicy{To: []string{"nas-b"}}, "photos")
+		a.WantSynced()
+		a.Set("photos-nas-b", `{"limit_bytes_per_second":65536}`)
+		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 8<<20)})
+		_, err := a.Drain(a.Ctx(), control.DrainAppliance{Appliance: "nas-b", To: "nas-c"})
+		a.Check(err)
+		a.Set("photos-nas-c", `{"limit_bytes_per_second":0}`)
+		if result := a.WantSynced(); len(result.Copies) != 1 || len(result.Disabled) > 0 {
+			a.T.Errorf("sync ended with %+v", result)
+		}
+		a.WantTasks("photos-nas-c")
+		f.Nodes[2].WantReplicaOf(a, "photos")
+	})
+}

@@ -1,0 +1,73 @@
+package vaults
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/mesh/control"
+)
+
+// wantSyncGivesUp begins an outage during a slow sync, which must then fail soon with text.
+func wantSyncGivesUp(a *meshtest.Member, task string, outage func(), text string) {
+	a.T.Helper()
+	a.Write("photos", map[string]string{"big": randomText(2 << 20)})
+	a.Set(task, `{"limit_bytes_per_second":65536}`)
+	result, took := a.SyncDuring(3*time.Second, outage)
+	if result.Error == nil || !strings.Contains(result.Error.Text(), text) || took > 2*time.Minute {
+		a.T.Fatalf("after %s, sync ended with %+v, want %q", took, result.Error, text)
+	}
+}
+
+func TestSync_GivesUpOnAFriendThatGoesOffline(t *testing.T) {
+	withFriend(t, 1<<30, func(f *friends) {
+		usb := f.A.MustAddVault("usb")
+		f.A.MustProtect(meshtest.HourlyTo("usb"))
+		f.A.WantSynced()
+		before := len(files(f.T, usb, "snapshots/*"))
+		wantSyncGivesUp(f.A, "photos-friend", f.B.Halt, "vault friend cannot be used")
+		if len(files(f.T, usb, "snapshots/*")) <= before {
+			f.T.Error("the other vault has no new snapshot")
+		}
+		f.B.Start()
+		time.Sleep(2 * time.Minute)
+		f.A.WantSynced()
+	})
+}
+
+func TestSync_StuckRunsDoNotDelayTheOtherPlaces(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		for n := range 5 {
+			a.NewShare(fmt.Sprint("share", n), nil)
+		}
+		a.WantSynced()
+		for n := range 5 {
+			a.Write(fmt.Sprint("share", n), map[string]string{"big": randomText(1 << 20)})
+			a.Set(fmt.Sprint("share", n, "-cloud"), `{"limit_bytes_per_second":65536}`)
+		}
+		wantSyncGivesUp(a, "photos-cloud", func() { server.Inject(s3test.Throttle()) }, "vault cloud cannot be used")
+	})
+}
+
+func TestSync_GivesUpOnABucketThatGoesOffline(t *testing.T) {
+	for name, fault := range map[string]s3test.Fault{
+		"fails": s3test.Refuse(http.StatusServiceUnavailable, "ServiceUnavailable", "down"),
+		"hangs": s3test.Stall(),
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
+				a.WantSynced()
+				wantSyncGivesUp(a, "photos-cloud", func() { server.Inject(fault) }, "vault cloud cannot be used")
+				server.Inject(nil)
+				time.Sleep(2 * time.Minute)
+				a.WantSynced()
+			})
+		})
+	}
+}
