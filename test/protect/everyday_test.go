@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -194,5 +195,18 @@ func TestShareName_SelectsTaskAndReplica(t *testing.T) {
 			}
 			return nil
 		}))
+	})
+}
+
+func TestStatus_OfflineCopyIsNotAFirstCopyInProgress(t *testing.T) {
+	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		a.MustProtect(control.SetPolicy{To: []string{"nas-b"}}, "photos")
+		a.WantSynced()
+		f.Nodes[1].Volume.Unmount(fs.ErrNotExist)
+		time.Sleep(70 * time.Second)
+		causes := fmt.Sprintf("%+v", a.Overview().Causes)
+		if strings.Contains(causes, "first copies") || !strings.Contains(causes, "nas-b") {
+			f.T.Errorf("causes: %s", causes)
+		}
 	})
 }

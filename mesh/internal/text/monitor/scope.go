@@ -208,7 +208,8 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	member, _ := inv.Member(source)
 	isStuck := func(t inventory.Task) bool { return !svc.View.Inventory.IsAdvancing(t) }
 	hasEnoughTasks := !p.Goal.IsShort()
-	if len(behind) > 0 && hasEnoughTasks && member.Online && !slices.ContainsFunc(behind, isStuck) {
+	areAdvancing := len(behind) > 0 && member.Online && !slices.ContainsFunc(behind, isStuck)
+	if areAdvancing && hasEnoughTasks && p.Status != health.Offline { // an offline copy is complete
 		return svc.firstCopyScope(source, p.Name)
 	}
 	scope.Symptom = hasEnoughTasks
