@@ -22,6 +22,9 @@ func runTaskRun(s *session) error {
 				for _, inner := range *r.Nested {
 					lines = append(lines, startedLines(inner)...)
 				}
+				if req.Full && len(*r.Nested) > 0 {
+					lines = append(lines, fmt.Sprintf("--full applies only to %s. A nested task that is refused needs its own --full.", r.Task))
+				}
 			}
 			return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", r.Task))
 		})

@@ -194,7 +194,7 @@ var table = []row{
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full. Keep fewer snapshots with --keep-target, or give it more room.\n" +
 		"hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}\n" +
 		"hint: to keep fewer snapshots: sudo btrmesh task edit {task} --keep-target {keep} --dry-run"},
-	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: df -h {dir}"},
+	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: btrmesh space\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.
 	{CodeInviteExpired, ExitNotAllowed, "this invite expired {ago} ago.\nhint: on {inviter}: sudo btrmesh pair invite"},
