@@ -29,10 +29,15 @@ func TestSync_GivesUpOnAFriendThatGoesOffline(t *testing.T) {
 		f.A.MustProtect(meshtest.HourlyTo("usb"))
 		f.A.WantSynced()
 		before := len(files(f.T, usb, "snapshots/*"))
-		wantSyncGivesUp(f.A, "photos-friend", f.B.Halt, "vault friend cannot be used")
+		outage := func() { // a gateway that is left would refuse the run at once
+			f.Server.Halt()
+			f.B.Halt()
+		}
+		wantSyncGivesUp(f.A, "photos-friend", outage, "vault friend cannot be used")
 		if len(files(f.T, usb, "snapshots/*")) <= before {
 			f.T.Error("the other vault has no new snapshot")
 		}
+		f.Server.Start()
 		f.B.Start()
 		time.Sleep(2 * time.Minute)
 		f.A.WantSynced()
