@@ -37,6 +37,9 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 	case recovery.PinOutOfReach:
 		return fmt.Sprintf("%s cannot be searched, and has pinned a newer state of %s; once it is back, choose snapshot %s with --to",
 			n.Appliance, subject, n.Snapshot), true
+	case recovery.PinOnOtherHost:
+		return fmt.Sprintf("this rollback may lack the work that was done on %s, which has pinned a newer state of %s. To get it, run on %s: ",
+			n.Appliance, subject, n.Appliance) + restoreBeside(n), true
 	case recovery.InterimPins:
 		return fmt.Sprintf("any files that programs saved during the interruption are pinned as snapshot %s, and the state before it as %s",
 			strings.Join(n.Names, ", "), n.Snapshot), true

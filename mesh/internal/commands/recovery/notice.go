@@ -72,6 +72,7 @@ const (
 	EarlierStart         // Count files of Share changed between Snapshot and the restored one
 	ChangedSinceRollback // Count files differ from Snapshot, which is too few for a mass change
 	PinOutOfReach        // the place Appliance cannot be searched, and has pinned the newer Snapshot of Share
+	PinOnOtherHost       // Share was live on Appliance, whose Task keeps the newer Snapshot from before a mass change
 	InterimPins          // the snapshots Names have the files that programs saved while a reversion from Snapshot was unfinished
 
 	WorkLeft        // Count new or changed files, or an unknown number if 0, stay in the read-only subvolume at Names[0]

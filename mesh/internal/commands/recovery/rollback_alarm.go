@@ -123,6 +123,7 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 		if err := r.checkOutOfReach(in, name, open); err != nil {
 			return shareAlarms{}, err
 		}
+		r.notePinsOfOtherHosts(tasks, open)
 		altered := in.alterationOf(live.UUID)
 		for i, b := range open {
 			open[i] = altered.extend(b)

@@ -23,6 +23,7 @@ type bound struct {
 	model.Alarm
 	copy    inventory.Copy   // zero for the source's own snapshots
 	history []model.Snapshot // oldest first; empty if the place cannot be asked
+	pinned  string           // the guard's own choice, if boundsOf has replaced Snapshot
 }
 
 func (b bound) isLocal() bool { return b.copy.ID == inventory.ReplicaID{} }
@@ -141,6 +142,7 @@ func (in rollbackPool) boundsOf(ctx context.Context, inv *inventory.Inventory, t
 		if err != nil {
 			return nil, err
 		}
+		bounds[i].pinned = b.Snapshot
 		bounds[i].Snapshot = later
 	}
 	return bounds, nil
