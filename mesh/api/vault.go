@@ -192,7 +192,11 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 		}
 	}
 	if added.ManifestErr != nil {
-		warnings = append(warnings, "the vault can be read, but not written now: "+strings.TrimSuffix(added.ManifestErr.Error(), "."))
+		limit := "the vault can be read, but not written now: "
+		if added.Vault.State().Inherited.IsUnread {
+			limit = "the vault cannot be used yet: "
+		}
+		warnings = append(warnings, limit+strings.TrimSuffix(added.ManifestErr.Error(), "."))
 	}
 	if added.ManifestErr != nil && added.PreviousOwner != "" {
 		warnings = append(warnings, "until it can be written, "+added.PreviousOwner+" does not notice the takeover; shut it down if it still runs")

@@ -43,6 +43,9 @@ func (e *LockedError) Error() string {
 	return fmt.Sprintf("the repository is locked by process %d on %q, last active at %s", e.PID, e.Host, e.Time.UTC().Format(time.RFC3339))
 }
 
+// Expires returns the time from which readers ignore the lock, unless its holder renews it. It is by the holder's clock.
+func (e *LockedError) Expires() time.Time { return e.Time.Add(staleAfter) }
+
 // DamageError reports a blob of which the repository has no good copy.
 type DamageError struct {
 	Blob format.Blob

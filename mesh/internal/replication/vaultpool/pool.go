@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -44,9 +45,19 @@ func (d disk) Space() (btrfs.Space, error) {
 
 func (d disk) Replicas(context.Context) ([]receive.Replica, error) {
 	if d.vault.State().Inherited.IsUnread {
-		return d.vault.Replicas(), errors.New("its snapshots have not been listed yet")
+		return d.vault.Replicas(), whyUnread(d.vault.Status().lock)
 	}
 	return d.vault.Replicas(), nil
+}
+
+// whyUnread explains why the snapshots of a vault that was taken over are unknown. The lock of the former owner is
+// never removed early: nothing tells a crashed prune from one that still deletes data.
+func whyUnread(lock *repo.LockedError) error {
+	if lock == nil {
+		return errors.New("its snapshots have not been listed yet")
+	}
+	return fmt.Errorf("a program on %q, such as a prune, has locked it; if that has crashed, the lock expires at %s; "+
+		"repeat the command then, or read files now with restore --from", lock.Host, lock.Expires().UTC().Format(time.RFC3339))
 }
 
 func (d disk) Find(_ context.Context, source, share string) (receive.Replica, bool, error) {

@@ -93,8 +93,12 @@ func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 		return v.reconcile(ctx, reader)
 	})
 	stored := r.StoredBytes()
-	v.changeStatus(func(s *Status) { s.StoredBytes = stored })
-	if err == nil || errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver) { // the storage works
+	lock, isLocked := errors.AsType[*repo.LockedError](err)
+	v.changeStatus(func(s *Status) {
+		s.StoredBytes = stored
+		s.lock = lock
+	})
+	if err == nil || isLocked || errors.Is(err, errTakenOver) { // the storage works
 		return v.checkKey(ctx, r)
 	}
 	return err

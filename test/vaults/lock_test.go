@@ -1,0 +1,49 @@
+package vaults
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/mesh/control"
+)
+
+// lockLeaver leaves its lock files behind, like a process that is killed.
+type lockLeaver struct{ backend.Backend }
+
+func (l lockLeaver) Remove(ctx context.Context, h backend.Handle) error {
+	if h.Kind == backend.Lock {
+		return nil
+	}
+	return l.Backend.Remove(ctx, h)
+}
+
+func TestVault_RecoveryNamesTheLockOfACrashedPruneAndOutlastsIt(t *testing.T) {
+	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+		a.Halt()
+		pruner, err := repo.Open(a.T.Context(), lockLeaver{backend.NewDir(v.Dir)}, v.Key, repo.Options{Host: "nas-a"})
+		must(a.T, err)
+		expiry := time.Now().Add(30 * time.Minute)
+		_, err = pruner.Prune(a.T.Context(), repo.PruneOptions{})
+		must(a.T, err)
+		must(a.T, pruner.Close())
+		left := files(a.T, v, "locks/*")
+
+		_, err = spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+		must(a.T, err)
+		meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete, `"nas-a"`, expiry.UTC().Format(time.RFC3339))
+		if locks := files(a.T, v, "locks/*"); len(left) != 1 || !slices.Contains(locks, left[0]) {
+			a.T.Errorf("the locks are %q, want that of the prune among them: %q", locks, left)
+		}
+
+		time.Sleep(time.Until(expiry) + time.Second)
+		recoverFrom(spare, v)
+		spare.WantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
+		spare.Write("photos", map[string]string{"one": "changed"})
+		spare.WantSynced()
+	})
+}
