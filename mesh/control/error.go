@@ -99,12 +99,19 @@ func (e *Error) render(text string) bool {
 // placeholder matches an argument reference in a template.
 var placeholder = regexp.MustCompile(`\{'?\w+'?\}`)
 
+// flatPrefix before the name of an argument turns a nested share's name into one for the top of a pool.
+const flatPrefix = "flat_"
+
 // fill substitutes arguments into line and reports whether all were present. A line that consists of one
 // placeholder expands to one line per list item.
 func (e *Error) fill(line string, isHint bool) ([]string, bool) {
 	isComplete := true
 	text := placeholder.ReplaceAllStringFunc(line, func(name string) string {
-		value := e.Args[strings.Trim(name, "{'}")]
+		key, isFlat := strings.CutPrefix(strings.Trim(name, "{'}"), flatPrefix)
+		value := e.Args[key]
+		if isFlat {
+			value = strings.ReplaceAll(value, "/", "-")
+		}
 		isComplete = isComplete && value != ""
 		switch {
 		case name == line:

@@ -277,7 +277,7 @@ var table = []row{
 		"hint: sudo btrmesh task run {task} --full"},
 	{CodeReplicaModified, ExitConflict, "{replica} on {target} was made writable by hand; it was left untouched.\n" +
 		"a full transfer creates a new copy next to it\n" +
-		"hint: on {target}: sudo btrmesh replica restore {replica} --as {share}-kept\n" +
+		"hint: on {target}: sudo btrmesh replica restore {replica} --as {flat_share}-kept\n" +
 		"hint: on {source}: sudo btrmesh task run {task} --full"},
 	{CodeReplicaPromoted, ExitConflict, "{replica} was promoted on {target} on {since}; runs from {source} are refused, " +
 		"and task {homeward} replicates it back.\n" +

@@ -52,7 +52,7 @@ var names = regexp.MustCompile(`\{'?(\w+)'?\}`)
 func namesIn(text string) []string {
 	var list []string
 	for _, found := range names.FindAllStringSubmatch(text, -1) {
-		list = append(list, found[1])
+		list = append(list, strings.TrimPrefix(found[1], flatPrefix))
 	}
 	return list
 }

@@ -11,8 +11,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
 // maxNameTries limits the search for an unused name.
@@ -93,4 +96,29 @@ func checkParent(pool *pools.Pool, as string) error {
 		return err
 	}
 	return nil
+}
+
+// lacksOwnParent reports whether the share of a task returns under its own name, and the directory around it is gone.
+func (o *order) lacksOwnParent() bool {
+	return o.As == o.task.Share && checkParent(o.pool, o.As) != nil
+}
+
+// planWithParents is like planNew for the share of a task, but accepts that the plain directories above its own name
+// were deleted with it. A directory would block the restore of a share, so a missing outer share has to return first.
+func (o *order) planWithParents(ctx context.Context) (planned, error) {
+	if !o.lacksOwnParent() {
+		return o.planNew(ctx)
+	}
+	for _, dir := range nesting.Parents(o.As) {
+		info, err := os.Lstat(path.Join(o.pool.Path, dir))
+		if err == nil && !info.IsDir() {
+			return o.planNew(ctx)
+		}
+		outer := o.finder.tasksWhere(func(t state.Task) bool { return t.Share == dir && t.Enabled })
+		if err != nil && len(outer) > 0 {
+			return planned{}, control.Usage("%s lies in %s, which is gone too. Restore that first.", o.As, dir).
+				Hint(shell.Command("sudo btrmesh task restore %s --as %s", outer[0].Name, dir))
+		}
+	}
+	return o.plan(ctx)
 }

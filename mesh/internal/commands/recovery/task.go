@@ -100,7 +100,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		result, err := o.confirm(ctx, dry)
 		return result.outcome(), err
 	}
-	chosen, err := o.planNew(ctx)
+	chosen, err := o.planWithParents(ctx)
 	if err != nil || dry {
 		return chosen.outcome(), err
 	}
@@ -130,6 +130,11 @@ func (o *order) createForTask(ctx context.Context, p planned) (built, error) {
 	result, err := o.assemble(ctx, p, func(a *assembling) error {
 		if o.As == o.task.Share { // first, because no command would do it for a share that exists
 			a.notices = append(a.notices, o.continueReplicas(ctx, a.placed)...)
+		}
+		if o.lacksOwnParent() {
+			if err := makeParents(o.pool, o.As); err != nil {
+				return fmt.Errorf("create the directories above %s: %w", o.As, err)
+			}
 		}
 		return a.publish(ctx)
 	})

@@ -274,7 +274,8 @@ func (svc *Service) restoreHint(p health.Protection) string {
 	case isSearched && best.State == inventory.Damaged:
 		return svc.On(source, restore+" --skip-damaged")
 	case len(p.Copies) > 0:
-		return svc.On(best.ID.Holder, shell.Command("sudo btrmesh replica restore %s --as %s-restored", best.Address, p.Name))
+		atTop := strings.ReplaceAll(p.Name, "/", "-") // the holder lacks the share around it
+		return svc.On(best.ID.Holder, shell.Command("sudo btrmesh replica restore %s --as %s-restored", best.Address, atTop))
 	default:
 		return svc.On(source, shell.Command("sudo btrmesh task disable %s  # no copy of the share was found", t.Name))
 	}
