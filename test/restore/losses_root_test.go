@@ -48,15 +48,15 @@ func TestRestore_NamesASubvolumeThatCameBackAsADirectory(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)
 	a := l.Nodes[0]
-	a.InPool(`btrfs subvolume create docs; btrfs subvolume create docs/db; echo rows >docs/db/table`)
+	a.InPool(`btrfs subvolume create docs; mkdir docs/app; btrfs subvolume create docs/app/db; echo rows >docs/app/db/table`)
 	a.Must("protect", "--to", "nas-b")
 	a.Must("sync")
-	a.InPool(`btrfs subvolume delete docs/db`)
-	if stdout, stderr, code := a.Run("restore", "docs"); code != 0 || !strings.Contains(stdout+stderr, "recover docs/db") {
+	a.InPool(`btrfs subvolume delete docs/app/db; rmdir docs/app`) // with its folder, it would come back as a subvolume
+	if stdout, stderr, code := a.Run("restore", "docs"); code != 0 || !strings.Contains(stdout+stderr, "task archive docs/app/db") {
 		t.Fatalf("restore exits with %d:\n%s%s", code, stdout, stderr)
 	}
-	a.InPool(`mv docs/db docs/db.files`)
-	a.Must("recover", "docs/db")
-	a.InPool(`btrfs subvolume show docs/db; test $(cat docs/db/table) = rows`)
+	a.Must("task", "archive", "docs/app/db")
 	a.Must("sync")
+	a.Must("status", "--check")
+	l.Nodes[1].InPool(`test $(cat .btrmesh/replicas/nas-a/docs/latest/app/db/table) = rows`)
 }
