@@ -130,8 +130,10 @@ func TestHappenings_DescribeBatchesOfRuns(t *testing.T) {
 
 func TestCountMoved_CountsWholeShares(t *testing.T) {
 	moved, all := countMoved([]control.DrainedShare{
-		{Share: "homes", State: control.DrainMoved}, {Share: "homes/ada", State: control.DrainCopying},
-		{Share: "photos", State: control.DrainMoved}, {Share: "photos/raw", State: control.DrainMoved},
+		{Share: "homes", State: control.DrainMoved},
+		{Share: "homes/ada", State: control.DrainCopying},
+		{Share: "photos", State: control.DrainMoved},
+		{Share: "photos/raw", State: control.DrainMoved},
 	})
 	if moved != 1 || all != 2 {
 		t.Errorf("%d of %d moved, want 1 of 2", moved, all)
