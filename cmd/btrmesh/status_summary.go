@@ -86,9 +86,14 @@ func (s *session) verdictLines(st control.Status) []string {
 	return []string{control.Count(int64(len(st.Warnings)), "warning")}
 }
 
-// headline colours the first line of the verdict.
+// headline colours the first line of the verdict. On a terminal, it adds the caveat.
 func (s *session) headline(st control.Status, lines []string) string {
-	return s.out.paint(tones[string(levelStates[st.Verdict.Level])], control.Plain(lines[0])) + "\n" + plain(lines[1:]...)
+	first, level := lines[0], st.Verdict.Level
+	if caveat := say.Caveat(st); caveat != "" && s.out.terminal {
+		first += caveat
+		level = control.Degraded
+	}
+	return s.out.paint(tones[string(levelStates[level])], control.Plain(first)) + "\n" + plain(lines[1:]...)
 }
 
 func firstStep(st control.Status) []string {

@@ -101,3 +101,26 @@ func TestFirstStep_YieldsToARecovery(t *testing.T) {
 		t.Errorf("an appliance with the backup disk of another gets the steps %q", steps)
 	}
 }
+
+func TestSummary_QualifiesSafeWhileThereAreProblems(t *testing.T) {
+	const safe = "all 3 replicated shares are safe"
+	full := control.Cause{Level: control.Critical, Text: "nas-1:pool0 is full."}
+	offline := control.Cause{Level: control.Degraded, Text: "nas-2 is offline."}
+	firstCopy := control.Cause{Level: control.Degraded, Text: "a first copy is running.", Expected: true}
+	for _, c := range []struct {
+		causes []control.Cause
+		want   string
+	}{
+		{nil, safe},
+		{[]control.Cause{firstCopy}, safe},
+		{[]control.Cause{full}, safe + ", but 1 problem needs attention"},
+		{[]control.Cause{full, offline}, safe + ", but 2 problems need attention"},
+	} {
+		st := healthyMesh(2, 1, 3)
+		st.Causes = append(st.Causes, c.causes...)
+		s := &session{out: screen{terminal: true, width: 80}}
+		if got, _, _ := strings.Cut(s.summary(st), "\n"); got != c.want {
+			t.Errorf("the headline is %q, want %q", got, c.want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 )
 
@@ -36,4 +37,21 @@ func Copies(p control.Protection, now time.Time) string {
 			Prefixed(", ", CopyNote(c, now))))
 	}
 	return strings.Join(list, ", ")
+}
+
+// Caveat returns the clause that follows a verdict of "safe" while there are problems, such as a place that refuses new
+// data although its copies are still current. It is empty for any other verdict.
+func Caveat(st control.Status) string {
+	if st.Verdict.Level != "" || st.Verdict.Away {
+		return ""
+	}
+	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.Level != control.Note && !c.Expected })
+	switch len(problems) {
+	case 0:
+		return ""
+	case 1:
+		return ", but 1 problem needs attention"
+	default:
+		return fmt.Sprintf(", but %d problems need attention", len(problems))
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // overview is the data of the first page.
@@ -97,6 +98,10 @@ func (l locale) verdictOf(st control.Status) verdict {
 	if st.Verdict.Level == "" {
 		v.Title = capital(v.Title)
 		v.Summary = l.safeSummary(st)
+	}
+	if caveat := say.Caveat(st); caveat != "" {
+		v.Title += caveat
+		v.Tone = warn
 	}
 	unsafe := sharesWhere(st.Protection, isAtRisk)
 	switch {
