@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/plan"
@@ -65,9 +66,10 @@ func (svc *Service) retainParts(ctx context.Context, v *vaultpool.Vault, deleted
 	return nil
 }
 
-// hasPart reports whether the replica that t last wrote has one of the snapshots.
+// hasPart reports whether the replica of t's share has one of the snapshots. It goes by the lineage, because a run
+// records its new base only after its own retention.
 func (svc *Service) hasPart(v *vaultpool.Vault, t state.Task, parts map[btrfs.UUID]bool) bool {
 	replica, exists := v.Replica(t.Replica())
-	isOwn := exists && replica.Snapshots[len(replica.Snapshots)-1].Snapshot == t.Base
+	isOwn := exists && replica.Snapshots[len(replica.Snapshots)-1].Lineage == shares.Lineage(t)
 	return isOwn && slices.ContainsFunc(replica.Snapshots, func(got receive.Received) bool { return parts[got.Snapshot] })
 }
