@@ -69,6 +69,7 @@ func (m *Member) syncShares(names ...string) (result control.Sync) {
 		result = progress
 		return nil
 	}))
+	time.Sleep(time.Nanosecond) // sync returns at the commit, and the runs end in the same instant
 	return result
 }
 

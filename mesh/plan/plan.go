@@ -47,6 +47,7 @@ type Step struct {
 	Reason    string     // human-readable, such as "next in 2m56s"
 	Blocked   bool       // Wait only: the obstacle does not end by itself
 	Away      bool       // Blocked only: the obstacle is a rotating disk that is unplugged
+	Running   bool       // Wait only: the task waits for the end of its own run
 }
 
 // Plan returns one Step for each task in v. Start steps come first, in priority order: requested

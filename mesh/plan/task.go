@@ -79,7 +79,7 @@ func (t Task) runningStep(v View, now time.Time) Step {
 	if !allowed.Run {
 		return Step{Kind: Pause, Task: t.Name, Until: allowed.Until, Reason: allowed.Reason}
 	}
-	s := Step{Kind: Wait, Task: t.Name, Until: allowed.Until, Limit: allowed.Limit, Reason: "running"}
+	s := Step{Kind: Wait, Task: t.Name, Until: allowed.Until, Limit: allowed.Limit, Reason: "running", Running: true}
 	if !t.LastStart.IsZero() {
 		s.Reason = "running for " + control.Duration(max(0, now.Sub(t.LastStart)).Truncate(time.Second))
 	}

@@ -56,7 +56,7 @@ func TestRecover_NamesAVaultsPolicyWhoseNameIsTaken(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		spare.WantSynced()
 		if got := spare.Shown("photos-usb"); got.State != control.StateOK {
-			spare.T.Errorf("the recovered task is %s", got.State)
+			spare.T.Errorf("the recovered task is %s: %s", got.State, got.Reason)
 		}
 	})
 }

@@ -149,7 +149,7 @@ func (svc *Service) describeRequest(t state.Task) RunRequest {
 	case !allowed.Run:
 		request.Waiting = allowed.Reason
 		request.OutsideWindow = true
-	case step.Until.IsZero() && !isLive:
+	case step.Until.IsZero() && !isLive && !step.Running:
 		request.Waiting = step.Reason
 	}
 	return request

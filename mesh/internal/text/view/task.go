@@ -194,6 +194,9 @@ func (svc *Service) lastEnded(t state.Task) *state.Run {
 // TaskState returns the state of a task and its reason. A current obstacle takes precedence
 // over an earlier failure.
 func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, string) {
+	if step.Running && !running { // the run has ended since the plan was made
+		step = plan.Step{}
+	}
 	held := step.Kind == plan.Wait && (step.Until.IsZero() || t.Busy != "") // it waits for an event, not for a time
 	failed := t.Failures > 0 && last != nil && !held
 	why := step.Reason

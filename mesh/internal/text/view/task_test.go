@@ -31,6 +31,7 @@ func TestTaskState(t *testing.T) {
 		"disabled":                     {disabled: true, lag: 24 * time.Hour, want: control.StateDisabled},
 		"never ran":                    {unknown: true, step: next, want: control.StateWaiting, why: "next in 5m"},
 		"held":                         {step: held, want: control.StateWaiting, why: "service is off"},
+		"run has just ended":           {step: plan.Step{Kind: plan.Wait, Reason: "running for 1s", Running: true}, want: control.StateOK},
 		"held and late":                {lag: time.Hour, step: held, want: control.StateLate, why: "service is off"},
 		"held after a refusal":         {failures: 2, last: refused, step: held, want: control.StateWaiting, why: "service is off"},
 		"refused":                      {failures: 1, last: refused, step: next, want: control.StateRefused, why: "nas-b says no"},
