@@ -104,6 +104,8 @@ func (s *session) addedVaultLines(c control.VaultChange) []string {
 
 func nextAfterAdding(c control.VaultChange) []string {
 	switch {
+	case c.Created && c.Known:
+		return []string{"To copy the shares now: sudo btrmesh sync"}
 	case len(c.Vault.Shares) == 0:
 		return []string{protectHint(c.Vault.Name)}
 	case !c.Known:

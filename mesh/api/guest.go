@@ -69,8 +69,10 @@ func (a *API) HostVault(ctx context.Context, req control.HostVault) (control.Gue
 	if err != nil {
 		return control.GuestChange{}, err
 	}
+	shown := a.showGuest(g)
+	shown.ExpiresAt = g.Ticket.Expires // also for a guest that is invited again
 	return control.GuestChange{
-		Guest: a.showGuest(g), Code: code, Address: a.svc.View.Address(), Gateways: a.gatewayAddresses(), Warnings: termsWarnings(g),
+		Guest: shown, Code: code, Address: a.svc.View.Address(), Gateways: a.gatewayAddresses(), Warnings: termsWarnings(g),
 		Plan: req.Would("give guest %s the directory %s with %s", g.Name, g.Directory, describeTerms(g)),
 	}, nil
 }

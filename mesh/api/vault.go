@@ -81,7 +81,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	}
 	change := control.VaultChange{
 		Vault:   control.Vault{Name: added.Name, Location: string(resolved.Location), Shares: append([]string{}, added.Shares...)},
-		Created: added.Created, Known: added.Known, PreviousOwner: added.PreviousOwner, LastWrittenAt: added.LastWritten,
+		Created: added.Created, Known: added.Known || added.Replaced, PreviousOwner: added.PreviousOwner, LastWrittenAt: added.LastWritten,
 		Warnings: addWarnings(added), Plan: req.Would("%s", describeAddition(added, resolved)),
 	}
 	if added.Foreign > 0 && !req.MustExist { // a recovery says so in its plan
@@ -97,7 +97,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	if change.Vault, err = a.showVault(added.Vault); err != nil {
 		return control.VaultChange{}, err
 	}
-	if added.Created || !change.Vault.Confirmed {
+	if (added.Created && !added.Replaced) || !change.Vault.Confirmed {
 		change.Sheet = new(a.sheetOf(added.Vault))
 	}
 	if change.Sheet != nil && req.Key != "" { // the output of a script often goes to a log
@@ -179,6 +179,10 @@ func describeAddition(added vaultjobs.Added, req vaultpool.Request) string {
 }
 
 func addWarnings(added vaultjobs.Added) (warnings []string) {
+	if added.Replaced {
+		warnings = append(warnings, "your friend's appliance no longer has the snapshots that this vault had, so the shares are copied again; "+
+			"the recovery sheet stays valid")
+	}
 	if added.IsOnSystemDisk {
 		warnings = append(warnings, "the vault is on the system's own disk, so it is not safe from theft or fire; "+
 			"if you forgot to mount a disk, remove the vault and add it again")

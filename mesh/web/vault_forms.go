@@ -62,7 +62,8 @@ func vaultAdded(change control.VaultChange) outcome {
 }
 
 func (s *Server) changeVault(v control.Vault) *form {
-	a := &vaultAccess{AddVault: control.AddVault{Name: v.Name, MustExist: true}, knownLocation: v.Location}
+	mustExist := v.Kind != control.VaultAtFriend // a friend's new disk gets a new vault
+	a := &vaultAccess{AddVault: control.AddVault{Name: v.Name, MustExist: mustExist}, knownLocation: v.Location}
 	fields := append(a.locationFields(), a.credentialFields()...)
 	if isRemote(v) {
 		fields = append(fields, readDataField(v.ReadData, &a.ReadData))

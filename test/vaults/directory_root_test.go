@@ -90,3 +90,37 @@ func TestGuest_LeavesTheReserveFree(t *testing.T) {
 	lab.MustRun(t, "rm", disk+"/own")
 	a.Must("sync")
 }
+
+//test:full
+func TestGuest_OnlyAMountedDiskReplacesTheHosts(t *testing.T) {
+	t.Parallel()
+	disk, newDisk := lab.MountExt4(t, "64M"), lab.MountExt4(t, "64M")
+	l := lab.New(t, "nas-a", "nas-b")
+	a, host := l.Nodes[0], l.Nodes[1]
+	file := filepath.Join(a.Share("photos"), "file")
+	lab.WriteRandom(t, file, 1<<10)
+	a.Start()
+	host.Start()
+	keepVaultAt(a, host, disk+"/guest")
+	a.Must("sync")
+
+	lab.MustRun(t, "umount", "--lazy", disk)
+	hostAgain := []string{"vault", "host", disk + "/guest", "--quota", "1G", "--min-keep", "30d"}
+	if out, _, _ := host.Run("status"); !strings.Contains(out, strings.Join(hostAgain, " ")) {
+		t.Errorf("the host's status lacks the hint:\n%s", out)
+	}
+	host.Refuses(exitUnusable, "not mounted at "+disk, hostAgain...)
+	if entries, err := os.ReadDir(disk); err != nil || len(entries) > 0 {
+		t.Errorf("the mount point has %v, %v", entries, err)
+	}
+
+	lab.MustRun(t, "mount", "--bind", newDisk, disk)
+	code := lab.InviteCode.FindString(host.Must(hostAgain...))
+	t.Log(a.Must("vault", "add", "friend", code, "--at", host.Addr))
+	a.Must("sync")
+	lab.WantShares("safe", a)
+	a.Must("restore", "photos@nas-a:vault/friend/file", "--to", file+".restored")
+	if lab.ReadText(t, file+".restored") != lab.ReadText(t, file) {
+		t.Error("the restored file differs")
+	}
+}

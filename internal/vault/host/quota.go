@@ -122,7 +122,7 @@ func (s *Store) checkFreeSpace(ctx context.Context, kind backend.Kind, reservePe
 	return nil
 }
 
-// Usage returns the usage. Only the first call reads the directory.
+// Usage returns the usage. Only the first call since the directory has appeared reads it.
 func (s *Store) Usage(ctx context.Context) (Usage, error) {
 	if l := s.balance(); l.isMeasured {
 		return l.usage, nil

@@ -34,6 +34,9 @@ var (
 	ErrNoVaultThen = errors.New("the host has no complete state of that time")
 )
 
+// ErrNotThere is the backend.ErrUnavailable of a directory that is missing or unprepared, as on an unmounted or a new disk.
+var ErrNotThere = fmt.Errorf("%w", backend.ErrUnavailable)
+
 const (
 	deletedDir  = "deleted"
 	incomingDir = "incoming"
@@ -86,13 +89,23 @@ func (s *Store) Prepare() error {
 func (s *Store) with(operation func(*os.Root) error) error {
 	root, err := os.OpenRoot(s.path)
 	if err != nil {
-		return fmt.Errorf("%w: %s", backend.ErrUnavailable, err.Error())
+		return s.unavailable(err)
 	}
 	defer root.Close() //nolint:errcheck // read-only descriptor
 	if _, err := readMarker(root); err != nil {
-		return fmt.Errorf("%w: %s", backend.ErrUnavailable, err.Error())
+		return s.unavailable(err)
 	}
 	return backend.Classify(operation(root))
+}
+
+// unavailable returns the error for a directory that cannot be opened. It keeps only the text of the cause, which would
+// be mistaken for a missing file.
+func (s *Store) unavailable(cause error) error {
+	if !errors.Is(cause, fs.ErrNotExist) {
+		return fmt.Errorf("%w: %s", backend.ErrUnavailable, cause.Error())
+	}
+	s.account(func(l *ledger) { l.isMeasured = false }) // another disk may take its place
+	return fmt.Errorf("%w: %s", ErrNotThere, cause.Error())
 }
 
 // exclusively is like with, and waits until nothing else changes the names in the directory.

@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/host"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
@@ -67,10 +68,11 @@ type Invitation struct {
 }
 
 // Invite prepares a directory and returns the code for its guest. Repeating it replaces a code that has not been used.
+// A guest whose vault is gone is invited again. It keeps its key, so it keeps its access if the vault returns.
 func (svc *Service) Invite(ctx context.Context, req Invitation) (Guest, string, error) {
 	svc.changing <- struct{}{}
 	defer func() { <-svc.changing }()
-	record, err := svc.newGuest(req)
+	record, err := svc.newGuest(ctx, req)
 	if err != nil {
 		return Guest{}, "", err
 	}
@@ -99,13 +101,16 @@ func (svc *Service) prepare(dir string) error {
 }
 
 // newGuest validates an invitation.
-func (svc *Service) newGuest(req Invitation) (state.Guest, error) {
+func (svc *Service) newGuest(ctx context.Context, req Invitation) (state.Guest, error) {
 	if !filepath.IsAbs(req.Directory) || len(req.Directory) > maxPath || strings.ContainsFunc(req.Directory, unicode.IsControl) {
 		return state.Guest{}, control.Usage("the directory of a guest is an absolute path of at most %d bytes.", maxPath)
 	}
 	dir := filepath.Clean(req.Directory)
 	record := state.Guest{Name: cmp.Or(req.Name, filepath.Base(dir)), Directory: dir, MinKeep: DefaultMinKeep, Invited: svc.Now()}
-	if earlier, ok := svc.find(func(g state.Guest) bool { return g.Directory == dir && g.Key.IsZero() }); ok {
+	if earlier, ok := svc.find(func(g state.Guest) bool { return g.Directory == dir }); ok {
+		if err := earlier.checkNeedsCode(ctx); err != nil {
+			return state.Guest{}, err
+		}
 		record = earlier.record
 	}
 	if err := certs.CheckName(record.Name); err != nil {
@@ -120,7 +125,42 @@ func (svc *Service) newGuest(req Invitation) (state.Guest, error) {
 	if err := svc.CheckDirectory(dir, req.ByRoot); err != nil {
 		return state.Guest{}, err
 	}
+	point, err := backend.MountPoint(dir)
+	if err != nil {
+		return state.Guest{}, control.Errorf(control.CodeBadDestination, "%v.", err)
+	}
+	if err := checkStillMounted(record, point); err != nil {
+		return state.Guest{}, err
+	}
+	record.MountPoint = point
 	return record, checkContents(dir)
+}
+
+// checkNeedsCode fails if a guest has used its code, unless its vault is gone.
+func (g guest) checkNeedsCode(ctx context.Context) error {
+	if g.record.Key.IsZero() {
+		return nil
+	}
+	switch problem := g.problem(ctx); {
+	case errors.Is(problem, host.ErrNotThere):
+		return nil
+	case problem != nil:
+		return control.Errorf(control.CodeVaultExists, "%s belongs to guest %s, and cannot be used: %v.", g.record.Directory, g.record.Name, problem).
+			Hint("btrmesh status")
+	}
+	return control.Errorf(control.CodeVaultExists, "%s holds the vault of guest %s, who needs no new code.", g.record.Directory, g.record.Name).
+		Hint(shell.Command("to change its limits: sudo btrmesh guest limit %s --quota SIZE", g.record.Name))
+}
+
+// checkStillMounted fails if the directory of a guest would now be on the file system beneath its former one.
+func checkStillMounted(g state.Guest, mountPoint string) error {
+	isBeneath := mountPoint != g.MountPoint && strings.HasPrefix(g.MountPoint, strings.TrimSuffix(mountPoint, "/")+"/")
+	if !isBeneath {
+		return nil
+	}
+	return control.Errorf(control.CodePoolAbsent, "the disk of guest %s is not mounted at %s. Nothing was written.", g.Name, g.MountPoint).
+		Hint(shell.Command("sudo mount %s", g.MountPoint)).
+		Hint(shell.Command("to host the guest on another disk, first: sudo btrmesh guest end %s", g.Name))
 }
 
 // checkOthers fails if a new guest would share a name or a directory with another.
@@ -129,17 +169,15 @@ func (svc *Service) checkOthers(record state.Guest) error {
 	for _, g := range all {
 		other := g.record
 		switch {
-		case other.Directory == record.Directory && other.Key.IsZero(): // invited again
-		case other.Directory == record.Directory:
-			return control.Errorf(control.CodeVaultExists, "%s holds the vault of guest %s, who needs no new code.", other.Directory, other.Name).
-				Hint(shell.Command("to change its limits: sudo btrmesh guest limit %s --quota SIZE", other.Name))
+		case other.Directory == record.Directory: // invited again
 		case nesting.Contains(other.Directory, record.Directory), nesting.Contains(record.Directory, other.Directory):
 			return control.Errorf(control.CodeBadDestination, "%s overlaps the directory of guest %s.", record.Directory, other.Name)
 		case other.Name == record.Name:
 			return control.Errorf(control.CodeNameTaken, "another guest is called %s. Choose a name with --name.", record.Name)
 		}
 	}
-	if len(all) >= maxGuests {
+	isNew := !slices.ContainsFunc(all, func(g guest) bool { return g.record.Directory == record.Directory })
+	if isNew && len(all) >= maxGuests {
 		return control.Usage("an appliance has at most %d guests.", maxGuests)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/stall"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/host"
 	"btrmesh/state"
 )
@@ -140,6 +141,25 @@ func (svc *Service) Guests(ctx context.Context) (list []Guest) {
 		list = append(list, g.describe(stall.Hurry(ctx)))
 	}
 	return list
+}
+
+// Unavailable lists the guests whose directories cannot be used, without their usage. It omits a disk that is only slow.
+func (svc *Service) Unavailable(ctx context.Context) (list []Guest) {
+	for _, g := range svc.snapshot() {
+		problem := g.problem(stall.Hurry(ctx))
+		if errors.Is(problem, backend.ErrUnavailable) || errors.Is(problem, stall.ErrSilent) {
+			list = append(list, Guest{Guest: g.record, Problem: problem})
+		}
+	}
+	return list
+}
+
+// problem returns why the directory cannot be used, or nil.
+func (g guest) problem(ctx context.Context) error {
+	return g.mount.Run(ctx, func() error {
+		_, err := g.store.View(ctx, time.Time{})
+		return err
+	})
 }
 
 func (g guest) describe(ctx context.Context) Guest {

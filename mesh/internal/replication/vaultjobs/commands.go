@@ -37,6 +37,11 @@ func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, erro
 		return result, nil
 	}
 	v := added.Vault
+	if added.Replaced {
+		if err := svc.forgetReplicas(v.Name()); err != nil {
+			return Added{}, err
+		}
+	}
 	event.VaultAdded(v.Name(), string(req.Location), added.PreviousOwner).Publish(svc.Log)
 	svc.changeCare(v, func(c *care) { *c = care{isActive: c.isActive} })
 	defer v.Hold(ctx)()
@@ -72,7 +77,6 @@ func (svc *Service) checkName(name string) error {
 
 // Remove makes this appliance forget a vault and its key. Nothing may be meant to write to it any more.
 func (svc *Service) Remove(ctx context.Context, name string, dry bool) error {
-	pool := model.VaultPool(name)
 	if err := svc.Store.View(func(tx *state.Tx) error { return svc.checkUnused(tx, name) }); err != nil || dry {
 		return err
 	}
@@ -80,6 +84,15 @@ func (svc *Service) Remove(ctx context.Context, name string, dry bool) error {
 		return err
 	}
 	event.VaultRemoved(name).Publish(svc.Log)
+	if err := svc.forgetReplicas(name); err != nil {
+		return err
+	}
+	return svc.rescan(ctx)
+}
+
+// forgetReplicas deletes the database's entries for the replicas in a vault.
+func (svc *Service) forgetReplicas(name string) error {
+	pool := model.VaultPool(name)
 	err := svc.Store.Update(func(tx *state.Tx) error {
 		replicas, err := tx.Replicas()
 		if err != nil {
@@ -98,7 +111,7 @@ func (svc *Service) Remove(ctx context.Context, name string, dry bool) error {
 	if err != nil {
 		return fmt.Errorf("forget the replicas in vault %s: %w", name, err)
 	}
-	return svc.rescan(ctx)
+	return nil
 }
 
 // checkUnused fails if a policy or a task that is not archived has a vault as its target.

@@ -55,6 +55,7 @@ type Added struct {
 	Vault         *Vault // nil in a dry run
 	Created       bool   // the repository is new
 	Known         bool   // this appliance had the vault already
+	Replaced      bool   // it had another repository in this directory of a friend, which is gone
 	PreviousOwner string // the appliance from which it was taken over, if any
 	Shares        []string
 	Foreign       int       // snapshots of other programs
@@ -102,6 +103,8 @@ func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
 	}
 	exists, err := hasRepository(ctx, req.Location, impatient(storage))
 	switch {
+	case req.Invite != nil && !req.MustExist && errors.Is(err, backend.ErrDenied):
+		return Added{}, s.suggestKnownVaults(req, control.AsError(explainAdd(req, err)))
 	case err != nil:
 		return Added{}, explainAdd(req, err)
 	case exists:
@@ -109,7 +112,7 @@ func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
 			return Added{}, explainAdd(req, err)
 		}
 		return s.attach(ctx, req, storage)
-	case req.MustExist || s.isTaken(req.Name):
+	case req.MustExist, s.isTaken(req.Name) && s.predecessor(req) == nil:
 		return Added{}, s.errNoRepository(req)
 	}
 	return s.create(ctx, req, storage)
@@ -211,9 +214,15 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 	if err := checkNewKey(req.Key); err != nil {
 		return Added{}, err
 	}
-	added := Added{Name: req.Name, Created: true}
+	predecessor := s.predecessor(req)
+	added := Added{Name: req.Name, Created: true, Replaced: predecessor != nil}
 	if req.DryRun {
 		return added, nil
+	}
+	if added.Replaced {
+		if err := predecessor.awaitIdle(ctx); err != nil {
+			return Added{}, err
+		}
 	}
 	state := s.newState(req)
 	req.Key = cmp.Or(req.Key, req.newKey)
@@ -237,7 +246,7 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 	if err := r.Close(); err != nil {
 		return Added{}, err
 	}
-	added.Vault, err = s.publish(req.Name, staging, state)
+	added.Vault, err = s.publish(ctx, req.Name, staging, state)
 	return added, err
 }
 
@@ -249,6 +258,11 @@ func (s *Set) newState(req Request) State {
 	state.ReadData = req.ReadData != nil && *req.ReadData
 	if !req.Key.IsZero() {
 		state.ConfirmedAt = state.CreatedAt
+	}
+	if predecessor := s.predecessor(req); predecessor != nil {
+		former := predecessor.State()
+		state.ConfirmedAt = former.ConfirmedAt
+		state.ReadData = *cmp.Or(req.ReadData, &former.ReadData)
 	}
 	return state
 }
@@ -296,9 +310,15 @@ func keyIn(dir string) recoverykey.Key {
 }
 
 // publish makes a staged vault one of the appliance. The files of a broken one are moved aside, because its key may differ.
-func (s *Set) publish(name, staging string, state State) (*Vault, error) {
+// Those of a predecessor are deleted.
+func (s *Set) publish(ctx context.Context, name, staging string, state State) (*Vault, error) {
 	if err := writeJSON(filepath.Join(staging, stateFile), state); err != nil {
 		return nil, err
+	}
+	if s.Named(name) != nil {
+		if err := s.forget(ctx, name); err != nil {
+			return nil, err
+		}
 	}
 	aside := s.dirOf(tempPrefix + "broken-" + name + "-" + rand.Text())
 	if err := os.Rename(s.dirOf(name), aside); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -330,6 +350,11 @@ func (s *Set) Remove(ctx context.Context, name string) error {
 		return err
 	}
 	defer done()
+	return s.forget(ctx, name)
+}
+
+// forget is Remove for a caller that holds s.adding.
+func (s *Set) forget(ctx context.Context, name string) error {
 	if err := s.deactivate(ctx, name); err != nil {
 		return err
 	}

@@ -67,7 +67,8 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 	if added.PreviousOwner != "" && !req.TakeOver {
 		return Added{}, errOwned(req, added.PreviousOwner)
 	}
-	if known == nil {
+	added.Replaced = known == nil && s.predecessor(req) != nil
+	if known == nil && !added.Replaced {
 		if err := s.checkFreeName(req); err != nil {
 			return Added{}, err
 		}
@@ -82,7 +83,7 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 	case known != nil:
 		added.Vault, err = s.update(ctx, known, req, found)
 	default:
-		added.Vault, err = s.inherit(req, state, found)
+		added.Vault, err = s.inherit(ctx, req, state, found)
 	}
 	return added, err
 }
@@ -211,7 +212,7 @@ func (c contents) writeRecords(dir string) error {
 }
 
 // inherit stores a vault that this appliance does not know, with the setup and the pins of its manifest.
-func (s *Set) inherit(req Request, state State, found contents) (*Vault, error) {
+func (s *Set) inherit(ctx context.Context, req Request, state State, found contents) (*Vault, error) {
 	state.ID = found.id
 	state.Epoch = found.manifest.Epoch + 1
 	state.ReadAt = state.CreatedAt // a recovery must not wait behind a full read
@@ -224,7 +225,7 @@ func (s *Set) inherit(req Request, state State, found contents) (*Vault, error) 
 		return nil, err
 	}
 	s.inheritCache(staging)
-	return s.publish(req.Name, staging, state)
+	return s.publish(ctx, req.Name, staging, state)
 }
 
 // update gives a known vault the location and the secrets of a request, and takes it back from another appliance.

@@ -38,6 +38,14 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 	case errors.Is(err, errTakenOver):
 		return fmt.Sprintf("vault %s has been taken over by %s, so nothing is written to it", v.name, state.TakenOverBy),
 			[]string{"to take it back: " + addAgain + " --take-over"}
+	case isOtherVault(err) && state.Location.Kind() == AtFriend:
+		return fmt.Sprintf("your friend's appliance has another vault in the place of vault %s, as after a change of its disk", v.name),
+			[]string{"ask your friend whether the right disk is mounted", "to continue with the vault that is there: " + addAgain}
+	case errors.Is(err, repo.ErrNoRepository) && state.Location.Kind() == AtFriend:
+		return fmt.Sprintf("vault %s is gone from your friend's appliance", v.name), []string{
+			"if your friend's disk was replaced, to copy everything again: " + addAgain,
+			shell.Command("if an attacker has deleted it: sudo btrmesh recover --from %s --as-of TIME", location),
+		}
 	case isOtherVault(err):
 		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), []string{"btrmesh vault list"}
 	case errors.Is(err, stall.ErrSilent):

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 
 	"btrmesh/certs"
 	"btrmesh/internal/gateway"
+	"btrmesh/internal/shell"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/rest"
@@ -23,6 +25,7 @@ const friendScheme = "friend:"
 
 // friendHints find out why a friend's appliance refuses or does not answer.
 var friendHints = []string{
+	"to see whether its disk is there, ask your friend to run: btrmesh status",
 	"to see whether you are its guest, ask your friend to run: btrmesh guest list",
 	"to see whether it is connected to its gateway, ask your friend to run: btrmesh gateway status",
 }
@@ -49,6 +52,40 @@ func parseFriend(text string) (f friend, err error) {
 
 func (f friend) location() Location {
 	return Location(friendScheme + certs.FormatPrefix(f.id) + "@" + strings.TrimSuffix(f.address, fmt.Sprintf(":%d", peers.DefaultPort)))
+}
+
+// isAtSameFriend reports whether two locations name one appliance, whatever its address.
+func isAtSameFriend(a, b Location) bool {
+	if a.Kind() != AtFriend || b.Kind() != AtFriend {
+		return false
+	}
+	first, firstErr := parseFriend(string(a))
+	second, secondErr := parseFriend(string(b))
+	return firstErr == nil && secondErr == nil && first.id == second.id
+}
+
+// predecessor returns the vault that has the name, the friend and the key of a request, or nil. A friend keeps one
+// directory for each key, so whatever the request finds there has taken that vault's place. A friend whose disk is
+// not mounted answers with an error, never with an empty directory.
+func (s *Set) predecessor(req Request) *Vault {
+	v := s.Named(req.Name)
+	if v == nil || !isAtSameFriend(v.State().Location, req.Location) || req.Key != v.key {
+		return nil
+	}
+	return v
+}
+
+// suggestKnownVaults adds hints to the refusal of a code, which may be meant for a vault that has another name here.
+func (s *Set) suggestKnownVaults(req Request, refusal *control.Error) *control.Error {
+	refusal = refusal.Fact("a code for a vault that your friend has lost works only with that vault's key; " +
+		"without the key, ask your friend to end your access and to host the directory again")
+	for _, v := range s.All() {
+		if v.name != req.Name && isAtSameFriend(v.State().Location, req.Location) {
+			hint := shell.Command("if the code is for vault %s: sudo btrmesh vault add %s %s", v.name, v.name, string(req.Location))
+			refusal.Hints = slices.Concat([]string{hint}, refusal.Hints)
+		}
+	}
+	return refusal
 }
 
 // openFriend returns the storage at a friend. The friend knows its guest by an identity that derives from the recovery

@@ -56,7 +56,7 @@ var checks = []check{
 	{name: "privileges", codes: []string{"daemon."}},
 	{name: "state", codes: []string{"state."}},
 	{name: "pools", codes: []string{"pool."}},
-	{name: "vaults", codes: []string{"vault."}, probe: (*Service).checkVaults},
+	{name: "vaults", codes: []string{"vault.", "guest."}, probe: (*Service).checkVaults},
 	{name: "udp-buffers", probe: checkBuffers},
 	{name: "clock", codes: []string{"clock."}, probe: checkClock},
 	{name: "port", codes: []string{"address."}},

@@ -27,8 +27,7 @@ const (
 	codeBacklog   = "backlog.incomplete"
 )
 
-// conditions says what is not as it should be on this appliance, apart from its tasks. It
-// looks at no disk.
+// conditions says what is not as it should be on this appliance, apart from its tasks.
 func (svc *Service) conditions(ctx context.Context, appliances []control.Appliance) ([]control.Condition, error) {
 	list := slices.Concat(svc.storeConditions(), svc.Peers.ListenConditions(), svc.Limitations, svc.rejections(), svc.restoreTests())
 	on, err := svc.Store.ServiceOn()
@@ -37,7 +36,7 @@ func (svc *Service) conditions(ctx context.Context, appliances []control.Applian
 			"the replication service is off on %s.", svc.Name()))
 	}
 	disks, more := svc.poolConditions(ctx)
-	list = slices.Concat(list, disks, svc.vaultConditions())
+	list = slices.Concat(list, disks, svc.vaultConditions(), svc.guestConditions(ctx))
 	for _, d := range svc.View.Duplicates() {
 		list = append(list, d.Condition())
 	}

@@ -14,6 +14,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/gateways"
+	"btrmesh/mesh/internal/commands/hosting"
 	"btrmesh/mesh/internal/commands/space"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -69,6 +70,7 @@ type Deps struct {
 	Space *space.Service
 
 	Gateways *gateways.Service
+	Hosting  *hosting.Service
 	// RequestRun requests a run of a task, unless one has committed since base.
 	RequestRun func(task string, base btrfs.UUID) error
 	VaultJobs  *vaultjobs.Service

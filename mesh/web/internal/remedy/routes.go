@@ -70,8 +70,9 @@ var routes = []route{
 	{"gateway leave", "Stop using the gateway…", "/gateways?do=leave-gateway&gateway={1}"},
 	{"gateway", "See the gateways", "/gateways"},
 	{"guest limit", "Change the limits…", "/guests?do=limit-guest&guest={1}"},
+	{"guest end", "End the access…", "/guests?do=end-guest&guest={1}"},
 	{"guest", "See the guests", "/guests"},
-	{"vault host", "Host a vault…", "/guests?do=host-vault"},
+	{"vault host", "Host a vault…", "/guests?do=host-vault&directory={1}&quota={quota}&min-keep={min-keep}"},
 
 	{"pair invite", "Invite…", "/appliances?do=invite"},
 	{"pair join", "Join…", "/appliances?do=join"},

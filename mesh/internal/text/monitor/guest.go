@@ -1,0 +1,35 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+
+	"btrmesh/internal/input"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/host"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/hosting"
+	"btrmesh/mesh/internal/text/view"
+)
+
+const codeGuestUnavailable = "guest.unavailable"
+
+// guestConditions reports the guests whose directories cannot be used.
+func (svc *Service) guestConditions(ctx context.Context) (list []control.Condition) {
+	for _, g := range svc.Hosting.Unavailable(ctx) {
+		list = append(list, unavailableGuest(g))
+	}
+	return list
+}
+
+func unavailableGuest(g hosting.Guest) control.Condition {
+	end := shell.Command("to stop hosting it: sudo btrmesh guest end %s", g.Name)
+	if !errors.Is(g.Problem, host.ErrNotThere) {
+		return view.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo dmesg | tail", end},
+			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, control.Plain(g.Problem.Error()))
+	}
+	hostAgain := shell.Command("if the disk was replaced: sudo btrmesh vault host %s --quota %s --min-keep %s",
+		g.Directory, input.SizeText(g.QuotaBytes), input.SecondsText(int64(g.MinKeep.Seconds())))
+	return view.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo mount -a", hostAgain, end},
+		"the vault of guest %s is not in %s; its disk may not be mounted.", g.Name, g.Directory)
+}
