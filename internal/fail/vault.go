@@ -32,6 +32,14 @@ func VaultFullForTask(vault, task string, last int) *control.Error {
 	return control.Fail(control.CodeNoSpace, "vault", vault, "task", task, "keep", "last="+strconv.Itoa(last))
 }
 
+// RemountHints make the file system at a mount point writable again.
+func RemountHints(mountPoint string) []string {
+	return []string{
+		shell.Command("sudo mount -o remount,rw %s", mountPoint),
+		"if that fails, look for errors of the disk, and repair or replace it: sudo dmesg | tail",
+	}
+}
+
 // NeedsBtrfs reports that the copy in a vault cannot be used in the requested way.
 func NeedsBtrfs(vault string) *control.Error {
 	return control.Usage("this needs a copy in a btrfs pool, but the copy is in vault %s.", vault).

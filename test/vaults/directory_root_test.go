@@ -124,3 +124,51 @@ func TestGuest_OnlyAMountedDiskReplacesTheHosts(t *testing.T) {
 		t.Error("the restored file differs")
 	}
 }
+
+//test:full
+func TestVault_ReadOnlyDiskIsNamed(t *testing.T) {
+	t.Parallel()
+	disk := lab.MountExt4(t, "128M")
+	l := lab.New(t, "nas-a", "nas-b")
+	a, host := l.Nodes[0], l.Nodes[1]
+	file := filepath.Join(a.Share("photos"), "file")
+	lab.WriteRandom(t, file, 1<<10)
+	want := lab.ReadText(t, file)
+	a.Start()
+	host.Start()
+	a.Must("vault", "add", "usb", disk+"/own", "--key-file", filepath.Join(a.Dir, "key"))
+	a.Must("protect", "--to", "usb", "--yes")
+	keepVaultAt(a, host, disk+"/guest")
+	a.Must("sync")
+	a.Kill(syscall.SIGTERM)
+	host.Kill(syscall.SIGTERM)
+	lab.MustRun(t, "mount", "-o", "remount,ro", disk)
+	host.Start()
+	a.Start()
+
+	lab.WriteRandom(t, file, 1<<10)
+	remount := "sudo mount -o remount,rw " + disk
+	for _, command := range []string{"sync", "status"} {
+		out, diag, _ := a.Run(command)
+		if text := out + diag; !strings.Contains(text, "/own is read-only") || !strings.Contains(text, "friend's disk is read-only") {
+			t.Errorf("%s does not name the causes:\n%s", command, text)
+		}
+	}
+	if out, _, _ := a.Run("status"); !strings.Contains(out, remount+"\n") || strings.Contains(out, "vault check") {
+		t.Errorf("status has the wrong hints:\n%s", out)
+	}
+	if out, _, _ := host.Run("status"); !strings.Contains(out, remount+"\n") {
+		t.Errorf("the host's status lacks the hint:\n%s", out)
+	}
+	for _, vault := range []string{"usb", "friend"} {
+		a.Must("restore", "photos@nas-a:vault/"+vault+"/file", "--to", file+vault)
+		if lab.ReadText(t, file+vault) != want {
+			t.Errorf("the file from %s differs", vault)
+		}
+	}
+
+	lab.MustRun(t, "mount", "-o", "remount,rw", disk)
+	a.Must("sync")
+	lab.WantShares("safe", a)
+	host.Must("doctor", "--only", "vaults")
+}

@@ -75,3 +75,9 @@ func IsInMemory(path string) bool {
 	var stat unix.Statfs_t
 	return unix.Statfs(path, &stat) == nil && (stat.Type == unix.TMPFS_MAGIC || stat.Type == unix.RAMFS_MAGIC)
 }
+
+// IsReadOnly reports whether a path exists on a file system that is mounted read-only.
+func IsReadOnly(path string) bool {
+	var stat unix.Statfs_t
+	return unix.Statfs(path, &stat) == nil && stat.Flags&unix.ST_RDONLY != 0
+}

@@ -223,6 +223,9 @@ func (h Handler) refuse(w http.ResponseWriter, err error) {
 		status, reason = http.StatusInsufficientStorage, rest.ErrDiskFull
 	case errors.Is(err, backend.ErrFull):
 		status = http.StatusInsufficientStorage
+	case errors.Is(err, backend.ErrReadOnly):
+		h.Failed(err)
+		reason = errors.New(rest.ReasonReadOnly)
 	case errors.Is(err, fs.ErrNotExist):
 		status, reason = http.StatusNotFound, fs.ErrNotExist
 	case errors.Is(err, errBadRequest), errors.Is(err, ErrWrongName):

@@ -2,9 +2,11 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"syscall"
 
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/rest"
@@ -131,7 +133,8 @@ func (s *Store) Usage(ctx context.Context) (Usage, error) {
 		if s.balance().isMeasured {
 			return nil
 		}
-		if err := root.RemoveAll(incomingDir); err != nil { // no upload starts before the first measurement
+		// No upload starts before the first measurement. A read-only disk must still serve a recovery.
+		if err := root.RemoveAll(incomingDir); err != nil && !errors.Is(err, syscall.EROFS) {
 			return err
 		}
 		return s.measure(ctx, root)

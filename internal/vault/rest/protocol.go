@@ -16,6 +16,9 @@ import "errors"
 // ErrDiskFull accompanies backend.ErrFull if a larger quota would not help. Its text is the value of HeaderReason.
 var ErrDiskFull = errors.New("the host's disk is full")
 
+// ReasonReadOnly is the value of HeaderReason for backend.ErrReadOnly. Earlier releases take it for an outage.
+const ReasonReadOnly = "the host's disk is read-only"
+
 // MediaType selects listings with sizes.
 const MediaType = "application/vnd.x.restic.rest.v2"
 

@@ -136,6 +136,9 @@ func errorOf(response *http.Response) error {
 	case http.StatusGone:
 		return fmt.Errorf("%w: %s", ErrNoVaultThen, reason)
 	}
+	if reason == ReasonReadOnly {
+		return backend.ErrReadOnly
+	}
 	failure := fmt.Sprintf("the server answered with status %d: %s", status, reason)
 	if status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout {
 		return temporaryError{failure}

@@ -143,11 +143,12 @@ func (svc *Service) Guests(ctx context.Context) (list []Guest) {
 	return list
 }
 
-// Unavailable lists the guests whose directories cannot be used, without their usage. It omits a disk that is only slow.
+// Unavailable lists the guests whose directories cannot be read or written, without their usage. It omits a disk that is
+// only slow.
 func (svc *Service) Unavailable(ctx context.Context) (list []Guest) {
 	for _, g := range svc.snapshot() {
 		problem := g.problem(stall.Hurry(ctx))
-		if errors.Is(problem, backend.ErrUnavailable) || errors.Is(problem, stall.ErrSilent) {
+		if problem != nil && !errors.Is(problem, stall.ErrLate) && ctx.Err() == nil {
 			list = append(list, Guest{Guest: g.record, Problem: problem})
 		}
 	}
@@ -157,10 +158,21 @@ func (svc *Service) Unavailable(ctx context.Context) (list []Guest) {
 // problem returns why the directory cannot be used, or nil.
 func (g guest) problem(ctx context.Context) error {
 	return g.mount.Run(ctx, func() error {
-		_, err := g.store.View(ctx, time.Time{})
-		return err
+		if _, err := g.store.View(ctx, time.Time{}); err != nil || !backend.IsReadOnly(g.record.Directory) {
+			return err
+		}
+		point, err := backend.MountPoint(g.record.Directory)
+		if err != nil {
+			return err
+		}
+		return &ReadOnlyError{MountPoint: point}
 	})
 }
+
+// ReadOnlyError is the problem of a directory that its guest can only read.
+type ReadOnlyError struct{ MountPoint string }
+
+func (e *ReadOnlyError) Error() string { return "the file system at " + e.MountPoint + " is read-only" }
 
 func (g guest) describe(ctx context.Context) Guest {
 	described := Guest{Guest: g.record, SeenAt: g.seen, Address: g.address}

@@ -1,6 +1,7 @@
 package vaultpool
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -51,6 +52,12 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 	case errors.Is(err, stall.ErrSilent):
 		return fmt.Sprintf("vault %s cannot be used: the file system at %s does not answer", v.name, location),
 			[]string{"sudo dmesg | tail", "once its disk or server works again: " + check}
+	case errors.Is(err, backend.ErrReadOnly) && state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s cannot be written, because the file system at %s is read-only", v.name, location),
+			append(fail.RemountHints(cmp.Or(v.Status().mountPoint, location)), "once it is writable: sudo btrmesh sync")
+	case errors.Is(err, backend.ErrReadOnly) && state.Location.Kind() == AtFriend:
+		return fmt.Sprintf("vault %s cannot be written, because your friend's disk is read-only", v.name),
+			[]string{"ask your friend to run: btrmesh status", "once it is writable: sudo btrmesh sync"}
 	case isMissing && state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
 	case isOutage(err) && state.Location.Kind() == AtFriend:

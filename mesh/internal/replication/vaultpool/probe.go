@@ -125,14 +125,18 @@ func (v *Vault) contact(ctx context.Context) (string, error) {
 	return strings.Join(names, " "), v.measureSpace(ctx)
 }
 
-// locateDirectory updates State.StoredOn and Status.IsAutomounted.
+// locateDirectory updates State.StoredOn, and the facts about the mount in Status.
 func (v *Vault) locateDirectory(ctx context.Context) error {
 	var storedOn btrfs.UUID
 	var isAutomounted bool
+	var mountPoint string
 	err := v.InDirectory(ctx, func(path string) (err error) {
 		if disk, notBtrfs := btrfs.OpenPool(path); notBtrfs == nil {
 			defer disk.Close() //nolint:errcheck // opened for reading
 			storedOn = disk.UUID()
+		}
+		if mountPoint, err = backend.MountPoint(path); err != nil {
+			return err
 		}
 		isAutomounted, err = btrfs.IsAutomounted(path)
 		return err
@@ -140,7 +144,10 @@ func (v *Vault) locateDirectory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	v.changeStatus(func(s *Status) { s.IsAutomounted = isAutomounted })
+	v.changeStatus(func(s *Status) {
+		s.IsAutomounted = isAutomounted
+		s.mountPoint = mountPoint
+	})
 	if storedOn == v.State().StoredOn {
 		return nil
 	}

@@ -68,7 +68,8 @@ type Status struct {
 	AnsweredAt    time.Time // by the wall clock; when a probe or a session last succeeded
 	IsAutomounted bool      // its directory is mounted on demand
 
-	lock *repo.LockedError // that kept the last probe from reading the vault, or nil
+	mountPoint string            // of its directory
+	lock       *repo.LockedError // that kept the last probe from reading the vault, or nil
 
 	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe
 }

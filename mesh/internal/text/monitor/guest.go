@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/vault/host"
@@ -24,6 +25,10 @@ func (svc *Service) guestConditions(ctx context.Context) (list []control.Conditi
 
 func unavailableGuest(g hosting.Guest) control.Condition {
 	end := shell.Command("to stop hosting it: sudo btrmesh guest end %s", g.Name)
+	if readOnly, isReadOnly := errors.AsType[*hosting.ReadOnlyError](g.Problem); isReadOnly {
+		return view.Condition(codeGuestUnavailable, g.Name, control.Degraded, append(fail.RemountHints(readOnly.MountPoint), end),
+			"the vault of guest %s cannot be written, because %v.", g.Name, readOnly)
+	}
 	if !errors.Is(g.Problem, host.ErrNotThere) {
 		return view.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo dmesg | tail", end},
 			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, control.Plain(g.Problem.Error()))

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
@@ -78,14 +79,16 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	check := shell.Command("sudo btrmesh vault check %s", v.Name())
 	checkErr, pruneErr := svc.VaultJobs.Failures(v)
 	if pool.IsOpen() && pool.Evidence.Unchecked && checkErr != nil {
-		add(codeVaultUnchecked, check, "vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr))
+		list = append(list, view.Condition(codeVaultUnchecked, pool.Name, control.Degraded, retryHints(checkErr, check),
+			"vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr)))
 	} else if pool.IsOpen() && v.IsSuspect() {
 		add(codeVaultUnchecked, check,
 			"vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
 	}
 	if pool.IsOpen() && pruneErr != nil {
-		add("vault.unpruned", shell.Command("sudo btrmesh vault prune %s", v.Name()),
-			"the space of deleted snapshots in vault %s cannot be reclaimed: %s.", v.Name(), reasonOf(pruneErr))
+		prune := shell.Command("sudo btrmesh vault prune %s", v.Name())
+		list = append(list, view.Condition("vault.unpruned", pool.Name, control.Degraded, retryHints(pruneErr, prune),
+			"the space of deleted snapshots in vault %s cannot be reclaimed: %s.", v.Name(), reasonOf(pruneErr)))
 	}
 	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
 		add("vault.harmed", "when you have found the cause: "+check, "%s.", describeHarm(v.Name(), harm))
@@ -122,6 +125,12 @@ func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
 		}
 	}
 	return list
+}
+
+// retryHints returns the remedies for a failure, followed by the command that repeats the work.
+func retryHints(failure error, retry string) []string {
+	remedies := seq.Filter(control.AsError(failure).Hints, func(hint string) bool { return hint != retry })
+	return append(remedies, retry)
 }
 
 func reasonOf(err error) string { return strings.TrimSuffix(control.AsError(err).Msg, ".") }
