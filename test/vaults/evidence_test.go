@@ -199,6 +199,7 @@ func TestStatus_ReportsAnExposedBucketUntilThatIsAccepted(t *testing.T) {
 		t.Run(level, func(t *testing.T) {
 			meshtest.WithBucket(t, options, func(a, _ *meshtest.Member, _ *s3test.Fake, _ control.AddVault) {
 				wantInStatus(a, level, "could be destroyed")
+				a.WantFirstHint("after changing the bucket's settings")
 				_, err := a.DismissNotice(a.Ctx(), control.DismissNotice{Code: "vault.exposed"})
 				a.Check(err)
 				a.WantCondition("vault.exposed", false)

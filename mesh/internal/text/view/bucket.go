@@ -20,7 +20,7 @@ func BucketConditions(v *vaultpool.Vault) (list []control.Condition) {
 	if state.ExaminedAt.IsZero() {
 		return nil
 	}
-	const examine = "then: sudo btrmesh doctor"
+	const examine = "after changing the bucket's settings or permissions, to read them again: sudo btrmesh doctor"
 	add := func(code, level, hint, text string) {
 		list = append(list, Condition(code, v.PoolName(), level, []string{hint}, "vault %s %s.", v.Name(), text))
 	}
