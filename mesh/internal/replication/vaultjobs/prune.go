@@ -1,9 +1,9 @@
 package vaultjobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 
 	"btrmesh/btrfs/receive"
@@ -82,22 +82,33 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (recei
 	if !errors.Is(err, backend.ErrFull) {
 		return got, err
 	}
-	hasDeleted, retainErr := s.applyRetention(ctx) // a lower retention is the owner's remedy, and only a run applies it
+	if !s.makeRoom(ctx, u.Subject.CTransID, added.Load()) {
+		return got, cmp.Or(context.Cause(ctx), err)
+	}
+	return s.vault.Store(ctx, u)
+}
+
+// makeRoom reports whether it has freed enough of a full vault for another attempt. It logs its own failures, because the
+// run reports that the vault is full.
+func (s *Session) makeRoom(ctx context.Context, transaction uint64, addedBytes int64) bool {
+	hasDeleted, err := s.applyRetention(ctx) // a lower retention is the owner's remedy, and only a run applies it
 	if hasDeleted {
 		s.setFilledWith(0)
 	}
-	if retainErr != nil || !s.mayReclaim(u.Subject.CTransID) {
-		return got, errors.Join(err, retainErr)
+	if err != nil {
+		s.svc.Log.Warn("retention not applied to a full vault", "vault", s.vault.Name(), "err", err)
+		return false
 	}
-	madeRoom, pruneErr := s.reclaim(ctx, added.Load())
-	if pruneErr != nil {
-		return got, errors.Join(err, fmt.Errorf("prune the leftovers of earlier runs: %w", pruneErr))
+	if !s.mayReclaim(transaction) {
+		return false
 	}
-	s.setFilledWith(u.Subject.CTransID)
-	if !madeRoom {
-		return got, err
+	madeRoom, err := s.reclaim(ctx, addedBytes)
+	if err != nil {
+		s.svc.Log.Warn("full vault not pruned", "vault", s.vault.Name(), "err", err)
+		return false
 	}
-	return s.vault.Store(ctx, u)
+	s.setFilledWith(transaction)
+	return madeRoom
 }
 
 // mayReclaim keeps a share that does not fit from being uploaded and pruned over and over. Its leftovers also let
