@@ -3,9 +3,11 @@ package main
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -79,7 +81,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	}
 	hasWork := len(a.Value.Shares) > 0 || scope.Disk != "" // a disk that was only read may be taken over now
 	if s.dry.DryRun || !hasWork {
-		return unsearched(a.Value.Gaps)
+		return s.unsearched(a.Value.Gaps)
 	}
 	if s.interactive() && !s.has(flagYes) {
 		if err := s.agree([]string{"This carries out the plan on " + a.Appliance + "."}, a.Appliance); err != nil {
@@ -146,7 +148,7 @@ func (s *session) recoveryTestLines(test control.RecoveryTest) (lines []string) 
 }
 
 // unsearched returns the error for a plan that does not cover every place, or nil.
-func unsearched(gaps []control.Silence) error {
+func (s *session) unsearched(gaps []control.Silence) error {
 	if len(gaps) == 0 {
 		return nil
 	}
@@ -154,5 +156,21 @@ func unsearched(gaps []control.Silence) error {
 	for _, gap := range gaps {
 		e = e.Fact("%s%s: %s", gap.Appliance, say.Prefixed(":", gap.Pool), gap.Reason)
 	}
-	return e.Hint("btrmesh pool list --all")
+	if slices.ContainsFunc(gaps, func(gap control.Silence) bool { return gap.RetryAt.IsZero() }) {
+		return e.Hint("btrmesh pool list --all")
+	}
+	last := slices.MaxFunc(gaps, func(a, b control.Silence) int { return a.RetryAt.Compare(b.RetryAt) })
+	return e.Hint("once the lock has expired, after " + s.Moment(last.RetryAt.Add(time.Second)) + ": " + s.repeatedRecovery())
+}
+
+// repeatedRecovery returns the present command without --from, which has done its work.
+func (s *session) repeatedRecovery() string {
+	command := "sudo btrmesh recover" + say.Prefixed(" ", shell.Words(s.args()))
+	if s.given(flagPool) {
+		command += shell.Command(" --pool %s", s.text(flagPool))
+	}
+	if s.dry.DryRun {
+		command += " --dry-run"
+	}
+	return command
 }

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -128,6 +129,16 @@ func (a *API) recoveryOptions(req control.Recover) (recovery.Options, error) {
 	return options, nil
 }
 
+// lockExpiry returns when the lock that causes a gap expires. It returns zero for other gaps.
+func (a *API) lockExpiry(gap model.Gap) time.Time {
+	name, isVault := model.VaultOf(gap.Pool)
+	v := a.svc.Vaults.Named(name)
+	if !isVault || v == nil || gap.Appliance != a.Name() {
+		return time.Time{}
+	}
+	return v.Status().LockExpiry()
+}
+
 // RecoveryPlan returns the work that Recover would do.
 func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
 	options, err := a.recoveryOptions(req)
@@ -143,7 +154,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		shown.Adopts = append(shown.Adopts, control.AdoptedDisk{Pool: disk.Name, Path: disk.Path})
 	}
 	for _, gap := range plan.Plan.Gaps {
-		silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason}
+		silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason, RetryAt: a.lockExpiry(gap)}
 		control.NoteSilence(ctx, silence)
 		shown.Gaps = append(shown.Gaps, silence)
 		place := gap.Appliance + say.Prefixed(":", gap.Pool)

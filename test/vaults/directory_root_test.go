@@ -5,10 +5,13 @@ package vaults
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -171,4 +174,30 @@ func TestVault_ReadOnlyDiskIsNamed(t *testing.T) {
 	a.Must("sync")
 	lab.WantShares("safe", a)
 	host.Must("doctor", "--only", "vaults")
+}
+
+//test:full
+func TestRecover_SaysWhenToRepeatItAfterACrashedPrune(t *testing.T) {
+	t.Parallel()
+	dir := lab.MountExt4(t, "64M") + "/vault"
+	l := lab.New(t, "nas-a", "nas-b")
+	a, spare := l.Nodes[0], l.Nodes[1]
+	keyFile := filepath.Join(a.Dir, "key")
+	startWithPhotos(t, a)
+	a.Must("vault", "add", "usb", dir, "--key-file", keyFile)
+	a.Must("protect", "--to", "usb", "--yes")
+	a.Must("sync")
+	a.Kill(syscall.SIGTERM)
+	key := strings.TrimSpace(lab.ReadText(t, keyFile))
+	pruner, err := repo.Open(t.Context(), lockLeaver{backend.NewDir(dir)}, key, repo.Options{Host: "nas-a"})
+	must(t, err)
+	_, err = pruner.Prune(t.Context(), repo.PruneOptions{})
+	must(t, err)
+	must(t, pruner.Close())
+
+	spare.Start()
+	_, diag, code := spare.Run("recover", "--from", dir, "--key-file", keyFile, "--pool", "tank", "--yes")
+	if !regexp.MustCompile(`hint: once the lock has expired, after .*: sudo btrmesh recover --pool tank\n$`).MatchString(diag) || code == 0 {
+		t.Errorf("exit %d: %s", code, diag)
+	}
 }

@@ -2,13 +2,16 @@ package vaults
 
 import (
 	"context"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"btrmesh/internal/meshtest"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/control"
 )
 
@@ -45,5 +48,33 @@ func TestVault_RecoveryNamesTheLockOfACrashedPruneAndOutlastsIt(t *testing.T) {
 		spare.WantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
 		spare.Write("photos", map[string]string{"one": "changed"})
 		spare.WantSynced()
+	})
+}
+
+func TestBucket_RecoveryWorksAsSoonAsTheLockHasExpired(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+		time.Sleep(time.Minute)
+		server.Inject(s3test.When(func(r *http.Request) bool {
+			return r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "/locks/")
+		}, accessDenied))
+		pruner, err := repo.Open(a.Ctx(), a.Daemon.Services.Vaults.Named("cloud").Storage(), add.Key, repo.Options{Host: "nas-a"})
+		must(a.T, err)
+		_, err = pruner.Prune(a.Ctx(), repo.PruneOptions{})
+		must(a.T, err)
+		must(a.T, pruner.Close())
+		a.Halt()
+		server.Inject(nil)
+
+		add.MustExist = true
+		add.TakeOver = true
+		_, err = spare.AddVault(spare.Ctx(), add)
+		must(a.T, err)
+		plan, err := spare.RecoveryPlan(spare.Ctx(), control.Recover{})
+		if err != nil || len(plan.Gaps) != 1 || plan.Gaps[0].RetryAt.IsZero() {
+			a.T.Fatalf("the plan is %+v, %v; want a gap with the expiry of the lock", plan, err)
+		}
+		time.Sleep(time.Until(plan.Gaps[0].RetryAt) + time.Second)
+		must(a.T, spare.RecoverAll())
+		spare.WantFile("photos", "one", "good")
 	})
 }

@@ -74,6 +74,15 @@ type Status struct {
 	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe
 }
 
+// LockExpiry returns when the lock that kept the last probe from reading the vault expires. It returns zero if there was
+// no lock, or if its file is unreadable.
+func (s Status) LockExpiry() time.Time {
+	if s.lock == nil || s.lock.Time.IsZero() {
+		return time.Time{}
+	}
+	return s.lock.Expires()
+}
+
 // Space is the capacity of a vault's disk in bytes. It is zero for a bucket.
 type Space struct{ Free, Total int64 }
 

@@ -186,8 +186,10 @@ func (s *Set) Open(ctx context.Context, view pools.View, write bool) (*pools.Poo
 	status := v.Status()
 	state := v.State()
 	isUnknown := status.ProbedAt.IsZero()
+	expiry := status.LockExpiry()
+	hasLockExpired := status.Problem == nil && !expiry.IsZero() && s.Now().After(expiry)
 	switch {
-	case isUnknown && state.Inherited.IsUnread, write && status.Problem != nil:
+	case state.Inherited.IsUnread && (isUnknown || hasLockExpired), write && status.Problem != nil:
 		v.Probe(ctx)
 	case isUnknown && status.Problem != nil: // from before a restart
 		v.ProbeBriefly(ctx)
