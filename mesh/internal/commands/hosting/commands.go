@@ -145,7 +145,8 @@ func (g guest) checkNeedsCode(ctx context.Context) error {
 	case errors.Is(problem, host.ErrNotThere):
 		return nil
 	case problem != nil:
-		return control.Errorf(control.CodeVaultExists, "%s belongs to guest %s, and cannot be used: %v.", g.record.Directory, g.record.Name, problem).
+		return control.Errorf(control.CodeVaultExists, "%s belongs to guest %s, and cannot be used: %v.",
+			g.record.Directory, g.record.Name, problem).
 			Hint("btrmesh status")
 	}
 	return control.Errorf(control.CodeVaultExists, "%s holds the vault of guest %s, who needs no new code.", g.record.Directory, g.record.Name).

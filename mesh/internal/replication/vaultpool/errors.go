@@ -65,7 +65,8 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 	case errors.Is(err, backend.ErrUntrusted):
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --cacert FILE"}
 	case errors.Is(err, rest.ErrAppendOnly):
-		return fmt.Sprintf("vault %s cannot be used: %v", v.name, rest.ErrAppendOnly), []string{"once the server allows deleting: sudo btrmesh sync"}
+		return fmt.Sprintf("vault %s cannot be used: %v", v.name, rest.ErrAppendOnly),
+			[]string{"once the server allows deleting: sudo btrmesh sync"}
 	case errors.Is(err, backend.ErrDenied) && !state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --credentials FILE"}
 	}
