@@ -83,7 +83,9 @@ func Next(s Situation) Decision {
 // oldestWaiting returns the oldest snapshot of the backlog that is newer than parent, or zero.
 func (s Situation) oldestWaiting(parent Snapshot) btrfs.UUID {
 	for _, h := range oldestFirst(s.Here) {
-		if h.Waiting && h.usable() && !h.Former && h.OTransID > parent.OTransID {
+		// The share descends from a former parent, although the local copy of that may be younger than the backlog.
+		isNewer := parent.Former || h.OTransID > parent.OTransID
+		if h.Waiting && h.usable() && !h.Former && isNewer {
 			return h.UUID
 		}
 	}
