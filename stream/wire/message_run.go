@@ -155,6 +155,11 @@ type Begin struct {
 	Provenance string `cbor:"12,keyasint,omitempty"` // as in receive.Subject
 
 	CloneSource btrfs.UUID `cbor:"13,keyasint,omitzero"` // as in receive.Spec
+
+	// Pinned asks the target to pin its copy. A stand-in sets it for the home of the share. Earlier releases ignore it.
+	Pinned     bool   `cbor:"14,keyasint,omitempty"`
+	PinNote    string `cbor:"15,keyasint,omitempty"`
+	PinSeconds uint32 `cbor:"16,keyasint,omitempty"` // until the pin expires; 0: never
 }
 
 // Progress reports how much the target has applied (target → source, <= 64 B). The first one tells
@@ -230,7 +235,7 @@ func (h Have) checkPositions() error {
 
 // Check validates the decoded fields.
 func (b Begin) Check() error {
-	return errors.Join(notNegative(b.EstimateBytes), Within("position", len(b.From), maxPosition))
+	return errors.Join(notNegative(b.EstimateBytes), Within("position", len(b.From), maxPosition), Within("note", len(b.PinNote), maxName))
 }
 
 // Check validates the decoded fields.

@@ -323,6 +323,9 @@ func (r *receiving) receive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.pinCopy(got); err != nil { // the snapshot is committed, and stays pinned on the source
+		r.svc.Log.Warn("pin not stored", "task", r.offer.Task, "snapshot", got.Dir, "err", err)
+	}
 	if err := r.settlePromotion(ctx); err != nil {
 		return err
 	}
