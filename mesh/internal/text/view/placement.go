@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -20,6 +22,15 @@ func (svc *Service) Target(to state.PolicyTarget) string {
 	return svc.Peers.NameOf(to.Appliance) + say.Prefixed(":", to.Pool)
 }
 
+// onlyPoolOf returns the name of the only pool that a member has reported, or "".
+func (svc *Service) onlyPoolOf(member certs.ID) string {
+	pools := seq.Filter(svc.Inventory.ReportOf(member).Pools, func(p inventory.Pool) bool { return !model.IsVault(p.Name) })
+	if len(pools) != 1 {
+		return ""
+	}
+	return pools[0].Name
+}
+
 // Shortage says why a share lacks a copy, and which command ends that. Both are empty without a shortage.
 func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 	s := g.Shortage
@@ -27,7 +38,7 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 		return "", ""
 	}
 	holder := svc.Peers.NameOf(s.Holder)
-	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", holder, cmp.Or(s.Pool, "POOL"), svc.Name())
+	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", holder, cmp.Or(s.Pool, svc.onlyPoolOf(s.Holder), "POOL"), svc.Name())
 	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
 		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
 			return "vault " + vault + " has not been added to this appliance",

@@ -65,6 +65,23 @@ func Lateness(t control.Task) health.Severity {
 	}
 }
 
+// removedTargetHints returns the commands that replace a task to a removed appliance. A policy replaces its own tasks
+// as soon as it has a place, so one that the owner added would be a duplicate.
+func (svc *Service) removedTargetHints(t state.Task) []string {
+	if t.Policy == "" {
+		return []string{
+			shell.Command("sudo btrmesh task add %s --to APPLIANCE --every %s", t.Share, input.SecondsText(t.EverySeconds)),
+			shell.Command("then: sudo btrmesh task disable %s --release", t.Name),
+		}
+	}
+	for _, g := range svc.Inventory.ReportOf(svc.Me).Goals {
+		if g.Share.Subvolume == t.ShareUUID && g.Hint != "" {
+			return []string{g.Hint}
+		}
+	}
+	return []string{shell.Command("btrmesh policy show %s", t.Policy)}
+}
+
 // task renders a task for a list.
 func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	shown := control.Task{
@@ -142,10 +159,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
-		shown.Hints = []string{
-			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", t.Share, input.SecondsText(t.EverySeconds)),
-			shell.Command("then: sudo btrmesh task disable %s --release", t.Name),
-		}
+		shown.Hints = svc.removedTargetHints(t)
 	}
 	if reasonIsStep := shown.Reason != "" && shown.Reason == step.Reason; reasonIsStep {
 		shown.QueuePosition = step.Position

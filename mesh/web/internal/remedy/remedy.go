@@ -72,7 +72,7 @@ var templates = map[string]string{
 	"pool allow":        "POOL",
 	"recover":           "--from LOCATION",
 	"replica restore":   "REPLICA",
-	"task add":          "--to APPLIANCE --pool POOL",
+	"task add":          "--to APPLIANCE",
 	"vault add":         "- LOCATION",
 }
 
