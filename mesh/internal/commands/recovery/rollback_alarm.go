@@ -41,7 +41,7 @@ func massChanges(inv *inventory.Inventory, t inventory.Task) []bound {
 	here, _ := inv.Member(t.Share.Appliance)
 	for _, c := range append(copies, seq.Filter(here.Copies, t.Continues)...) {
 		for _, alarm := range c.Alarms {
-			bounds = append(bounds, bound{Alarm: alarm, copy: c})
+			bounds = append(bounds, bound{Alarm: alarm, copy: c, ofFormerHost: t.Continues(c)})
 		}
 	}
 	return seq.Filter(bounds, func(b bound) bool { return b.Kind == model.MassChange })

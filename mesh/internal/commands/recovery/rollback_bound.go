@@ -24,6 +24,9 @@ type bound struct {
 	copy    inventory.Copy   // zero for the source's own snapshots
 	history []model.Snapshot // oldest first; empty if the place cannot be asked
 	pinned  string           // the guard's own choice, if boundsOf has replaced Snapshot
+
+	// ofFormerHost means that the change happened on the appliance from which a failover or failback took the share.
+	ofFormerHost bool
 }
 
 func (b bound) isLocal() bool { return b.copy.ID == inventory.ReplicaID{} }
@@ -54,11 +57,19 @@ func (b bound) followsAnother(bounds []bound) bool {
 // tightens reports whether b shows that the change which raised loose began later than loose says.
 func (b bound) tightens(loose bound) bool {
 	pinned, isListed := Selector{Text: b.Snapshot}.find(b.history)
-	if !isListed || b.copy.ID == loose.copy.ID || !isNamedBefore(loose.Snapshot, b.Snapshot) {
+	if !isListed || b.copy.ID == loose.copy.ID {
+		return false
+	}
+	// Both appliances may take snapshots during a failover, so their names do not order them.
+	isFirstCopy := b.history[0].Origin == pinned.Origin
+	if b.ofFormerHost && loose.spansTakeoverOf(pinned) {
+		return !isFirstCopy || model.IsNearlyAll(b.Lost, loose.Lost)
+	}
+	if !isNamedBefore(loose.Snapshot, b.Snapshot) || (loose.ofFormerHost && pinned.Share != loose.PinnedAt.Share) {
 		return false
 	}
 	// A place whose first copy dates from the middle of an attack has seen less of it.
-	if isFirstCopy := b.history[0].Origin == pinned.Origin; isFirstCopy && b.Lost < loose.Lost {
+	if isFirstCopy && b.Lost < loose.Lost {
 		return false
 	}
 	// So has a source whose retention deleted the snapshot from before a slow start.
@@ -73,6 +84,18 @@ func (b bound) tightens(loose bound) bool {
 		return pinned.Provenance.Sequence < next.Provenance.Sequence
 	}
 	return isNamedBefore(pinned.Name, next.Name)
+}
+
+// spansTakeoverOf reports whether the share got the work in s, a snapshot of another appliance, between the pinned
+// snapshot and the one that raised the alarm.
+func (b bound) spansTakeoverOf(s model.Snapshot) bool {
+	pinned, isListed := Selector{Text: b.Snapshot}.find(b.history)
+	seen := slices.IndexFunc(b.history, func(later model.Snapshot) bool { return later.Point().Reaches(b.SeenAt) })
+	if !isListed || seen < 0 || pinned.Share == s.Share {
+		return false
+	}
+	hasWork := func(other model.Snapshot) bool { return model.Compare(other.Position(), s.Position()).Covers() }
+	return !hasWork(pinned) && hasWork(b.history[seen])
 }
 
 // unjudged returns the first state in the history of a share that lies within b. It may precede the change or not.
@@ -204,6 +227,9 @@ func (in rollbackPool) hasReversed(t inventory.Task, alarm bound) bool {
 	last, found := in.reversions.Last(share)
 	if _, isPending := in.reversions.Pending(share); isPending {
 		return false
+	}
+	if alarm.ofFormerHost && alarm.Reversed {
+		return true
 	}
 	if !found { // only the holder of an alarm can tell whether a swap has reversed it
 		return alarm.Reversed && t.Drift == ""

@@ -8,8 +8,8 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 )
 
-// A failback brings home only the last state of a share. The snapshots that the stand-in could not send stay in its
-// pool as source snapshots, which no other appliance can fetch. Its report still has their alarms.
+// A stand-in sends its backlog home before the last state. An earlier release skips it, as does a run that finds no
+// room for it. No other appliance can fetch the skipped snapshots, but the stand-in's report has their alarms.
 
 // notePinsOfOtherHosts warns if an appliance on which a subvolume was live has pinned a later state than one of the
 // open alarms has. tasks are the local tasks of that subvolume.

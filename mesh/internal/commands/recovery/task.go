@@ -193,7 +193,7 @@ func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, asked ..
 	return f, nil
 }
 
-// addPromoted adds the local replicas that have the history of the shares of f from before their failover.
+// addPromoted adds the local replicas that have the history of the shares of f from before their failover or failback.
 func (svc *Service) addPromoted(ctx context.Context, f *finder, table shares.Table) error {
 	replicas, err := svc.Inventory.ListInPools(ctx)
 	if err != nil {

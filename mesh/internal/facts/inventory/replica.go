@@ -28,6 +28,7 @@ type Replica struct {
 	Record  state.Replica // facts that are not in the pool; zero if the state has none
 
 	Entries    []catalog.Entry // corresponds to Snapshots
+	Alarms     []model.Alarm
 	MassChange MassChange
 	Guard      model.GuardSetting
 
@@ -105,9 +106,33 @@ func (svc *Service) replicaOf(
 	r.Name = r.Share + "@" + r.From
 	r.Record = recordOf(r.ID)
 	r.Entries = describe(onDisk, r.Record)
-	r.MassChange = firstMassChange(model.Alarms(r.History()))
+	r.Alarms = alarmsOf(records, r)
+	r.MassChange = firstMassChange(r.Alarms)
 	r.Guard, r.Acknowledged, _ = records.GuardSetting(onDisk) // Describer reports the error
 	return r
+}
+
+// alarmsOf returns the alarms of a replica. A promoted one receives no snapshot that could show a rollback, so the
+// record of its share tells whether a mass change was reversed.
+func alarmsOf(records *catalog.Pool, r Replica) []model.Alarm {
+	history := r.History()
+	alarms := model.Alarms(history)
+	if r.Promoted == nil || len(alarms) == 0 {
+		return alarms
+	}
+	share := r.Promoted.UUID
+	reversions, _ := records.Reversions() // Describer reports the error
+	last, _ := reversions.Last(share)
+	if _, isPending := reversions.Pending(share); isPending {
+		return alarms
+	}
+	for i, a := range alarms {
+		pinned := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Name == a.Snapshot })
+		if a.Kind == model.MassChange && pinned+1 < len(history) {
+			alarms[i].Reversed = a.Reversed || last.Rollback.ReversesChange(share, history[pinned], history[pinned+1], history)
+		}
+	}
+	return alarms
 }
 
 // ListInPools is like List without the vaults, which hold no replica of another appliance.
@@ -202,7 +227,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, ShareID: newest.ShareID(),
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
-		Alarms: model.Alarms(r.History()), MassChange: r.MassChange, Repairable: r.Record.Repairable,
+		Alarms: r.Alarms, MassChange: r.MassChange, Repairable: r.Record.Repairable,
 	}
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setNewest(newest.Snapshot)

@@ -281,17 +281,14 @@ func (t Task) IsGivenUp() bool {
 	return t.Phase == task.Archived || t.Role == shares.Deleted || t.HasStoodDown()
 }
 
-// Continues reports whether c is the replica beside the share of t from which a failover made that share.
+// Continues reports whether c is the replica beside the share of t from which a failover or failback gave that share its state.
 func (t Task) Continues(c Copy) bool {
 	if c.ID.Holder != t.Share.Appliance || c.ID.Pool != t.Pool || t.Role != shares.Live || c.ID.Source == c.ID.Holder {
 		return false
 	}
 	isPromoted := c.Promotion.Subvolume == t.Share.Subvolume
-	if t.StandIn && c.ID.Source == t.Target {
-		return isPromoted || c.ShareID == t.ID
-	}
-	hasComeHome := t.ID == t.Share.Subvolume || len(t.Former) > 0 // its own history reaches further
-	return isPromoted && !hasComeHome
+	isFromHome := t.StandIn && c.ID.Source == t.Target && c.ShareID == t.ID
+	return isPromoted || isFromHome
 }
 
 // IsExcused reports whether the owner expects the target of t to be unavailable at times.

@@ -252,8 +252,14 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 		at.place += " (offline)"
 	}
 	if isBetweenNewReleases := c.ListsParts; isBetweenNewReleases && hasWriter && writer.Kind.OfShare() {
-		at.rollBack = svc.View.On(c.ID.Source, shell.Command("sudo btrmesh rollback %s --before-alarm", writer.PoolName+":"+writer.ShareName))
-		at.rollBackAll = svc.View.On(c.ID.Source, rollBackAll)
+		host, live := c.ID.Source, writer
+		for _, t := range inv.TasksOf(c.ID.Holder) {
+			if t.Continues(c) { // a failover or failback has moved the share
+				host, live = c.ID.Holder, t
+			}
+		}
+		at.rollBack = svc.View.On(host, shell.Command("sudo btrmesh rollback %s --before-alarm", live.PoolName+":"+live.ShareName))
+		at.rollBackAll = svc.View.On(host, rollBackAll)
 		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
 		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", c.Address))
 	}
