@@ -25,6 +25,45 @@ func (d *drill) failOverAndBack() bool {
 	return failedOver && d.failBack(d.shares()...)
 }
 
+// failBackAfterRansomware encrypts the shares on the stand-in, and rolls them back only after the failback.
+func (d *drill) failBackAfterRansomware() {
+	d.source.kill()
+	if !d.failOver() {
+		return
+	}
+	d.snapshotShares()
+	good := map[*subvolume][]string{}
+	for _, s := range d.subvolumes {
+		if !s.excluded {
+			good[s] = d.liveFiles(s)
+		}
+	}
+	d.encryptFiles()
+	d.snapshotShares()
+	d.switchOn(d.source)
+	if !d.failBack("--all") {
+		return
+	}
+	d.sync()
+	d.awaitAlarms(d.subvolumes, d.places...)
+	if !d.do(d.live, "rollback", "--before-alarm") {
+		return
+	}
+	for s, files := range good { // the final check would accept a hint that leads to the stand-in
+		if missing := without(files, d.liveFiles(s)); len(missing) > 0 {
+			d.fail(nothingVanishes, "after the rollback, %s lacks the stand-in's files %v", s.name(), missing)
+		}
+	}
+	d.acknowledgeAlarms()
+}
+
+// snapshotShares stands in for the schedule while no place can be reached.
+func (d *drill) snapshotShares() {
+	for _, share := range d.shares() {
+		d.do(d.live, "snapshot", "create", share)
+	}
+}
+
 // tryFailover fails over while the clients stay on the source.
 func (d *drill) tryFailover() {
 	d.do(d.target(), "failover", "--all", "--from", d.source.name)

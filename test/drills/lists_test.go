@@ -55,6 +55,7 @@ const (
 	standInLost      trouble = "stand-in-lost"
 	failoverForGood  trouble = "failover-for-good"
 	vaultFilesLost   trouble = "vault-files-lost"
+	standInAttacked  trouble = "stand-in-attacked"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -67,7 +68,7 @@ var (
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-		vaultFilesLost,
+		vaultFilesLost, standInAttacked,
 	}
 )
 
@@ -86,10 +87,13 @@ var impossibilities = []impossibility{
 		reason: "there is no vault",
 	},
 	{
-		setups:   []setup{vaultDisk, btrfsDisk, rotatingDisks},
-		twists:   []twist{earlierFailover},
-		troubles: []trouble{targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood},
-		reason:   "there is no second appliance",
+		setups: []setup{vaultDisk, btrfsDisk, rotatingDisks},
+		twists: []twist{earlierFailover},
+		troubles: []trouble{
+			targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
+			standInAttacked,
+		},
+		reason: "there is no second appliance",
 	},
 	{
 		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, rockstor},

@@ -26,6 +26,7 @@ var troubleScripts = map[trouble]func(*drill){
 	standInLost:      (*drill).loseStandIn,
 	failoverForGood:  (*drill).stayOnStandIn,
 	vaultFilesLost:   (*drill).loseVaultFiles,
+	standInAttacked:  (*drill).failBackAfterRansomware,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
@@ -61,17 +62,21 @@ func (d *drill) loseFolder() {
 
 // sufferRansomware encrypts the protected subvolumes, and follows docs/ransomware.md.
 func (d *drill) sufferRansomware() {
-	for _, path := range d.protectedFiles() {
-		d.must(os.WriteFile(path+".locked", []byte(contentOf(path)), 0o644))
-		d.must(os.Remove(path))
-	}
-	d.writeOffLosses()
+	d.encryptFiles()
 	d.sync()
 	d.awaitAlarms(d.subvolumes, d.places...)
 	d.work()
 	if d.do(d.live, "rollback", "--before-alarm") {
 		d.acknowledgeAlarms()
 	}
+}
+
+func (d *drill) encryptFiles() {
+	for _, path := range d.protectedFiles() {
+		d.must(os.WriteFile(path+".locked", []byte(contentOf(path)), 0o644))
+		d.must(os.Remove(path))
+	}
+	d.writeOffLosses()
 }
 
 // protectedFiles returns the paths of the live files, without those of excluded subvolumes.
