@@ -89,7 +89,11 @@ func (o *order) complete(c choice) choice {
 	root := c.root
 	root.Provenance.Parts = slices.Concat(root.Provenance.Parts, o.handedOver) // the first entry of a path counts
 	c.parts = nesting.Parts(root, o.finder, nesting.Options{Newest: !c.named, Until: o.Snapshot.partsUntil, AcceptDamage: o.Accept.Damage})
+	placeholders := o.placeholdersIn(c.root)
 	for i, p := range c.parts {
+		if slices.ContainsFunc(placeholders, func(dir string) bool { return nesting.Contains(dir, p.Path) }) {
+			c.parts[i].State = nesting.Excluded
+		}
 		hasCopied := func(t state.Task) bool { return t.ShareUUID == p.Share && t.Enabled && !t.Base.IsZero() }
 		isAbsent := p.Elsewhere && p.State == nesting.Excluded
 		if isAbsent && !c.named && slices.ContainsFunc(o.finder.tasks, hasCopied) { // its place does not answer

@@ -34,6 +34,7 @@ const (
 	forRecovery                 // it takes the place of a lost appliance's share
 	forPromotion                // it takes over from a replica, so it must descend from that even if it is salvaged
 	forTest                     // it is read and discarded
+	forRollback                 // none is created, because the live share gets its state
 )
 
 // order asks for one share with its parts.

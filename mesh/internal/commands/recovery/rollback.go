@@ -246,6 +246,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, target Tar
 		r.deleted = append(r.deleted, o)
 		return true, nil
 	}
+	o.purpose = forRollback
 	c, err := o.plan(ctx)
 	if err != nil {
 		return false, err

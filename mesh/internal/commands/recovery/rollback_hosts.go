@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"path"
 	"slices"
 
 	"btrmesh/internal/model"
@@ -36,6 +37,34 @@ func (r *rollingBack) notePinsOfOtherHosts(tasks []inventory.Task, open []bound)
 			}
 		}
 	}
+}
+
+// placeholdersIn returns the paths at which a stand-in's snapshot has a placeholder, because this appliance excludes
+// the nested subvolume from the copies there. Like the failback, a rollback leaves those subvolumes as they are.
+func (o *order) placeholdersIn(root model.Snapshot) []string {
+	if o.purpose != forRollback || root.Share == o.task.ShareUUID || !descendsFrom(root, o.task.ShareUUID) {
+		return nil
+	}
+	var paths []string
+	for _, t := range o.finder.tasks {
+		isFromTarget := func(c storedCopy) bool { return c.shelf != nil && c.shelf.Copy.ID.Source == t.Target }
+		dir, isNested := inside(o.task.Share, t.Share)
+		if !isNested {
+			dir = "."
+		}
+		isInShare := isNested || t.ShareUUID == o.task.ShareUUID
+		taken := o.finder.takenOf(t.ShareUUID)
+		if !isInShare || len(taken) == 0 || !slices.ContainsFunc(o.finder.copiesOf(root.Origin), isFromTarget) {
+			continue
+		}
+		sent := taken[len(taken)-1].Provenance.At(model.Place{Appliance: t.Target.String(), Pool: t.TargetPool})
+		for _, part := range sent.Parts {
+			if part.Excluded && !part.Paused {
+				paths = append(paths, path.Join(dir, part.Path))
+			}
+		}
+	}
+	return paths
 }
 
 // hostedSameShare reports whether the task of another appliance belongs to the share of a local task.
