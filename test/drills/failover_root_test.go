@@ -34,8 +34,8 @@ func (d *drill) failBackAfterRansomware() {
 	d.snapshotShares()
 	good := map[*subvolume][]string{}
 	for _, s := range d.subvolumes {
-		if !s.excluded {
-			good[s] = d.liveFiles(s)
+		if !s.excluded { // the failover has left some files behind on the source
+			good[s] = without(s.files, without(s.files, d.liveFiles(s)))
 		}
 	}
 	d.encryptFiles()

@@ -149,5 +149,6 @@ var (
 		{vaultDisk, resticUsed, sourceLost},
 		{rockstor, plain, plannedMove},
 		{threeTwoOne, flattened, sourceDiskDead},
+		{quickStart, excluded, standInAttacked},
 	}
 )

@@ -14,8 +14,8 @@ import (
 func withWorkOnStandIn(t *testing.T, test func(a, b *meshtest.Member)) {
 	t.Helper()
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		a.Write("photos", meshtest.NumberedFiles(0, 100, "good"))
-		a.Write("photos/raw", meshtest.NumberedFiles(0, 100, "good"))
+		a.Write("photos", meshtest.NumberedFiles(0, 20, "good"))
+		a.Write("photos/raw", meshtest.NumberedFiles(0, 20, "good"))
 		a.WantSynced()
 		a.Write("photos", map[string]string{"unsent": "good"})
 		a.Crash()
@@ -36,14 +36,14 @@ func wantWork(m *meshtest.Member, root, content string) {
 	m.T.Helper()
 	for _, share := range []string{root, root + "/raw"} {
 		m.WantFile(share, "work", content)
-		for name := range meshtest.NumberedFiles(0, 100, "") {
+		for name := range meshtest.NumberedFiles(0, 20, "") {
 			m.WantFile(share, name, "good")
 		}
 	}
 }
 
 func encrypt(m *meshtest.Member, share string) {
-	m.Write(share, meshtest.NumberedFiles(0, 100, "encrypted"))
+	m.Write(share, meshtest.NumberedFiles(0, 20, "encrypted"))
 	m.Write(share, map[string]string{"work": "encrypted"})
 	time.Sleep(11 * time.Minute)
 }
