@@ -98,6 +98,9 @@ func TestRollback_AfterAFailbackIgnoresAnAttackThatTheStandInReversed(t *testing
 
 func TestFailback_BringsPinsHome(t *testing.T) {
 	withWorkOnStandIn(t, func(a, b *meshtest.Member) {
+		b.Pin("photos", 0) // the guard on nas-a keeps this first one anyway
+		writeWork(b, "pinned")
+		time.Sleep(6 * time.Minute)
 		pinned := b.Pin("photos", 0)
 		for _, task := range []string{"photos-nas-a", "photos-raw-nas-a"} {
 			b.SetKeep(task, 1, "1")
@@ -107,7 +110,7 @@ func TestFailback_BringsPinsHome(t *testing.T) {
 		b.Crash()
 
 		a.RollBack("photos", pinned)
-		wantWork(a, "photos", "good")
+		wantWork(a, "photos", "pinned")
 	})
 }
 
