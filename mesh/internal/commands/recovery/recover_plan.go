@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
@@ -237,7 +238,7 @@ func (svc *Service) noteGaps(p *recoveryPlan, known []state.Task) {
 	for _, gap := range p.finder.allGaps() {
 		switch {
 		case gap.Appliance == svc.Name() && slices.ContainsFunc(adopted, func(v pools.View) bool { return v.Name == gap.Pool }):
-		case svc.isAwayAndContinued(gap, known):
+		case svc.isAwayAndContinued(gap, known) && !p.dependsOn(gap):
 			p.note(Notice{Kind: DiskAway, Appliance: gap.Appliance, Pool: gap.Pool})
 		default:
 			p.gaps = append(p.gaps, gap)
@@ -261,13 +262,33 @@ func (p *recoveryPlan) noteCaveats(c vaultpool.Caveats) {
 	}
 }
 
-// isAwayAndContinued reports whether a gap is a rotating disk that this appliance has already written to.
+// isAwayAndContinued reports whether a gap is a rotating or unlisted disk that this appliance has already written to.
 func (svc *Service) isAwayAndContinued(gap model.Gap, known []state.Task) bool {
 	there := seq.Filter(known, func(t state.Task) bool {
 		return t.TargetPool == gap.Pool && svc.Peers.NameOf(t.Target) == gap.Appliance
 	})
 	isUnfinished := slices.ContainsFunc(there, func(t state.Task) bool { return t.Recovering })
-	return !isUnfinished && slices.ContainsFunc(there, func(t state.Task) bool { return t.LastCommitted != "" && svc.Inventory.IsAway(t) })
+	isAway := func(t state.Task) bool {
+		_, isUnlisted := svc.Inventory.UnlistedDisk(t)
+		return isUnlisted || (t.LastCommitted != "" && svc.Inventory.IsAway(t))
+	}
+	return !isUnfinished && slices.ContainsFunc(there, isAway)
+}
+
+// dependsOn reports whether a gap may hide a snapshot that a planned share lacks, or a newer one than it gets.
+func (p *recoveryPlan) dependsOn(gap model.Gap) bool {
+	hidesNewer := func(n Notice) bool {
+		return n.Kind == NewerMayExist && n.Appliance == gap.Appliance && n.Pool == gap.Pool
+	}
+	return slices.ContainsFunc(p.shares, func(s *lostShare) bool {
+		return slices.ContainsFunc(s.notices, hidesNewer) || isNotFound(s.problem)
+	})
+}
+
+// isNotFound reports whether a share cannot be restored because the searched places lack a snapshot of it or of a part.
+func isNotFound(problem error) bool {
+	e, isExplained := errors.AsType[*control.Error](problem)
+	return isExplained && (e.Code == control.CodePeerUnreachable || e.Code == control.CodePartMissing)
 }
 
 func (p *recoveryPlan) note(n Notice) {

@@ -71,6 +71,10 @@ func (svc *Service) list(ctx context.Context, s Subject) (model.Listing[Snapshot
 			continue
 		}
 		asked[route] = true
+		if gap, isUnlisted := svc.Inventory.UnlistedDisk(t); isUnlisted {
+			onTargets[i].Gaps = []model.Gap{gap}
+			continue
+		}
 		g.Go(func() { onTargets[i] = svc.onTarget(ctx, t, "") })
 	}
 	local, err := svc.listLocal(ctx, s)

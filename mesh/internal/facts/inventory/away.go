@@ -1,10 +1,15 @@
 package inventory
 
 import (
+	"context"
+	"fmt"
 	"slices"
 
+	"btrmesh/internal/model"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Pool returns the named pool, if r lists it.
@@ -33,6 +38,38 @@ func (inv *Inventory) IsAway(t Task) bool {
 // IsAway is like Inventory.IsAway for a local task, according to the last report of its target.
 func (svc *Service) IsAway(t state.Task) bool {
 	return t.MayBeAway() && t.Enabled && svc.ReportOf(t.Target).IsUnplugged(svc.Task(t))
+}
+
+// UnlistedDisk returns a gap if t has sent a copy to a local disk that has left the list of pools. A pool that was found
+// automatically does so when it is unmounted.
+func (svc *Service) UnlistedDisk(t state.Task) (gap model.Gap, isUnlisted bool) {
+	goesToLocalDisk := t.Target == svc.Me && !model.IsVault(t.TargetPool)
+	if !goesToLocalDisk || t.Base.IsZero() || t.Phase == task.Archived {
+		return model.Gap{}, false
+	}
+	isTarget := func(v pools.View) bool { return v.Name == t.TargetPool || (!v.UUID.IsZero() && v.UUID == t.TargetDisk) }
+	if slices.ContainsFunc(svc.Pools.List(), isTarget) {
+		return model.Gap{}, false
+	}
+	return model.Gap{Appliance: svc.Name(), Pool: t.TargetPool, Reason: "its disk is not mounted; plug it in and mount it"}, true
+}
+
+// ListForOwner is like List, with a further gap for each UnlistedDisk. Those concern no other appliance.
+func (svc *Service) ListForOwner(ctx context.Context) (model.Listing[Replica], error) {
+	all, err := svc.List(ctx)
+	if err != nil {
+		return all, err
+	}
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return all, fmt.Errorf("read tasks: %w", err)
+	}
+	for _, t := range tasks {
+		if gap, isUnlisted := svc.UnlistedDisk(t); isUnlisted && !slices.Contains(all.Gaps, gap) {
+			all.Gaps = append(all.Gaps, gap)
+		}
+	}
+	return all, nil
 }
 
 func (svc *Service) isDue(t state.Task) bool {

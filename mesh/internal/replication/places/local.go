@@ -144,7 +144,7 @@ const maxNames = 200
 func (svc *Service) Holdings(ctx context.Context, reader certs.ID, brief bool) (model.Listing[Replica], error) {
 	list := svc.Inventory.ListInPools
 	if reader == svc.Me {
-		list = svc.Inventory.List
+		list = svc.Inventory.ListForOwner
 	}
 	all, err := list(ctx)
 	if err != nil {

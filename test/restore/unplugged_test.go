@@ -1,0 +1,118 @@
+package restore
+
+import (
+	"io/fs"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+// withFoundDisk runs test on a single appliance that has copied a tree to the btrfs disk usb, a pool that it has found by
+// itself. The disk may be away in one run, and must always be there in the other.
+func withFoundDisk(t *testing.T, test func(a *meshtest.Member, diskTask string)) {
+	t.Helper()
+	for diskTask, set := range map[string]task.Patch{"photos-usb": {AwaySeconds: new(int64(86400))}, "photos-nas-a": {}} {
+		t.Run(diskTask, func(t *testing.T) {
+			meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
+				a := f.Nodes[0]
+				a.AutoPools = true
+				plugInto(a, meshtest.NewVolume(f.NewFake("usb")))
+				a.NewTree()
+				a.MustProtect(control.SetPolicy{To: []string{"nas-a:usb"}, Set: set})
+				a.WantSynced()
+				test(a, diskTask)
+			})
+		})
+	}
+}
+
+func unplug(a *meshtest.Member) {
+	a.USB.Unmount(fs.ErrNotExist)
+	time.Sleep(time.Minute)
+}
+
+func plugBack(a *meshtest.Member) {
+	a.USB.Unmount(nil)
+	time.Sleep(10 * time.Minute)
+}
+
+const asksForDisk = "nas-a:usb was not searched: its disk is not mounted; plug it in and mount it"
+
+func recoverOntoNewDisk(a *meshtest.Member) error {
+	if last := a.TryRecover(control.RecoveryScope{Adopt: true}); last.Error != nil {
+		return last.Error
+	}
+	return nil
+}
+
+func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
+	withFoundDisk(t, func(a *meshtest.Member, diskTask string) {
+		unplug(a)
+		a.SwapDisk()
+		time.Sleep(10 * time.Minute)
+		if gaps := previewOf(a, everything).Gaps; len(gaps) != 1 || gaps[0].Pool != "usb" {
+			a.T.Errorf("the plan has the gaps %+v", gaps)
+		}
+		meshtest.WantError(a.T, recoverOntoNewDisk(a), control.CodeRunFailed, asksForDisk, "to continue: sudo btrmesh recover")
+		restore := control.RestoreTask{Task: diskTask, As: "photos"}
+		meshtest.WantError(a.T, a.RestoreFromTask(restore), control.CodePeerUnreachable, asksForDisk)
+		rollback := control.Rollback{Shares: []string{"photos"}, To: "latest"}
+		meshtest.WantError(a.T, a.TryRollback(rollback).Error, control.CodePeerUnreachable, asksForDisk)
+		a.WantNoShare("photos")
+		ctx, silences := control.WithSilences(a.Ctx())
+		_, err := a.Snapshots(ctx, control.ListSnapshots{Share: "photos"})
+		a.Check(err)
+		if silent := silences(); len(silent) != 1 || silent[0].Pool != "usb" {
+			a.T.Errorf("the list of snapshots has the gaps %+v", silent)
+		}
+
+		plugBack(a)
+		a.MustRecover(everything)
+		a.WantTree("photos", "1")
+		time.Sleep(10 * time.Minute)
+		a.WantShare("photos", "safe", 1)
+		a.WantQuiet()
+	})
+}
+
+func TestUnpluggedDisk_FailsNothingThatItCannotChange(t *testing.T) {
+	withFoundDisk(t, func(a *meshtest.Member, diskTask string) {
+		a.MustAddVault("cloud")
+		a.MustProtect(meshtest.HourlyTo("cloud"))
+		a.WantSynced()
+		unplug(a)
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: diskTask, As: "beside"}))
+		a.WantTree("beside", "1")
+		a.DeleteShares("beside/raw/2026", "beside/raw", "beside")
+		a.MustRecover(everything)
+
+		a.SwapDisk()
+		plan := previewOf(a, everything)
+		if len(plan.Gaps) > 0 || !strings.Contains(strings.Join(plan.Warnings, "\n"), "nas-a:usb is unplugged") {
+			a.T.Errorf("the plan has the gaps %+v and the warnings %q", plan.Gaps, plan.Warnings)
+		}
+		a.Check(recoverOntoNewDisk(a))
+		a.WantTree("photos", "1")
+	})
+}
+
+func TestUnpluggedDisk_RecoveryFailsIfItHasNewerWork(t *testing.T) {
+	withFoundDisk(t, func(a *meshtest.Member, diskTask string) {
+		a.MustAddVault("cloud")
+		a.MustProtect(meshtest.HourlyTo("cloud"))
+		a.Write("photos", map[string]string{"newest": "only on the disk"})
+		a.Trigger(diskTask, false)
+		a.USB.Unmount(fs.ErrNotExist)
+		a.SwapDisk()
+		meshtest.WantError(a.T, recoverOntoNewDisk(a), control.CodeRestoreIncomplete, asksForDisk)
+		a.WantTree("photos", "1")
+
+		plugBack(a)
+		a.MustRecover(everything)
+		a.WantCondition("snapshot.abandoned", true)
+	})
+}
