@@ -135,6 +135,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		n.services.Holders.SweepVisits(ctx, pool)
 	}
 	n.pools.Meant = n.referencedPools
+	n.pools.Targets = n.targetPools
 	n.pools.Moved = n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: n.now, Log: cfg.Log})
 	n.alerts = &alert.Teller{
@@ -223,4 +224,29 @@ func (n *Node) referencedPools() (meant []pools.Meant) {
 		n.log.Error("cannot read tasks and grants", "err", err)
 	}
 	return meant
+}
+
+// targetPools returns the local pools that enabled tasks send to.
+func (n *Node) targetPools() (targets []pools.Target) {
+	err := n.store.View(func(tx *state.Tx) error {
+		tasks, err := tx.Tasks()
+		if err != nil {
+			return err
+		}
+		for _, t := range tasks {
+			if !t.Enabled || t.Target != n.me {
+				continue
+			}
+			replica, _, err := tx.Replica(n.me, t.TargetDisk, t.Replica())
+			if err != nil {
+				return err
+			}
+			targets = append(targets, pools.Target{Name: t.TargetPool, Disk: replica.Pool})
+		}
+		return nil
+	})
+	if err != nil {
+		n.log.Error("cannot read tasks and replicas", "err", err)
+	}
+	return targets
 }

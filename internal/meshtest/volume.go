@@ -91,6 +91,14 @@ func (v *Volume) MarkUnused() {
 	v.erased = true
 }
 
+// MountSubvolume mounts a subvolume without the private directory in place of the top level, or the top level again.
+func (v *Volume) MountSubvolume(on bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.Partial = on
+	v.erased = on
+}
+
 // erasable lets a volume lose its owner together with its private data.
 type erasable struct {
 	*btrfstest.Fake

@@ -327,8 +327,7 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 	case tasks.SyncFailed, tasks.SyncUnreachable:
 		shown.Error = fail.OfRun(a.svc.View.Run(one.Run))
 	case tasks.SyncBlocked:
-		shown.Error = control.Errorf(control.CodeSyncIncomplete, "%s.", strings.TrimSuffix(one.Reason, ".")).
-			Hint(shell.Command("btrmesh task show %s", t.Name))
+		shown.Error = a.blockedError(t, one.Reason)
 	case tasks.SyncAway:
 		shown.Result = control.ResultAway
 	case tasks.SyncRetired:
@@ -338,6 +337,18 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 		shown.Error = control.AsError(one.Err)
 	}
 	return shown
+}
+
+// blockedError explains why t cannot run. If its local target pool is unusable, the hints of that pool come first.
+func (a *API) blockedError(t state.Task, reason string) *control.Error {
+	e := control.Errorf(control.CodeSyncIncomplete, "%s.", strings.TrimSuffix(reason, "."))
+	disk, isListed := a.Engine.Pools.Named(t.TargetPool)
+	if t.Target == a.Me && isListed && disk.Obstacle() != "" {
+		for _, hint := range disk.Hints {
+			e = e.Hint(hint)
+		}
+	}
+	return e.Hint(shell.Command("btrmesh task show %s", t.Name))
 }
 
 // requireOneDisk fails the copies of the shares whose places are all away. copies corresponds to all.

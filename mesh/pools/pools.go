@@ -42,6 +42,8 @@ type Set struct {
 	Ready func(context.Context, *Pool)                    // called with a pool that was mounted, before it is used
 	Moved func()                                          // called when a pool appears or disappears
 
+	Targets func() []Target // lists the local pools that tasks send to
+
 	Me       string // ID of this appliance
 	StateDir string // directory of the appliance's key
 	Vaults   Vaults // may be nil
@@ -63,7 +65,7 @@ func New(want []Place, log *slog.Logger) *Set {
 	set := &Set{
 		Log: log, Want: want, Mounts: stall.NewMounts(btrfs.AwaitResponse), Watch: btrfs.WatchMounts, Fstab: Fstab, Disks: btrfs.MountedFileSystems,
 		Meant: func() []Meant { return nil }, Ready: func(context.Context, *Pool) {}, Moved: func() {},
-		usages: map[btrfs.UUID]*poolUsage{},
+		Targets: func() []Target { return nil }, usages: map[btrfs.UUID]*poolUsage{},
 	}
 	set.See = set.listMounts
 	set.Open = func(at Place) (*Pool, error) { return openPool(at, &set.indexes, log) }
@@ -92,13 +94,14 @@ func (p *Set) Decide() {
 	turn, before := p.scans, p.views
 	p.mu.Unlock()
 	meant := p.Meant() // first, because a pool is claimed before anything refers to it
+	targets := p.Targets()
 	mounts, err := p.See(p.Want)
 	if err != nil {
 		p.Log.Error("mounts not listed", "err", err)
 		return
 	}
 	now := Decide(Facts{
-		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: meant, before: before, Fstab: p.Fstab(),
+		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: meant, targets: targets, before: before, Fstab: p.Fstab(),
 	})
 	p.markSilent(now)
 	p.mu.Lock()

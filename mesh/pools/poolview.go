@@ -77,6 +77,12 @@ func isReferenced(id btrfs.UUID, meant []Meant) bool {
 	return slices.ContainsFunc(meant, func(t Meant) bool { return t.ID == id })
 }
 
+// Target is a local pool that enabled tasks of this appliance send to. Unlike a Meant, it does not reserve its name.
+type Target struct {
+	Name string
+	Disk btrfs.UUID // the file system that has their replicas; zero if none has any yet
+}
+
 // Facts is the input to Decide.
 type Facts struct {
 	Me       string        // ID of this appliance
@@ -84,6 +90,7 @@ type Facts struct {
 	Want     []Place       // as configured; empty: the mounted file systems with a label are the pools
 	Mounts   []btrfs.Mount // one per entry of Want, or all btrfs mounts if Want is empty
 	meant    []Meant
+	targets  []Target
 	before   []View   // the previous result
 	Fstab    []string // mount points in /etc/fstab
 }
@@ -160,7 +167,7 @@ func (f Facts) discover() []View {
 		case name == "":
 			v.Problem = shell.Command("the btrfs at %s is not a pool because it has no label; "+
 				"to make it one: sudo btrfs filesystem label %s NAME", m.Path, m.Path)
-		case !m.Top && !m.Used && !meant && m.Path != "/":
+		case !m.Top && !m.Used && !meant && m.Path != "/" && !f.isPartOfTarget(name, m):
 			v.Problem = fmt.Sprintf("%s is not a pool because only part of the btrfs %s is mounted there, such as a share; "+
 				"to make it one: %s", m.Path, name, mountTop(m.UUID, "DIRECTORY"))
 		default:
@@ -175,6 +182,16 @@ func (f Facts) discover() []View {
 		}
 	}
 	return list
+}
+
+// isPartOfTarget reports whether m is a subvolume of a backup disk that cannot serve as its pool. A subvolume that is
+// configured as a pool can, unless the replicas are elsewhere on the disk.
+func (f Facts) isPartOfTarget(name string, m btrfs.Mount) bool {
+	if m.Top || m.Used || m.Path == "/" {
+		return false
+	}
+	isFound := len(f.Want) == 0
+	return slices.ContainsFunc(f.targets, func(t Target) bool { return t.Disk == m.UUID || (isFound && t.Name == name) })
 }
 
 // OnePerFileSystem picks one mount per file system. It prefers, in order, a mount whose device is
@@ -248,6 +265,8 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 		return v.Absent(fmt.Sprintf("a different subvolume is mounted at %s, or %s was deleted there", v.Path,
 			btrfs.DirName),
 			f.mountWhole(v), "to use the current mount as the pool: "+adoptCommand(v))
+	case f.isPartOfTarget(at.Name, m):
+		return f.partlyMounted(v)
 	case m.IsForeign(f.Me) && m.ReadOnly:
 		return v.Failed("it was last used by another appliance and is mounted read-only; --from-disk reads its replicas",
 			v.ListFromDisk(), shell.Command("to take it over: sudo mount -o remount,rw %s && ", path)+adoptCommand(v))
@@ -266,6 +285,19 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 			shell.Command("if that fails because of an earlier error: sudo umount %s && ", path) + v.Mount,
 		}
 	}
+	return v
+}
+
+// partlyMounted returns v marked as a backup disk of which only a subvolume is mounted.
+func (f Facts) partlyMounted(v View) View {
+	v.State = control.PoolAbsent
+	v.Problem = fmt.Sprintf("pool %s cannot be used: only a subvolume of its disk is mounted at %s, not the top level", v.Name, v.Path)
+	v.Mount = mountTop(v.UUID, v.Path)
+	v.Hints = []string{v.RemountTop()}
+	if slices.Contains(f.Fstab, v.Path) {
+		v.Hints = append(v.Hints, "for later mounts, give it subvolid=5 instead of subvol= in /etc/fstab")
+	}
+	v.Hints = append(v.Hints, "to start new copies in that subvolume instead: "+adoptCommand(v))
 	return v
 }
 
@@ -367,7 +399,12 @@ func (f Facts) mountWhole(v View) string {
 	case slices.Contains(f.Fstab, v.Path):
 		return shell.Command("sudo umount %s && ", path) + v.Mount
 	}
-	return before + shell.Command("sudo umount %s && ", path) + mountTop(v.UUID, path)
+	return before + v.RemountTop()
+}
+
+// RemountTop returns the command that mounts the top level of the btrfs at v.Path in place of a subvolume.
+func (v View) RemountTop() string {
+	return shell.Command("sudo umount %s && ", v.Path) + mountTop(v.There.UUID, v.Path)
 }
 
 func mountTop(id btrfs.UUID, path string) string {

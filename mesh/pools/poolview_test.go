@@ -206,3 +206,31 @@ data-aa000000 open /a`},
 		}
 	}
 }
+
+// A backup disk is mounted with subvol=.
+func TestDecide_SubvolumeOfTarget(t *testing.T) {
+	const refused = `usb absent /usb
+  pool usb cannot be used: only a subvolume of its disk is mounted at /usb, not the top level
+  sudo umount /usb && sudo mount -o subvolid=5 UUID=aa… /usb
+  for later mounts, give it subvolid=5 instead of subvol= in /etc/fstab
+  to start new copies in that subvolume instead: sudo btrmesh pool adopt usb`
+	configured := []Place{{"usb", "/usb"}}
+	for name, c := range map[string]struct {
+		places []Place
+		mount  string
+		copies btrfs.UUID
+		want   string
+	}{
+		"found":                     {mount: "aa usb /usb", copies: disk("aa"), want: refused},
+		"found, and never written":  {mount: "aa usb /usb", want: refused},
+		"found, and adopted":        {mount: "aa usb /usb ours", copies: disk("aa"), want: "usb open /usb"},
+		"a new disk with its label": {mount: "bb usb /usb top", copies: disk("aa"), want: "usb open /usb"},
+		"configured":                {places: configured, mount: "aa usb /usb", copies: disk("aa"), want: refused},
+		"configured, never written": {places: configured, mount: "aa usb /usb", want: "usb open /usb"},
+	} {
+		f := Facts{Want: c.places, Mounts: []btrfs.Mount{mounted(c.mount)}, targets: []Target{{"usb", c.copies}}, Fstab: []string{"/usb"}}
+		if diff := cmp.Diff(c.want, decided(f)); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}

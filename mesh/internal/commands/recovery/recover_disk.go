@@ -35,7 +35,11 @@ func (svc *Service) openDisk(ctx context.Context, dir string) (backupDisk, error
 		return backupDisk{}, err
 	}
 	if !view.There.Used {
-		return backupDisk{}, control.Errorf(control.CodeReplicaNotFound, "no btrfs disk with copies is mounted at %.200s.", dir)
+		e := control.Errorf(control.CodeReplicaNotFound, "no btrfs disk with copies is mounted at %.200s.", dir)
+		if isSubvolume := !view.There.UUID.IsZero() && !view.There.Top; isSubvolume && view.Path != "/" {
+			e = e.Fact("only a subvolume is mounted there, and the copies may be at the top level").Hint(view.RemountTop())
+		}
+		return backupDisk{}, e
 	}
 	d := backupDisk{view: view}
 	if d.Pool, err = svc.Pools.Open(d.view.Place); err != nil {
