@@ -228,14 +228,28 @@ func (p *Set) Instead(v View) (btrfs.Mount, bool) {
 	if !v.There.UUID.IsZero() {
 		return v.There, true
 	}
-	meant := p.Meant()
-	list := slices.DeleteFunc(p.List(), func(o View) bool {
-		return o.There.UUID.IsZero() || o.There.Label != v.Name || isReferenced(o.UUID, meant)
-	})
+	list := namesakes(v.Name, p.Last(), p.Meant())
 	if len(list) != 1 {
 		return btrfs.Mount{}, false
 	}
 	return list[0].There, true
+}
+
+// ReplacedBy returns the missing pool for which Instead finds a disk. Such a disk was found under a name of its own, and
+// remains a replacement only while no task or grant refers to it.
+func (p *Set) ReplacedBy(disk btrfs.UUID) (View, bool) {
+	if len(p.Want) > 0 {
+		return View{}, false
+	}
+	for _, v := range p.List() {
+		if !v.IsUnplugged() {
+			continue
+		}
+		if instead, found := p.Instead(v); found && instead.UUID == disk {
+			return v, true
+		}
+	}
+	return View{}, false
 }
 
 // TakeOver makes this appliance the owner of the file system at the given place.

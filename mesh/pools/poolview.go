@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
@@ -178,7 +179,7 @@ func (f Facts) discover() []View {
 	for _, t := range f.meant {
 		if !slices.ContainsFunc(list, func(v View) bool { return v.UUID == t.ID }) {
 			name, _ := f.name(btrfs.Mount{UUID: t.ID})
-			list = append(list, f.missing(name, t.ID))
+			list = append(list, f.missing(name, t.ID, list))
 		}
 	}
 	return list
@@ -301,8 +302,8 @@ func (f Facts) partlyMounted(v View) View {
 	return v
 }
 
-// missing returns the view of a pool that tasks or grants refer to but that is not mounted.
-func (f Facts) missing(name string, id btrfs.UUID) View {
+// missing returns the view of a pool that tasks or grants refer to but that is not mounted. others are the pools so far.
+func (f Facts) missing(name string, id btrfs.UUID, others []View) View {
 	v := View{Place: Place{Name: name}, UUID: id}
 	for _, b := range f.before {
 		if b.UUID == id {
@@ -310,8 +311,18 @@ func (f Facts) missing(name string, id btrfs.UUID) View {
 		}
 	}
 	v.Mount = f.mountCommand(v)
-	return v.Absent("its file system, "+id.String()+", was not found", v.Mount, v.degraded(),
-		"to use a replacement disk, mount it with the label "+control.Quote(name)+", then: "+adoptCommand(v), recoverHint)
+	replace := "to use a replacement disk, mount it with the label " + control.Quote(name) + ", then: "
+	if found := namesakes(name, others, f.meant); len(found) == 1 {
+		replace = shell.Command("if the disk at %s, for now called %s, replaces it: ", found[0].Path, found[0].Name)
+	}
+	return v.Absent("its file system, "+id.String()+", was not found", v.Mount, v.degraded(), replace+adoptCommand(v), recoverHint)
+}
+
+// namesakes returns the pools whose disks have the given label, and that no task or grant refers to.
+func namesakes(label string, views []View, meant []Meant) []View {
+	return seq.Filter(views, func(v View) bool {
+		return v.State != LeftOut && !v.There.UUID.IsZero() && v.There.Label == label && !isReferenced(v.UUID, meant)
+	})
 }
 
 // unmounted returns v with a description of what occupies the pool's path instead.

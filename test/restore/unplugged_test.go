@@ -116,3 +116,36 @@ func TestUnpluggedDisk_RecoveryFailsIfItHasNewerWork(t *testing.T) {
 		a.WantCondition("snapshot.abandoned", true)
 	})
 }
+
+func TestReplacementDisk_IsRecoveredAlthoughItHasSharesAlready(t *testing.T) {
+	withFoundDisk(t, func(a *meshtest.Member, _ string) {
+		a.SwapDisk()
+		a.NewShare("photos", nil)
+		a.NewShare("docs", map[string]string{"letter": "new"})
+		time.Sleep(20 * time.Minute)
+		want := "for now called " + interimName(a) + ", replaces it: sudo btrmesh pool adopt tank"
+		if gone := a.ConditionsOf("pool.gone"); len(gone) != 1 || !strings.Contains(strings.Join(gone[0].Hints, "\n"), want) {
+			a.T.Errorf("the warnings about the pool are %+v", gone)
+		}
+
+		a.Check(recoverOntoNewDisk(a))
+		a.WantTree("photos", "1")
+		time.Sleep(20 * time.Minute)
+		a.WantShare("photos", "safe", 1)
+		a.WantShare("docs", "safe", 1)
+		a.WantQuiet()
+	})
+}
+
+func TestReplacementDisk_StaysAPoolOfItsOwnIfTheOwnerProtectsAShare(t *testing.T) {
+	withFoundDisk(t, func(a *meshtest.Member, _ string) {
+		a.SwapDisk()
+		a.NewShare("docs", map[string]string{"letter": "new"})
+		a.MustProtect(control.SetPolicy{To: []string{"nas-a:usb"}}, "docs")
+		time.Sleep(10 * time.Minute)
+		a.WantShare("docs", "safe", 1)
+	})
+}
+
+// interimName returns the pool name of a new data disk while tasks expect the old one.
+func interimName(a *meshtest.Member) string { return "tank-" + a.Fake.UUID().String()[:8] }

@@ -57,7 +57,11 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 			inPool[s.UUID] = true
 		}
 		inv := svc.Inventory.WithHolders(inPool)
-		o.Shares = append(o.Shares, contents.describeShares(inv, svc.Pools.Places())...)
+		isReplacement := svc.isReplacement(pool, r.tasks)
+		for _, s := range contents.describeShares(inv, svc.Pools.Places()) {
+			s.OnReplacement = isReplacement
+			o.Shares = append(o.Shares, s)
+		}
 		o.ReadOnly = append(o.ReadOnly, contents.describeReadOnly()...)
 		for share, deleted := range contents.deleted {
 			if deleted {
@@ -72,6 +76,12 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		return nil
 	})
 	return o
+}
+
+// isReplacement reports whether the owner can adopt pool in place of a missing one that enabled tasks wait for.
+func (svc *Service) isReplacement(pool *pools.Pool, tasks []state.Task) bool {
+	missing, found := svc.Pools.ReplacedBy(pool.UUID)
+	return found && slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Enabled && t.Pool == missing.UUID })
 }
 
 // observeMembers returns an observation without shares and tasks.

@@ -31,6 +31,11 @@ func Names(p state.Policy, s Share) bool {
 	return slices.Contains(p.Shares, Literal(s.Name)) || slices.Contains(p.Shares, Literal(s.PoolName+":"+s.Name))
 }
 
+// namesPool reports whether a pattern of p has the exact name of the pool of s.
+func namesPool(p state.Policy, s Share) bool {
+	return slices.ContainsFunc(p.Shares, func(pattern string) bool { return strings.HasPrefix(pattern, Literal(s.PoolName)+":") })
+}
+
 // skipReason returns why a policy leaves out a share that it would select.
 func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 	tasks := r.tasks[s.UUID]
@@ -43,6 +48,8 @@ func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 		return Excluded
 	case slices.ContainsFunc(tasks, moved):
 		return Moved
+	case s.OnReplacement && !namesPool(p, s):
+		return OnReplacement
 	case r.isOnTargetDisk(p, s):
 		return OnVaultDisk
 	case r.byProducts[s.UUID] != NotSkipped:

@@ -44,6 +44,8 @@ type Share struct {
 	VaultsBeside, VaultsInside []string
 	// ByProduct is Restored, Promoted or MovedAside if an operation left the share behind.
 	ByProduct SkipReason
+	// OnReplacement is set if its disk can still take the place of a missing pool. A task on that disk would prevent it.
+	OnReplacement bool
 	// WasRestored is set for any share that btrmesh made from a snapshot, even one that is live now.
 	WasRestored bool
 	// Original is the name of the replicated share that it is a restored copy of, if there is one.
@@ -176,9 +178,10 @@ type SkipReason uint8
 
 // The reasons for skipping a share.
 const (
-	NotSkipped SkipReason = iota
-	Moved                 // to another appliance
-	NotUTF8               // its name
+	NotSkipped    SkipReason = iota
+	Moved                    // to another appliance
+	NotUTF8                  // its name
+	OnReplacement            // see Share.OnReplacement
 	Excluded
 	Swap
 	OnVaultDisk     // it is on the disk of the vault or pool that would receive it
@@ -195,7 +198,7 @@ const (
 func (r SkipReason) IsByProduct() bool { return r >= Transient }
 
 // YieldsToName reports whether the policy would take the share if it named it.
-func (r SkipReason) YieldsToName() bool { return r >= Swap }
+func (r SkipReason) YieldsToName() bool { return r >= Swap || r == OnReplacement }
 
 // IsDeliberate reports whether the share is not meant to be copied, rather than impossible to copy.
 func (r SkipReason) IsDeliberate() bool { return r >= Excluded }

@@ -138,6 +138,8 @@ func SkipReason(r placement.SkipReason) string {
 		return "it has moved to another appliance"
 	case placement.NotUTF8:
 		return "its name is not UTF-8"
+	case placement.OnReplacement:
+		return "its disk has the label of a missing pool, and has not been adopted yet"
 	case placement.Swap:
 		return "it holds swap space"
 	case placement.OnVaultDisk:
