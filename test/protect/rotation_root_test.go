@@ -57,6 +57,33 @@ func TestRotation_UnmountsAndCatchesUp(t *testing.T) {
 	unmountWhenReady(a)
 }
 
+func TestRotation_ReportsADiskThatIsMountedWithSubvol(t *testing.T) {
+	t.Parallel()
+	a, d := lab.New(t, "nas-a").Nodes[0], lab.NewDisk(t)
+	a.Shelf = lab.MountPoint(t, t.TempDir())
+	lab.MustRun(t, "mount", d.Device, a.Shelf)
+	lab.MustRun(t, "btrfs", "subvolume", "create", a.Shelf+"/inner")
+	a.Start()
+	path := a.Share("photos")
+	a.Must("protect", "photos", "--to", "nas-a:usb", "--away", "14d")
+	a.Must("sync")
+	unmountWhenReady(a)
+
+	lab.Mutate(t, path, 8, 50)
+	lab.MustRun(t, "mount", "-o", "subvol=inner", d.Device, a.Shelf)
+	_, stderr, code := a.Run("sync")
+	remount := "sudo umount " + a.Shelf + " && sudo mount -o subvolid=5 UUID="
+	if code == 0 || !strings.Contains(stderr, "only a subvolume") || !strings.Contains(stderr, remount) {
+		t.Fatalf("sync exits with %d:\n%s", code, stderr)
+	}
+	a.Kill(syscall.SIGKILL) // a periodic listing could make umount fail
+	lab.MustRun(t, "umount", a.Shelf)
+	lab.MustRun(t, "mount", "-o", "subvolid=5", d.Device, a.Shelf)
+	a.Start()
+	a.Must("sync")
+	lab.WantSame(t, path, a.Shelf+"/.btrmesh/replicas/nas-a/photos/latest/")
+}
+
 // unmountWhenReady unmounts the second pool once the status allows it. As the manual says, a periodic listing can
 // make one attempt fail, so it tries twice.
 func unmountWhenReady(a *lab.Appliance) {
