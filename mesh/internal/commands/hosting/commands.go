@@ -13,11 +13,11 @@ import (
 	"time"
 	"unicode"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
-	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/host"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
@@ -125,7 +125,7 @@ func (svc *Service) newGuest(ctx context.Context, req Invitation) (state.Guest, 
 	if err := svc.CheckDirectory(dir, req.ByRoot); err != nil {
 		return state.Guest{}, err
 	}
-	point, err := backend.MountPoint(dir)
+	point, err := btrfs.MountPoint(dir)
 	if err != nil {
 		return state.Guest{}, control.Errorf(control.CodeBadDestination, "%v.", err)
 	}

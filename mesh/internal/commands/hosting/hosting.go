@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/stall"
@@ -161,7 +162,7 @@ func (g guest) problem(ctx context.Context) error {
 		if _, err := g.store.View(ctx, time.Time{}); err != nil || !backend.IsReadOnly(g.record.Directory) {
 			return err
 		}
-		point, err := backend.MountPoint(g.record.Directory)
+		point, err := btrfs.MountPoint(g.record.Directory)
 		if err != nil {
 			return err
 		}

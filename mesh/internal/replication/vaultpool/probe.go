@@ -135,7 +135,7 @@ func (v *Vault) locateDirectory(ctx context.Context) error {
 			defer disk.Close() //nolint:errcheck // opened for reading
 			storedOn = disk.UUID()
 		}
-		if mountPoint, err = backend.MountPoint(path); err != nil {
+		if mountPoint, err = btrfs.MountPoint(path); err != nil {
 			return err
 		}
 		isAutomounted, err = btrfs.IsAutomounted(path)
