@@ -133,6 +133,9 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.NextAt = step.Until
 	}
 	shown.State, shown.Reason = TaskState(t, running, lag, known, last, step)
+	if shown.State == control.StateFailed && last.Code == "" {
+		shown.Hints = []string{shell.Command("sudo btrmesh task run %s --wait", t.Name)}
+	}
 	if !running && (step.Away || inv.IsAway(entry) && !step.Blocked) {
 		shown.State, shown.Reason = control.StateAway, plan.AwayReason
 		shown.Code, shown.Hints, shown.NextAt = "", nil, time.Time{}
@@ -218,7 +221,8 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 	case t.Busy != "":
 		why = t.Busy
 	case failed:
-		why = runs.ReasonOf(*last)
+		// An interrupted run stays open until the target says how it ended, so last may be an earlier success.
+		why = cmp.Or(runs.ReasonOf(*last), "its last run was interrupted, and is retried automatically")
 	}
 	switch every := health.Interval(t.Settings); {
 	case running:
