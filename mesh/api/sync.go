@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -325,7 +326,7 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 			shown.Result = control.ResultOK
 		}
 	case tasks.SyncFailed, tasks.SyncUnreachable:
-		shown.Error = fail.OfRun(a.svc.View.Run(one.Run))
+		shown.Error = a.runError(one)
 	case tasks.SyncBlocked:
 		shown.Error = a.blockedError(t, one.Reason)
 	case tasks.SyncAway:
@@ -337,6 +338,18 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 		shown.Error = control.AsError(one.Err)
 	}
 	return shown
+}
+
+// runError explains why the run of a sync failed.
+func (a *API) runError(one tasks.Syncing) *control.Error {
+	e := fail.OfRun(a.svc.View.Run(one.Run))
+	if len(e.Hints) > 0 || !contact.WasLost(one.Run) {
+		return e
+	}
+	if one.Task.Target != a.Me {
+		e = e.Hint(shell.Command("btrmesh ping %s", a.Peers.NameOf(one.Task.Target)))
+	}
+	return e.Hint("the copy is retried automatically; to retry it now: sudo btrmesh sync")
 }
 
 // blockedError explains why t cannot run. If its local target pool is unusable, the hints of that pool come first.

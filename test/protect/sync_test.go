@@ -80,3 +80,37 @@ func TestSync_SucceedsWhileADrainRetiresATask(t *testing.T) {
 		f.Nodes[2].WantReplicaOf(a, "photos")
 	})
 }
+
+func TestSync_SaysWhatToDoAfterALostConnection(t *testing.T) {
+	withSlowChange(t, []string{"nas-b"}, func(a, b, _ *meshtest.Member) {
+		result, _ := a.SyncDuring(2*time.Second, func() {
+			b.Crash()
+			b.Start()
+		})
+		if result.Error == nil {
+			a.T.Fatal("the sync succeeded")
+		}
+		meshtest.WantError(a.T, result.Error, control.CodeSyncIncomplete, "connection lost", "btrmesh ping nas-b", "sudo btrmesh sync")
+		time.Sleep(10 * time.Second)
+		a.WantSynced()
+		b.WantFile(b.NewestPath("photos@nas-a"), "big", meshtest.Blob(1, 2<<20))
+	})
+}
+
+func TestStatus_ExplainsARunThatACrashInterrupted(t *testing.T) {
+	withSlowChange(t, []string{"nas-b"}, func(a, b, _ *meshtest.Member) {
+		_, err := a.RunTask(a.Ctx(), control.RunTask{Task: "photos-nas-b"})
+		a.Check(err)
+		time.Sleep(2 * time.Second)
+		a.Crash()
+		a.Start()
+		failed := a.ConditionsOf("task.failed")
+		const text = "photos-nas-b failed: its last run was interrupted, and is retried automatically."
+		if len(failed) != 1 || failed[0].Text != text || !slices.Equal(failed[0].Hints, []string{"sudo btrmesh task run photos-nas-b --wait"}) {
+			a.T.Errorf("status has %+v", failed)
+		}
+		time.Sleep(time.Minute)
+		a.WantCondition("task.failed", false)
+		b.WantFile(b.NewestPath("photos@nas-a"), "big", meshtest.Blob(1, 2<<20))
+	})
+}
