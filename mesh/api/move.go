@@ -171,8 +171,9 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 		Source: source, Shares: shares, Back: kind == control.KindFailback, Accept: toleranceOf(req.Tolerance),
 	})
 	which := selection(shares)
-	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) {
+	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
 		o.Peer = source.Name
+		o.PeerOffline = slices.ContainsFunc(result.Notices, func(n recovery.Notice) bool { return n.Kind == recovery.SourceOffline })
 		if o.Error != nil {
 			o.Error = suggestTolerance(o.Error, "sudo btrmesh "+kind+" "+which+shell.Command(" --from %s", source.Name), req.Tolerance)
 			return

@@ -57,6 +57,8 @@ type ShareOperation struct {
 	Shares   []ShareChange `json:"shares,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"`
 	Next     []string      `json:"next,omitempty"` // commands that may follow
+
+	PeerOffline bool `json:"peer_offline,omitempty"` // a failover could not reach Peer
 }
 
 // ShareChange is what a ShareOperation did to one share, or would do.

@@ -57,9 +57,22 @@ func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry 
 		details = append(details, fmt.Sprintf("%s brought back, %d replaced, %d removed", control.Count(f.Restored, "file"), f.Replaced, f.Removed))
 	}
 	if len(c.Targets) > 0 {
-		details = append(details, "replicated to "+strings.Join(c.Targets, " and "))
+		details = append(details, replication(o, c.Targets))
 	}
 	return line + Prefixed(": ", strings.Join(details, "; ")) + "."
+}
+
+// replication says where a share is copied after a failover or failback.
+func replication(o control.ShareOperation, targets []string) string {
+	if !o.PeerOffline || !slices.Contains(targets, o.Peer) {
+		return "replicated to " + strings.Join(targets, " and ")
+	}
+	later := "to " + o.Peer + " once it is back"
+	others := slices.DeleteFunc(slices.Clone(targets), func(target string) bool { return target == o.Peer })
+	if len(others) == 0 {
+		return "will be replicated " + later
+	}
+	return "will be replicated to " + strings.Join(others, " and ") + ", and " + later
 }
 
 func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/meshtest"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 func TestFailback_TakesTwoCommandsAndEndsHealthy(t *testing.T) {
@@ -107,7 +108,12 @@ func TestFailover_KeepsACopyWhileTheSourceIsAway(t *testing.T) {
 		time.Sleep(6 * time.Minute)
 		a.Crash()
 		time.Sleep(time.Minute)
-		promoted := b.Succeeds(b.TryFailover(a)).Shares[0]
+		failover := b.Succeeds(b.TryFailover(a))
+		const copies = "will be replicated to nas-c, and to nas-a once it is back."
+		if line := (say.Style{}).ShareOperation(failover, false)[0]; !strings.HasSuffix(line, copies) {
+			b.T.Errorf("the result is %q", line)
+		}
+		promoted := failover.Shares[0]
 		if len(promoted.Targets) != 2 {
 			b.T.Fatalf("the share is not replicated to both: %+v", promoted)
 		}
