@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -105,7 +106,11 @@ func runFileFind(s *session) error {
 	t := newTable([]string{"=PATH", ">SIZE", "=MODIFIED", "=SNAPSHOT"}, a.Value.Entries, func(e control.FileEntry) row {
 		return s.entryRow(path.Join(a.Value.Share, e.Path), e)
 	})
-	return s.listFiles(a.Head, a.Raw, t, "No matching files.")
+	var notes []string
+	if other := a.Value.Namesake; other != "" {
+		notes = append(notes, shell.Command("To search another share of the same name: sudo btrmesh file find %s %s", other, req.Pattern))
+	}
+	return s.listFiles(a.Head, a.Raw, t, "No matching files.", notes...)
 }
 
 // listFiles is like list, but fails afterwards if a place that was not searched may change the result.

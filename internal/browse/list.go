@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/filetree"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -67,7 +68,9 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 	}
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
 		if err := h.checkExists(ctx); err != nil {
-			return control.FileList{}, err
+			return control.FileList{}, h.suggestNamesake(ctx, err, "", func(subject string) string {
+				return shell.Command("sudo btrmesh file find %s %s", subject, req.Pattern)
+			})
 		}
 		q := SearchQuery{
 			Range:   filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)},
@@ -78,7 +81,11 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 			found, err = h.withParts(ctx, found, h.parts(h.snapshots, true, nesting.Options{}), q)
 		}
 		h.needAll()
-		return h.page(found, limit, nil), err
+		list := h.page(found, limit, nil)
+		if err == nil && len(found) == 0 && req.After == "" {
+			list.Namesake = h.inNamesake(ctx, "")
+		}
+		return list, err
 	})
 }
 

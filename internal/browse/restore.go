@@ -39,7 +39,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
-		return err
+		return h.suggestNamesake(ctx, err, req.At, func(subject string) string { return h.restoreCommandFor(subject, req) })
 	}
 	if req.Since != "" && !t.root.Entry.IsDir() {
 		return control.Usage("--since needs a folder, and %s is a file.", h.subject())

@@ -24,6 +24,8 @@ type Share struct {
 	Addresses []string
 	Nickname  string // selects it unless that is the address of another share
 	Dir       string // of the live share; empty if there is none
+	// Namesakes has the first addresses of the shares of the same name in other pools.
+	Namesakes []string
 	// Family is equal for shares that can be nested in each other, and Path is the name within it.
 	Family, Path string
 	// Subvolumes lists the subvolumes that its snapshots are known to be taken of.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -21,7 +22,9 @@ func (b *Browser) Versions(ctx context.Context, req control.FileRequest) ([]cont
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []control.FileVersion, _ error) {
 		_, all, err := h.locate(ctx, "")
 		if err != nil {
-			return nil, err
+			return nil, h.suggestNamesake(ctx, err, "", func(subject string) string {
+				return shell.Command("sudo btrmesh file versions %s", subject)
+			})
 		}
 		h.needAll()
 		for _, v := range h.mergeEqual(ctx, groupIdentical(all)) {

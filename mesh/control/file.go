@@ -156,6 +156,8 @@ type FileList struct {
 	At      *FileSnapshot `json:"at,omitempty"`       // absent if all snapshots were searched
 	Entries []FileEntry   `json:"entries"`
 	Next    string        `json:"next,omitempty"` // absent on the last page
+	// Namesake is the searched directory in another share of the same name. It is set only if a search found nothing.
+	Namesake string `json:"namesake,omitempty"`
 }
 
 // FileChangeKind says how a path differs between two snapshots.

@@ -178,8 +178,11 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 			return c.Recreate(ctx, s.tasks[i], snapshot, allowMissing)
 		}
 	}
-	if slices.ContainsFunc(c.own, func(other *ownShare) bool { return other != s && other.Name == s.Name }) {
-		share.Name = qualified
+	for _, other := range c.own {
+		if other != s && other.Name == s.Name {
+			share.Name = qualified
+			share.Namesakes = append(share.Namesakes, other.pool.Name+":"+other.Name)
+		}
 	}
 	return share
 }
