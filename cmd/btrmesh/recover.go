@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -101,12 +102,37 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if len(a.Value.Shares) == 0 {
 		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)
 	}
-	warnings := say.NewerSnapshots(a.Value)
-	if done.Warning != "" {
-		warnings = append([]string{done.Warning}, warnings...)
+	return s.block(s.recoveryResult(a.Value, done)...)
+}
+
+// recoveryResult describes a recovery whose plan has just been printed.
+func (s *session) recoveryResult(plan control.RecoveryPlan, done control.Operation) []string {
+	recovered := each(plan.Shares, func(share control.RecoveredShare) string { return share.Pool + ":" + share.Share })
+	result := "✓ Recovered " + s.CountShares(recovered) + ". Replication resumes now."
+	if !s.out.terminal {
+		return s.withWarnings(result, slices.Concat(warningsOf(done), say.NewerSnapshots(plan)))
 	}
-	recovered := each(a.Value.Shares, func(share control.RecoveredShare) string { return share.Pool + ":" + share.Share })
-	return s.say("✓ Recovered %s. Replication resumes now.%s", s.CountShares(recovered), say.Prefixed(" Warning: ", strings.Join(warnings, "; ")))
+	return s.withWarnings(result, seq.Filter(warningsOf(done), func(warning string) bool { return !slices.Contains(plan.Warnings, warning) }))
+}
+
+// warningsOf returns the warnings of a restore or recovery. A daemon of an earlier release has joined them into one.
+func warningsOf(done control.Operation) []string {
+	if len(done.WarningList) == 0 && done.Warning != "" {
+		return []string{done.Warning}
+	}
+	return done.WarningList
+}
+
+// withWarnings returns a result with a line for each warning. Scripts get a single line.
+func (s *session) withWarnings(result string, warnings []string) []string {
+	if !s.out.terminal {
+		return []string{result + say.Prefixed(" Warning: ", strings.Join(warnings, "; "))}
+	}
+	return append([]string{result}, restoreWarningLines(warnings)...)
+}
+
+func restoreWarningLines(warnings []string) []string {
+	return each(warnings, func(text string) string { return "  warning: " + text })
 }
 
 func testRecovery(s *session, req control.Recover) error {
@@ -139,7 +165,10 @@ func (s *session) recoveryTestLines(test control.RecoveryTest) (lines []string) 
 		}
 		lines = slices.Concat(lines, []string{mark + s.TestedPlace(place)}, s.RestorePlan(place.Restore),
 			each(place.Failures, func(text string) string { return "  failed: " + text }),
-			each(place.Warnings, func(text string) string { return "  warning: " + text }))
+			restoreWarningLines(place.Warnings))
+	}
+	if s.out.terminal {
+		return append(lines, each(warningsOf(test.Operation), func(text string) string { return "Warning: " + text })...)
 	}
 	if test.Warning != "" {
 		lines = append(lines, "Warning: "+test.Warning+".")

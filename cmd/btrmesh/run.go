@@ -214,12 +214,9 @@ func runTaskRestore(s *session) error {
 	if s.dry.DryRun {
 		lines := append([]string{"Would restore " + req.As + " from snapshot " + done.Snapshot + " (nothing changed):"},
 			s.RestorePlanWithGaps(done.Restore)...)
-		if done.Warning != "" {
-			lines = append(lines, "  warning: "+done.Warning)
-		}
-		return s.block(lines...)
+		return s.block(append(lines, restoreWarningLines(warningsOf(done))...)...)
 	}
-	return s.say("✓ restored %s as a writable share from %s of %s. Replication is not affected.%s",
-		req.As, cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot"), done.Subject,
-		say.Prefixed(" Warning: ", done.Warning))
+	from := cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot")
+	result := "✓ restored " + req.As + " as a writable share from " + from + " of " + done.Subject + ". Replication is not affected."
+	return s.block(s.withWarnings(result, warningsOf(done))...)
 }

@@ -57,8 +57,11 @@ func describeOutcome(status operation.Status, result recovery.Outcome) control.O
 	shown.Snapshot = result.Snapshot
 	shown.Restore = describePlan(result.Plan)
 	shown.Warning = joinNotices(result.Notices)
-	if shown.Error != nil && shown.Warning != "" { // clients show only the error
-		shown.Error = shown.Error.Fact("warning: %s", shown.Warning)
+	shown.WarningList = describeNotices(result.Notices)
+	if shown.Error != nil { // clients show only the error
+		for _, warning := range shown.WarningList {
+			shown.Error = shown.Error.Fact("warning: %s", warning)
+		}
 	}
 	return shown
 }

@@ -112,11 +112,11 @@ func (s Style) policyRule(p control.Policy) string {
 func NewerSnapshots(p control.RecoveryPlan) []string {
 	var warnings []string
 	for _, share := range p.Shares {
-		as := strings.ReplaceAll(share.Share, "/", "-") + "-newer" // not inside an enclosing share
 		for _, newer := range share.Newer {
 			if slices.ContainsFunc(p.Shares, func(outer control.RecoveredShare) bool { return includesNewer(outer, share.Share, newer) }) {
 				continue
 			}
+			as := strings.ReplaceAll(share.Share, "/", "-") + "-" + newer.Snapshot // the name that status suggests
 			warnings = append(warnings, fmt.Sprintf("%s has work that %s lacks. After the recovery, restore it beside the share: %s",
 				newer.From, share.Share,
 				shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", newer.Task, newer.Snapshot, as)))

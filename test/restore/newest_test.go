@@ -180,13 +180,13 @@ func TestRecover_ReportsNewerSnapshotOfLateHolder(t *testing.T) {
 		plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{})
 		d.Check(err)
 		shown := strings.Join(say.Style{}.Recovery(plan), "\n")
-		if !strings.Contains(shown, "--snapshot "+name+" --as photos-newer") || strings.Contains(shown, "photos: already in") {
+		if !strings.Contains(shown, "--snapshot "+name+" --as photos-"+name) || strings.Contains(shown, "photos: already in") {
 			f.T.Errorf("the plan does not report %s:\n%s", name, shown)
 		}
 		d.Check(d.RecoverAll())
 		time.Sleep(time.Hour)
-		d.Check(d.RestoreFromTask(control.RestoreTask{Task: "photos-nas-c", Snapshot: name, As: "photos-newer"}))
-		d.WantFile("photos-newer", "diary", "2")
+		d.Check(d.RestoreFromTask(control.RestoreTask{Task: "photos-nas-c", Snapshot: name, As: "photos-" + name}))
+		d.WantFile("photos-"+name, "diary", "2")
 	})
 }
 
