@@ -183,6 +183,10 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 		warnings = append(warnings, "your friend's appliance no longer has the snapshots that this vault had, so the shares are copied again; "+
 			"the recovery sheet stays valid")
 	}
+	if added.IsUnchecked {
+		warnings = append(warnings, "the vault does not count as a copy until it is checked, which starts by itself; "+
+			"keep any earlier copy of its files until status has no warning about it")
+	}
 	if added.IsOnSystemDisk {
 		warnings = append(warnings, "the vault is on the system's own disk, so it is not safe from theft or fire; "+
 			"if you forgot to mount a disk, remove the vault and add it again")

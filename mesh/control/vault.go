@@ -13,7 +13,7 @@ const (
 	VaultTakenOver   VaultState = "taken_over"  // another appliance writes it
 	VaultUnconfirmed VaultState = "unconfirmed" // the owner has not entered its key
 	VaultInMemory    VaultState = "in_memory"   // it is on a tmpfs, so it does not count as a copy
-	VaultUnchecked   VaultState = "unchecked"   // its files have not been checked in the last two days, or since a sign of damage
+	VaultUnchecked   VaultState = "unchecked"   // its files have not been checked in the last two days, or since a move or a sign of damage
 )
 
 // VaultKind is a kind of storage for a vault.

@@ -24,7 +24,7 @@ type Vaults interface {
 // VaultEvidence lists the reasons why the copies in a vault do not count although it is available.
 type VaultEvidence struct {
 	Unconfirmed bool // the owner has not shown that they have the key
-	Unchecked   bool // its files have not been checked recently, or since a sign of damage
+	Unchecked   bool // its files have not been checked recently, or since a move or a sign of damage
 	InMemory    bool // a restart would erase it
 }
 

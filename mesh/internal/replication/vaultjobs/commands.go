@@ -18,6 +18,7 @@ import (
 type Added struct {
 	vaultpool.Added
 	IsOnSystemDisk bool
+	IsUnchecked    bool  // it has moved or shows damage, and counts again after a check
 	ManifestErr    error // why the vault does not name this appliance as its writer yet
 }
 
@@ -45,7 +46,11 @@ func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, erro
 	event.VaultAdded(v.Name(), string(req.Location), added.PreviousOwner).Publish(svc.Log)
 	svc.changeCare(v, func(c *care) { *c = care{isActive: c.isActive} })
 	defer v.Hold(ctx)()
+	if added.Known && !added.Moved { // the same path may lead to another disk
+		v.Question()
+	}
 	v.Probe(ctx)
+	result.IsUnchecked = added.Moved || v.IsSuspect()
 	result.ManifestErr = svc.saveManifest(ctx, v)     // a recovery also works from storage that is full or read-only
 	if req.MustExist && !req.Location.IsDirectory() { // a recovery follows
 		v.HoldBriefly(ctx)

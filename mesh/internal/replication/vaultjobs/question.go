@@ -41,7 +41,8 @@ func (svc *Service) consult(ctx context.Context, t state.Task) error {
 	if err := v.AwaitAnswer(ctx); err != nil {
 		return err
 	}
-	if !v.IsSuspect() || !v.View().IsOpen() || svc.careOf(v).hasTriedCheck {
+	isInDoubt := v.IsSuspect() || v.AwaitsFirstCheck()
+	if !isInDoubt || !v.View().IsOpen() || svc.careOf(v).hasTriedCheck {
 		return nil
 	}
 	if err := svc.awaitCheck(ctx, v, CheckRequest{}); err != nil { // new data can still be stored
@@ -60,10 +61,16 @@ func (svc *Service) awaitCheck(ctx context.Context, v *vaultpool.Vault, req Chec
 
 // checkTrusted fails if a requested run would call a share up to date in a vault that may have lost it.
 func (s *Session) checkTrusted() error {
-	if s.task.RunRequested.IsZero() || !s.vault.IsSuspect() {
+	if s.task.RunRequested.IsZero() {
 		return nil
 	}
 	name := s.vault.Name()
-	return fail.PoolAbsent("vault "+name+" has missing or unreadable files, and has not passed a check since",
-		[]string{shell.Command("sudo btrmesh vault check %s", name)})
+	hints := []string{shell.Command("sudo btrmesh vault check %s", name)}
+	switch {
+	case s.vault.IsSuspect():
+		return fail.PoolAbsent("vault "+name+" has missing or unreadable files, and has not passed a check since", hints)
+	case s.vault.AwaitsFirstCheck():
+		return fail.PoolAbsent("vault "+name+" has not passed a check at its new location", hints)
+	}
+	return nil
 }

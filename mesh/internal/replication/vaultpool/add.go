@@ -56,6 +56,7 @@ type Added struct {
 	Created       bool   // the repository is new
 	Known         bool   // this appliance had the vault already
 	Replaced      bool   // it had another repository in this directory of a friend, which is gone
+	Moved         bool   // a known name now stands for existing files that no check has seen
 	PreviousOwner string // the appliance from which it was taken over, if any
 	Shares        []string
 	Foreign       int       // snapshots of other programs

@@ -68,6 +68,8 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 		return Added{}, errOwned(req, added.PreviousOwner)
 	}
 	added.Replaced = known == nil && s.predecessor(req) != nil
+	added.Moved = added.Replaced || (known != nil && known.State().Location != req.Location)
+	state.NeedsCheck = added.Moved
 	if known == nil && !added.Replaced {
 		if err := s.checkFreeName(req); err != nil {
 			return Added{}, err
@@ -258,6 +260,7 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 		if err := removeFile(filepath.Join(v.dir, credentialsFile)); err != nil {
 			return err
 		}
+		state.CheckedAt = time.Time{} // that check saw other storage
 	}
 	state.Location = req.Location
 	state.TakenOverBy = ""

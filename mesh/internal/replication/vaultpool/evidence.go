@@ -12,6 +12,7 @@ import (
 
 // Two kinds of failure keep the copies in a vault from counting, and both outlast a restart. An outage ends when a probe
 // succeeds. A suspicion that data is lost or unreadable ends only when a check has read the files in question.
+// Evidence belongs to the storage that gave it, so a new location counts only after its own check.
 
 // noteOutcome records what a session has learnt about the storage. Every session of every command ends here.
 func (v *Vault) noteOutcome(ctx context.Context, err error) {
@@ -58,6 +59,12 @@ func (v *Vault) suspect() {
 
 // IsSuspect reports whether there is a sign of damage that no check has cleared up. It does no I/O.
 func (v *Vault) IsSuspect() bool { return !v.isVisited && (v.State().IsSuspect || v.showsDamage()) }
+
+// AwaitsFirstCheck reports whether a check is due, and none has finished at the present location. It does no I/O.
+func (v *Vault) AwaitsFirstCheck() bool {
+	state := v.State()
+	return state.NeedsCheck && state.CheckedAt.IsZero()
+}
 
 // witness is storage that reports the packs that it refuses to return. The repository notices only missing and altered ones.
 type witness struct {

@@ -82,7 +82,7 @@ func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 		return err
 	}
 	err = r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
-		if differs {
+		if differs || problem != nil { // after an outage, another disk may be in its place
 			if err := reader.NoticeLosses(ctx); err != nil {
 				return err
 			}

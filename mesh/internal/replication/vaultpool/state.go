@@ -33,8 +33,8 @@ type State struct {
 
 	CreatedAt   time.Time `json:"created_at"`
 	ConfirmedAt time.Time `json:"confirmed_at,omitzero"` // when the owner entered the key
-	CheckedAt   time.Time `json:"checked_at,omitzero"`
-	ReadAt      time.Time `json:"read_at,omitzero"` // the last check that read everything
+	CheckedAt   time.Time `json:"checked_at,omitzero"`   // zero until this location has been checked
+	ReadAt      time.Time `json:"read_at,omitzero"`      // the last check that read everything
 	PrunedAt    time.Time `json:"pruned_at,omitzero"`
 
 	ReadBegunAt    time.Time `json:"read_begun_at,omitzero"`

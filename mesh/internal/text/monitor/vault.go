@@ -78,12 +78,16 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	}
 	check := shell.Command("sudo btrmesh vault check %s", v.Name())
 	checkErr, pruneErr := svc.VaultJobs.Failures(v)
-	if pool.IsOpen() && pool.Evidence.Unchecked && checkErr != nil {
+	switch {
+	case !pool.IsOpen():
+	case pool.Evidence.Unchecked && checkErr != nil:
 		list = append(list, view.Condition(codeVaultUnchecked, pool.Name, control.Degraded, retryHints(checkErr, check),
 			"vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr)))
-	} else if pool.IsOpen() && v.IsSuspect() {
+	case v.IsSuspect():
 		add(codeVaultUnchecked, check,
 			"vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
+	case v.AwaitsFirstCheck():
+		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked at its new location.", v.Name())
 	}
 	if pool.IsOpen() && pruneErr != nil {
 		prune := shell.Command("sudo btrmesh vault prune %s", v.Name())
