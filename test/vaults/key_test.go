@@ -46,6 +46,10 @@ func TestRekey_OldSheetWorksUntilTheNewOneIsConfirmed(t *testing.T) {
 		a.WantShare("photos", "safe", 1)
 		a.WantCondition("vault.harmed", false)
 		a.Halt()
+		_, err = spare.AddVault(spare.Ctx(), control.AddVault{Location: old.Dir, Key: old.Key, MustExist: true, TakeOver: true})
+		if err == nil || !strings.Contains(control.AsError(err).Text(), "newer recovery sheet") {
+			a.T.Errorf("the old key gives %v, want a mention of a newer sheet", err)
+		}
 		recoverFrom(spare, meshtest.Vault{Dir: old.Dir, Key: strings.Join(sheet, "\r\n")})
 		spare.WantFile("photos", "one", "good")
 	})

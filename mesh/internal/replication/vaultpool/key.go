@@ -19,13 +19,13 @@ import (
 // IsConfirmed reports whether the owner is known to have a key that opens the vault.
 func (s State) IsConfirmed() bool { return !s.ConfirmedAt.IsZero() && !s.KeyRevoked }
 
-// WrongKey returns an error for users, which also says if the key looks mistyped.
+// WrongKey returns an error for users, which also says whether the key looks mistyped or may be outdated.
 func WrongKey(key recoverykey.Key, text string, args ...any) *control.Error {
 	wrong := control.Errorf(control.CodeWrongKey, text, args...)
 	if err := key.CheckShape(); err != nil {
 		return wrong.Fact("%v", err)
 	}
-	return wrong
+	return wrong.Fact("if the key has been changed, look for a newer recovery sheet; otherwise this one may belong to another vault")
 }
 
 // checkNewKey refuses a password that a person chose, because our key files barely stretch it. The zero key passes.
