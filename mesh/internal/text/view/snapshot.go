@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/input"
@@ -80,7 +81,11 @@ func (svc *Service) PinHints(share btrfs.UUID, snapshot string, terms control.Pi
 			continue
 		}
 		replica, _ := inv.Copy(t.Route())
-		command := shell.Command("sudo btrmesh snapshot pin %s %s", cmp.Or(replica.Address, t.ShareName+"@"+svc.Name()), snapshot)
+		address := cmp.Or(replica.Address, t.ShareName+"@"+svc.Name())
+		if _, isVault := model.VaultOf(t.TargetPool); isVault { // the short address is ambiguous once a second vault has a copy
+			address = strings.TrimSuffix(address, ":"+t.TargetPool) + ":" + t.TargetPool
+		}
+		command := shell.Command("sudo btrmesh snapshot pin %s %s", address, snapshot)
 		if terms.ForSeconds > 0 {
 			command += " --for " + input.SecondsText(terms.ForSeconds)
 		}
