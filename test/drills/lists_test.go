@@ -55,6 +55,7 @@ const (
 	standInLost      trouble = "stand-in-lost"
 	failoverForGood  trouble = "failover-for-good"
 	vaultFilesLost   trouble = "vault-files-lost"
+	vaultMoved       trouble = "vault-moved"
 	standInAttacked  trouble = "stand-in-attacked"
 )
 
@@ -68,7 +69,7 @@ var (
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-		vaultFilesLost, standInAttacked,
+		vaultFilesLost, standInAttacked, vaultMoved,
 	}
 )
 
@@ -107,7 +108,7 @@ var impossibilities = []impossibility{
 	},
 	{
 		setups:   []setup{quickStart, btrfsDisk, relay, rockstor},
-		troubles: []trouble{vaultFilesLost},
+		troubles: []trouble{vaultFilesLost, vaultMoved},
 		reason:   "there is no vault",
 	},
 }

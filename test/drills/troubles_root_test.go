@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -26,6 +27,7 @@ var troubleScripts = map[trouble]func(*drill){
 	standInLost:      (*drill).loseStandIn,
 	failoverForGood:  (*drill).stayOnStandIn,
 	vaultFilesLost:   (*drill).loseVaultFiles,
+	vaultMoved:       (*drill).moveVault,
 	standInAttacked:  (*drill).failBackAfterRansomware,
 }
 
@@ -123,6 +125,28 @@ func (d *drill) loseVaultFiles() {
 	d.attach(p)
 	d.sync()
 	d.must(os.RemoveAll(vaultIn(p.disk.dir) + "/index"))
+	d.sync()
+}
+
+// moveVault follows docs/reference/vaults.md with a copy that lacks the data, and erases the old files at once. The vault
+// then returns to its usual path, where the checks look for it.
+func (d *drill) moveVault() {
+	p := d.placesOf(usbVault)[0]
+	d.attach(p)
+	d.sync()
+	usual := vaultIn(p.disk.dir)
+	interim := usual + "-new"
+	d.copyVault(p, interim)
+	d.must(os.RemoveAll(interim + "/data"))
+	d.do(d.source, "vault", "add", p.disk.label, interim)
+	hasWarned := strings.Contains(d.outputs[len(d.outputs)-1].output(), "does not count as a copy")
+	if !hasWarned {
+		d.fail(safeIsTrue, "vault add accepts an incomplete copy of %s without a warning", p)
+	}
+	d.must(os.RemoveAll(usual))
+	d.sync()
+	d.system("mv", interim, usual)
+	d.do(d.source, "vault", "add", p.disk.label, usual)
 	d.sync()
 }
 
