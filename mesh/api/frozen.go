@@ -23,7 +23,11 @@ func (a *API) frozenNotes(ctx context.Context) []control.Condition {
 			return err
 		}
 		for _, s := range frozen {
-			notes = append(notes, view.Condition("share.by_product", p.Name+":"+s.Name, control.Note, thawAndDeleteHint(s),
+			var hints []string
+			if !a.enclosesReplicated(p.Name, s.Name) {
+				hints = thawAndDeleteHint(s)
+			}
+			notes = append(notes, view.Condition("share.by_product", p.Name+":"+s.Name, control.Note, hints,
 				"%s is read-only and is not replicated: %s.", s.Name, view.SkipReason(placement.MovedAside)))
 		}
 		return nil

@@ -128,11 +128,10 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 	hasContainerNote := map[string]bool{}
 	for _, b := range a.svc.Policies.ByProducts() {
 		name, pool := b.Share.Name, b.Share.PoolName
-		switch {
-		case !slices.ContainsFunc(shares, func(s control.Share) bool { return s.Name == name && s.Pool == pool }):
+		switch now, exists := findShare(shares, pool, name); {
+		case !exists, a.isAwaited(now):
 		case b.Reason != placement.Transient:
-			notes = append(notes, view.Condition("share.by_product", pool+":"+name, control.Note, append(a.keepHint(b), deleteHint(b)...),
-				"%s is not replicated: %s.", name, view.SkipReason(b.Reason)))
+			notes = append(notes, a.copyNote(b, now, shares))
 		case !hasContainerNote[pool]:
 			hasContainerNote[pool] = true
 			notes = append(notes, view.Condition("share.transient", pool, control.Note, a.keepHint(b),
@@ -196,16 +195,4 @@ func (a *API) placesFor(b policy.ByProduct) []state.PolicyTarget {
 		return b.Policy.Targets
 	}
 	return atHand[:1]
-}
-
-// deleteHint returns the command that deletes a by-product, or nothing if it is not mounted.
-func deleteHint(b policy.ByProduct) []string {
-	if b.Share.Path == "" {
-		return nil
-	}
-	var paths []string
-	for _, s := range slices.Backward(append([]placement.Share{b.Share}, b.Nested...)) {
-		paths = append(paths, shell.Operand(s.Path))
-	}
-	return []string{"when you no longer need it: sudo btrfs subvolume delete " + strings.Join(paths, " ")}
 }

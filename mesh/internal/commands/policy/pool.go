@@ -200,6 +200,9 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		share.ByProduct = h.byProduct(s)
 		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]
+		if share.ByProduct == placement.MovedAside {
+			share.Successor = h.names[s.UUID]
+		}
 		for _, held := range inv.CopiesOf(s.UUID) {
 			if held.State == inventory.Intact {
 				share.CopiesIn = append(share.CopiesIn, held.ID.Pool)

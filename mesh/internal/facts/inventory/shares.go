@@ -40,8 +40,9 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 
 	reversions, reversionsErr := svc.Catalog.In(pool).Reversions()
 	resolved := map[int]btrfs.Share{}
-	hasTask := map[btrfs.UUID]bool{}  // or needs none
-	isCopied := map[btrfs.UUID]bool{} // by share with a task, whether one of them is not disabled
+	hasTask := map[btrfs.UUID]bool{}   // or needs none
+	isCopied := map[btrfs.UUID]bool{}  // by share with a task, whether one of them is not disabled
+	isUnbound := map[btrfs.UUID]bool{} // it has taken the name of a share with a task, and has none of its own
 	for _, skipped := range svc.currentIntent().Skipped {
 		hasTask[skipped] = true
 	}
@@ -70,6 +71,15 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 		}
 		if entry.Phase.Runs() && entry.IsGone() {
 			entry.Remnant = svc.remnant(ctx, pool, t)
+			var err error
+			if entry.Absence, err = svc.absenceOf(ctx, pool, table, t, share, list()); err != nil { // a restore will report the error
+				svc.Log.Debug("missing share not inspected", "task", t.Name, "err", err)
+			}
+		}
+		if entry.Phase.Runs() {
+			isUnbound[share.UUID] = share.UUID != t.ShareUUID && !slices.ContainsFunc(tasks, func(other state.Task) bool {
+				return other.ShareUUID == share.UUID && other.Enabled
+			})
 		}
 		if _, isPending := reversions.Pending(share.UUID); isPending {
 			entry.ShareName, entry.Drift = share.Name, Reverting
@@ -86,8 +96,11 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 		}
 	}
 
-	// Policies learn only at their next reconciliation that a share is gone.
 	report.Goals = slices.DeleteFunc(report.Goals, func(g Goal) bool {
+		if isUnbound[g.Share.Subvolume] { // the drift of that task reports it
+			return true
+		}
+		// Policies learn only at their next reconciliation that a share is gone.
 		if g.PoolName != pool.Name || list()[g.Name].UUID == g.Share.Subvolume {
 			return false
 		}

@@ -73,6 +73,8 @@ type Task struct {
 	Remnant     string   `json:"remnant,omitempty"`      // if the share is gone, the newest local snapshot
 	AbsorbedBy  string   `json:"absorbed_by,omitempty"`  // if it is gone, the enclosing share that has ordinary files at its path
 
+	Absence Absence `json:"absence,omitzero"` // set if the task runs and its share is gone
+
 	Keys shares.KeyPresence `json:"-"` // in its share; known only on the source
 
 	// ShareExists is set for an archived task whose share is still there. Such a task has no Drift.

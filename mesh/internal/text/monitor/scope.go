@@ -18,6 +18,9 @@ import (
 // codeFirstCopy identifies the cause of the warnings that progressing first copies explain.
 const codeFirstCopy = "share.first_copy"
 
+// codeLost identifies the cause of the warnings about shares that a recovery brings back.
+const codeLost = "share.lost"
+
 // syncHint runs all tasks of an appliance.
 const syncHint = "sudo btrmesh sync"
 
@@ -191,7 +194,9 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		scope.Summary = "shares have not been recovered from their vault"
 	}
 	if svc.View.IsLostWithDisk(p) {
-		scope.CommonHints = []string{"sudo btrmesh recover"}
+		scope.Cause.Code = codeLost
+		scope.Summary = "shares of " + name + " are missing together with their local snapshots, and have not been recovered"
+		scope.CommonHints = []string{svc.View.On(source, "sudo btrmesh recover")}
 	}
 	lacksParts := p.Status == health.Incomplete && len(p.Omits) == 0
 	if !lacksParts && !slices.Contains(symptoms, p.Status) {
@@ -258,6 +263,7 @@ func (svc *Service) scopeConsequences(list []control.Condition, unsafe []unsafeS
 		own := &list[share.condition]
 		if outer, found := outermostDeleted(unsafe, share); found { // restoring it brings back its parts
 			own.Scope = effectOf(list[outer.condition], own.Scope)
+			own.Hints = list[outer.condition].Hints
 		}
 		if share.Status == health.Deleted && share.Share.Appliance == svc.Me {
 			attributeTasks(list, share.Tasks, *own)
@@ -287,6 +293,9 @@ func attributeTasks(list []control.Condition, tasks []inventory.Task, c control.
 		isOwn := slices.ContainsFunc(tasks, func(t inventory.Task) bool { return t.Name == other.Subject })
 		if isOwn && (strings.HasPrefix(other.Code, "task.") || other.Code == codeBacklog) {
 			list[i].Scope = effectOf(c, other.Scope)
+			if other.Code != codeBacklog { // the hints of the last run know nothing of a restore since
+				list[i].Hints = c.Hints
+			}
 		}
 	}
 }

@@ -237,6 +237,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		if outer := mainTask(p).AbsorbedBy; outer != "" {
 			return "is no longer a subvolume; the files now at its path belong to " + outer
 		}
+		if svc.IsLostWithDisk(p) {
+			return "is missing together with its local snapshots, and has not been recovered"
+		}
 		return "was deleted, or replaced by a new share of the same name"
 	case health.Orphaned:
 		if svc.AwaitsRecovery(p) {

@@ -68,16 +68,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case health.Undecided:
 		return on(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:
-		if t.AbsorbedBy != "" {
-			return on(source, fail.PartAbsorbed(p.PoolName, p.Name, t.AbsorbedBy, t.Name).Hints...)
-		}
-		if hints := svc.failbackHints(p.Tasks...); len(hints) > 0 {
-			return hints
-		}
-		if svc.IsLostWithDisk(p) {
-			return append(svc.undoHints(p.Tasks...), "sudo btrmesh recover", svc.restoreHint(p))
-		}
-		return append(svc.undoHints(p.Tasks...), svc.restoreHint(p))
+		return svc.goneHints(p)
 	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
 		verify := shell.Command("sudo btrmesh replica verify %s --deep", verified.Address)
@@ -90,14 +81,6 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		}
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
 	}
-}
-
-// IsLostWithDisk reports whether a local share is gone together with its snapshots, and has a copy.
-func (svc *Service) IsLostWithDisk(p health.Protection) bool {
-	hasSnapshots := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
-	isExpected := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Phase == task.Active })
-	isLost := p.Status == health.Deleted && p.Share.Appliance == svc.Me && isExpected && !hasSnapshots
-	return isLost && len(p.Copies) > 0 && len(svc.failbackHints(p.Tasks...)) == 0
 }
 
 // failbackHints returns the way home for a share that is gone from its source and in use on a stand-in, or nil. A restore
@@ -259,12 +242,8 @@ func (svc *Service) restoreHint(p health.Protection) string {
 	t := mainTask(p)
 	best := bestCopy(p)
 	source := p.Share.Appliance
-	as := p.Name
-	if t.Drift != inventory.Deleted {
-		as += "-restored"
-	}
 	// A task restore searches the local snapshots, the replicas of all tasks, and relayed copies.
-	restore := shell.Command("sudo btrmesh task restore %s --as %s", t.Name, as)
+	restore := shell.Command("sudo btrmesh task restore %s --as %s", t.Name, restoreName(t, p.Name))
 	hasLocal := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
 	writer, _ := svc.Inventory.Current().Writer(best.Route())
 	isSearched := best.ID.Source == source || writer.Kind == lifecycle.Relay

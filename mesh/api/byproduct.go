@@ -1,0 +1,98 @@
+package api
+
+import (
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/policy"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/view"
+)
+
+// copyNote returns the note about a restored or moved-aside share. now is its present state, and shares are all that exist.
+func (a *API) copyNote(b policy.ByProduct, now control.Share, shares []control.Share) control.Condition {
+	const code = "share.by_product"
+	subject := now.Pool + ":" + now.Name
+	reason := view.SkipReason(b.Reason)
+	successor, _ := findShare(shares, now.Pool, b.Share.Successor)
+	stranded := strandedParts(now, successor)
+	if len(stranded) == 0 {
+		return view.Condition(code, subject, control.Note, append(a.keepHint(b), a.deleteHint(now)...),
+			"%s is not replicated: %s.", now.Name, reason)
+	}
+	return view.Condition(code, subject, control.Note, append(moveBackHints(now, successor, stranded), a.keepHint(b)...),
+		"%s is not replicated: %s. It still has nested subvolumes that %s lacks: %s.", now.Name, reason, successor.Name, btrfs.Some(stranded))
+}
+
+func findShare(shares []control.Share, pool, name string) (control.Share, bool) {
+	i := slices.IndexFunc(shares, func(s control.Share) bool { return s.Name == name && s.Pool == pool })
+	if i < 0 {
+		return control.Share{}, false
+	}
+	return shares[i], true
+}
+
+// isAwaited reports whether s is a restored copy that is meant to take the place of a share that is gone.
+func (a *API) isAwaited(s control.Share) bool {
+	return s.Path != "" && slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Tasks, func(t inventory.Task) bool {
+		return t.Absence.Swap.Restored == s.Path
+	})
+}
+
+// strandedParts returns the outermost subvolumes in old that its successor lacks, relative to both. A snapshot has only
+// an empty directory in the place of each, so a rollback by hand leaves them behind. successor may be zero.
+func strandedParts(old, successor control.Share) (stranded []string) {
+	if successor.Name == "" {
+		return nil
+	}
+	for _, part := range old.Nested {
+		movesWithOuter := slices.ContainsFunc(stranded, func(outer string) bool { return nesting.Contains(outer, part) })
+		if !movesWithOuter && !slices.Contains(successor.Nested, part) && !model.IsTransient(old.Name+"/"+part) {
+			stranded = append(stranded, part)
+		}
+	}
+	return stranded
+}
+
+// moveBackHints returns the commands that move parts from old to its successor, or nothing unless both are mounted.
+// mv -T replaces only an empty directory.
+func moveBackHints(old, successor control.Share, parts []string) (hints []string) {
+	if old.Path == "" || successor.Path == "" {
+		return nil
+	}
+	for _, part := range parts {
+		to := path.Join(successor.Path, part)
+		command := shell.Command("sudo mv -T %s %s", path.Join(old.Path, part), to)
+		if path.Dir(part) != "." {
+			command = shell.Command("sudo mkdir -p %s && ", path.Dir(to)) + command
+		}
+		hints = append(hints, "to move it back: "+command)
+	}
+	return hints
+}
+
+// deleteHint returns the command that deletes a by-product, or nothing if it is not mounted or has a replicated share inside.
+func (a *API) deleteHint(s control.Share) []string {
+	if s.Path == "" || a.enclosesReplicated(s.Pool, s.Name) {
+		return nil
+	}
+	paths := []string{s.Path}
+	for _, nested := range s.Nested {
+		paths = append(paths, path.Join(s.Path, nested))
+	}
+	slices.Reverse(paths)
+	return []string{"when you no longer need it: sudo btrfs subvolume delete " + shell.Words(paths)}
+}
+
+// enclosesReplicated reports whether a running task copies a subvolume inside a local share.
+func (a *API) enclosesReplicated(pool, share string) bool {
+	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Tasks, func(t inventory.Task) bool {
+		isInside := t.PoolName == pool && t.ShareName != share && nesting.Contains(share, t.ShareName)
+		return isInside && t.Phase.Runs() && !t.IsGone()
+	})
+}

@@ -1,0 +1,154 @@
+package monitor
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// wantCause checks that m shows only one cause apart from its lack of alert channels, with the given text and exactly these hints.
+func wantCause(m *meshtest.Member, text string, hints ...string) {
+	m.T.Helper()
+	causes := slices.DeleteFunc(m.Overview().Causes, func(c control.Cause) bool { return strings.HasPrefix(c.Code, "alert") })
+	if len(causes) != 1 || !strings.Contains(causes[0].Text, text) || !slices.Equal(causes[0].Hints, hints) {
+		m.T.Errorf("the causes on %s are:", m.Name)
+		for _, c := range causes {
+			m.T.Errorf("%s %q", c.Text, c.Hints)
+		}
+		m.T.Fatalf("want only %q with %q", text, hints)
+	}
+}
+
+// settle lets every task run, and the news of it spread.
+func settle() { time.Sleep(6 * time.Minute) }
+
+func replacePhotos(a *meshtest.Member) {
+	a.DeleteShares("photos/raw", "photos")
+	a.NewShare("photos", map[string]string{"new": "file"})
+	settle()
+}
+
+const (
+	restorePhotos = "sudo btrmesh task restore photos-nas-b --as photos-restored"
+	swapPhotos    = "sudo mv -T /fake/tank/photos /fake/tank/photos-new && sudo mv -T /fake/tank/photos-restored /fake/tank/photos"
+	keepNewPhotos = "sudo btrmesh task run photos-nas-b --full  # to replicate the new share instead"
+	swapComment   = "  # puts the restored share in place"
+)
+
+func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		replacePhotos(a)
+		wantCause(a, "replaced", restorePhotos, keepNewPhotos)
+		if got := a.Overview().Verdict.Text; strings.Contains(got, "of that name") {
+			a.T.Errorf("the verdict counts the share twice: %s", got)
+		}
+		if hints := a.HintsWith("--as photos/raw"); len(hints) > 0 {
+			a.T.Errorf("%q restores a part into the new share", hints)
+		}
+
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored"}))
+		settle()
+		wantCause(a, "replaced", swapPhotos+swapComment, keepNewPhotos)
+		wantCause(b, "replaced", "on nas-a: "+swapPhotos+swapComment, "on nas-a: "+keepNewPhotos)
+
+		a.Move("photos", "photos-new")
+		a.Move("photos-restored", "photos")
+		settle()
+		a.WantQuiet()
+		b.WantFile(b.NewestPath("photos@nas-a"), "one", "good")
+		b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "good")
+		b.WantFile(b.NewestPath("photos-new@nas-a"), "new", "file")
+	})
+}
+
+func TestStatus_PutsNoOutdatedCopyInPlace(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored"}))
+		a.NewShare("photos-new", nil)
+		a.Write("photos", map[string]string{"one": "better"})
+		settle()
+		replacePhotos(a)
+		a.WantFirstHint(restorePhotos + "-2")
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored-2"}))
+		a.WantFirstHint("/photos /fake/tank/photos-new-2 && sudo mv -T /fake/tank/photos-restored-2 /fake/tank/photos")
+		a.WantFile("photos-restored-2", "one", "better")
+	})
+}
+
+func TestStatus_OffersToArchiveADeletedShareLast(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.DeleteShares("photos/raw", "photos")
+		settle()
+		wantCause(a, "deleted", "sudo btrmesh task restore photos-nas-b --as photos",
+			"sudo btrmesh task archive photos-nas-b && sudo btrmesh task archive photos-raw-nas-b"+
+				"  # if you deleted or moved it on purpose; the copies stay")
+		for _, name := range []string{"photos-nas-b", "photos-raw-nas-b"} {
+			_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: name})
+			a.Check(err)
+		}
+		settle()
+		a.WantQuiet()
+		b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "good")
+	})
+}
+
+func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
+	for name, begin := range map[string]func(*meshtest.Member){
+		"partial": func(*meshtest.Member) {},
+		"interrupted after a fetch": func(a *meshtest.Member) {
+			a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Nth: 2, Err: btrfstest.ErrCrashed, Every: true})
+			if a.TryRecover(control.RecoveryScope{}).Error == nil {
+				a.T.Fatal("the recovery was not interrupted")
+			}
+			a.Fake.Heal()
+			a.Restart()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+				a.ReplaceDisk()
+				a.MustRecover(control.RecoveryScope{Shares: []string{"docs"}})
+				begin(a)
+				settle()
+				const restore = "sudo btrmesh task restore photos-nas-b --as photos"
+				wantCause(a, "not been recovered", "sudo btrmesh recover", restore)
+				wantCause(b, "not been recovered", "on nas-a: sudo btrmesh recover", "on nas-a: "+restore)
+				a.MustRecover(control.RecoveryScope{})
+				settle()
+				a.WantQuiet()
+				a.WantFile("photos/raw", "two", "good")
+			})
+		})
+	}
+}
+
+func TestStatus_MovesAPartBackAfterARollbackByHand(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Check(a.Fake.CloneSubvolume("photos", "target"))
+		a.Move("photos", "photos.OLD")
+		a.Move("target", "photos")
+		for range 2 { // before and after the policy archives the task of the part
+			settle()
+			if hints := a.HintsWith("subvolume delete"); len(hints) > 0 {
+				a.T.Errorf("%q deletes the only photos/raw", hints)
+			}
+		}
+		a.WantFirstHint("sudo mv -T /fake/tank/photos.OLD/raw /fake/tank/photos/raw")
+
+		a.Move("photos.OLD/raw", "photos/raw")
+		want := []string{"when you no longer need it: sudo btrfs subvolume delete /fake/tank/photos.OLD"}
+		if got := a.HintsWith("subvolume delete"); !slices.Equal(got, want) {
+			a.T.Errorf("hints are %q, want %q", got, want)
+		}
+		a.DeleteShares("photos.OLD")
+		a.Write("photos/raw", map[string]string{"two": "better"})
+		settle()
+		a.WantQuiet()
+		b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "better")
+	})
+}
