@@ -57,6 +57,7 @@ const (
 	vaultFilesLost   trouble = "vault-files-lost"
 	vaultMoved       trouble = "vault-moved"
 	standInAttacked  trouble = "stand-in-attacked"
+	shareReplaced    trouble = "share-replaced"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -69,7 +70,7 @@ var (
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-		vaultFilesLost, standInAttacked, vaultMoved,
+		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved,
 	}
 )
 

@@ -29,6 +29,7 @@ var troubleScripts = map[trouble]func(*drill){
 	vaultFilesLost:   (*drill).loseVaultFiles,
 	vaultMoved:       (*drill).moveVault,
 	standInAttacked:  (*drill).failBackAfterRansomware,
+	shareReplaced:    (*drill).replaceShare,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

@@ -1,0 +1,55 @@
+//go:build root
+
+package drills
+
+import (
+	"os"
+	"slices"
+	"strings"
+)
+
+// replaceShare deletes a share with its parts, and gives its name to a new one. The owner then pastes the first hint of
+// status twice: it restores the share, and then moves it into place.
+func (d *drill) replaceShare() {
+	const share = "photos"
+	d.sync()
+	path := d.live.path(share)
+	for _, s := range slices.Backward(d.subvolumes) {
+		if name, exists := s.nameOn(d.live); exists && !s.isDirectory && strings.HasPrefix(name+"/", share+"/") {
+			d.system("btrfs", "subvolume", "delete", d.live.path(name))
+		}
+	}
+	d.writeOffLosses()
+	d.system("btrfs", "subvolume", "create", path)
+	d.must(os.WriteFile(path+"/new", []byte(contentOf("new")), 0o644))
+	d.try(d.live, "sync")
+
+	restore, found := d.awaitFirstHint("sudo btrmesh task restore ")
+	if !found || !d.do(d.live, parseHints(d.live.name, []string{restore})[0].args...) {
+		return
+	}
+	swap, found := d.awaitFirstHint("sudo mv ")
+	if !found {
+		return
+	}
+	d.system("sh", "-c", strings.ReplaceAll(swap, "sudo ", ""))
+	if d.readTree(path + "-new")["new"] != contentOf("new") {
+		d.fail(nothingVanishes, "the file of the new share is gone after %s", swap)
+	}
+}
+
+// awaitFirstHint returns the first hint of the warning about a deleted share, once it has the given prefix.
+func (d *drill) awaitFirstHint(prefix string) (hint string, found bool) {
+	found = eventually(*patience, func() bool {
+		for _, w := range d.live.warnings() {
+			if w.Code == "share.deleted" {
+				hint = w.Hints[0]
+			}
+		}
+		return strings.HasPrefix(hint, prefix)
+	})
+	if !found {
+		d.fail(hintsLeadHome, "the first hint is %q, want %q", hint, prefix)
+	}
+	return hint, found
+}
