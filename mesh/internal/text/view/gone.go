@@ -31,16 +31,22 @@ func (svc *Service) goneHints(p health.Protection) []string {
 	if svc.IsLostWithDisk(p) {
 		return append(hints, svc.On(source, "sudo btrmesh recover"), svc.restoreHint(p))
 	}
-	if swap := t.Absence.Swap; swap.Restored != "" {
-		hints = append(hints, svc.On(source, shell.Command("sudo mv -T %s %s && sudo mv -T %s %[1]s  # puts the restored share in place",
-			swap.Place, swap.Aside, swap.Restored)))
-	} else {
-		hints = append(hints, svc.restoreHint(p))
+	keepNew := svc.On(source, shell.Command("sudo btrmesh task run %s --full  # to replicate the new share instead", t.Name))
+	isRestorable := len(p.Copies) > 0 || slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
+	switch swap := t.Absence.Swap; {
+	case swap.Restored != "":
+		move := shell.Command("sudo mv -T %s %s && sudo mv -T %s %[1]s  # puts the restored share in place",
+			swap.Place, swap.Aside, swap.Restored)
+		return append(hints, svc.On(source, move), keepNew)
+	case t.Drift == inventory.Replaced && isRestorable:
+		return append(hints, svc.restoreHint(p), keepNew)
+	case t.Drift == inventory.Replaced:
+		return append(hints, keepNew, svc.restoreHint(p))
+	case isRestorable:
+		return append(hints, svc.restoreHint(p), svc.On(source, svc.archiveHint(p)))
+	default:
+		return append(hints, svc.restoreHint(p))
 	}
-	if t.Drift == inventory.Replaced {
-		return append(hints, svc.On(source, shell.Command("sudo btrmesh task run %s --full  # to replicate the new share instead", t.Name)))
-	}
-	return append(hints, svc.On(source, svc.archiveHint(p)))
 }
 
 // archiveHint returns the command that archives the tasks of a deleted share, and of the parts that went with it.
