@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
 
@@ -15,6 +16,9 @@ func (s Style) Synced(result control.Sync) []string {
 	bytes := map[string]int64{}
 	for _, c := range result.Copies {
 		if c.Error != nil {
+			continue
+		}
+		if s.Owner != "" && hasFailedPart(result, c) { // for an owner, the part belongs to the share
 			continue
 		}
 		if c.Result == control.ResultAway {
@@ -48,4 +52,12 @@ func (s Style) Synced(result control.Sync) []string {
 		lines = append(lines, "Disabled tasks were left out: "+firstNames(result.Disabled))
 	}
 	return lines
+}
+
+// hasFailedPart reports whether a subvolume in the same share as that of c has failed to reach the place of c.
+func hasFailedPart(result control.Sync, c control.SyncCopy) bool {
+	return slices.ContainsFunc(result.Copies, func(other control.SyncCopy) bool {
+		isSameShare := nesting.Contains(c.Share, other.Share) || nesting.Contains(other.Share, c.Share)
+		return other.Error != nil && other.Place == c.Place && isSameShare
+	})
 }
