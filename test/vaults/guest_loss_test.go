@@ -153,3 +153,13 @@ func TestGuest_NewVaultLeavesTheDeletedOneRecoverable(t *testing.T) {
 		f.spare.WantFile("photos", "one", "good")
 	})
 }
+
+func TestGuest_HintsCoverAFriendsNewAddress(t *testing.T) {
+	withFriend(t, 1<<30, func(f *friends) {
+		f.Server.Crash()
+		f.A.Write("photos", map[string]string{"one": "changed"})
+		time.Sleep(70 * time.Minute)
+		friend, _, _ := strings.Cut(f.sheet.Location, "@")
+		wantHint(f.A, "sudo btrmesh vault add friend "+friend+"@ADDRESS")
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
@@ -61,7 +62,9 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 	case isMissing && state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
 	case isOutage(err) && state.Location.Kind() == AtFriend:
-		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), append(slices.Clone(friendHints), check)
+		withoutAddress, _, _ := strings.Cut(location, "@")
+		moved := shell.Command("if your friend's address has changed: sudo btrmesh vault add %s %s@ADDRESS", v.name, withoutAddress)
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), append(slices.Clone(friendHints), check, moved)
 	case errors.Is(err, backend.ErrUntrusted):
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --cacert FILE"}
 	case errors.Is(err, rest.ErrAppendOnly):
