@@ -77,7 +77,7 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.NewerMayExist:
 		return about(n.Appliance + say.Prefixed(":", n.Pool) + " was not searched, and may have a newer snapshot: " + n.Problem)
 	case recovery.PartOfOtherTime:
-		return subject + " is from snapshot " + n.Snapshot
+		return subject + " is from snapshot " + n.Snapshot + ", which was not taken together with the share around it"
 	case recovery.PartLeftEmpty:
 		return "the nested subvolume " + subject + " is left empty, because no copy of it was found for this snapshot"
 	case recovery.PartNotPlaced:
