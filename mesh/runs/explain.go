@@ -242,6 +242,9 @@ func (e Explainer) Refusal(refusal *wire.Refusal, from string) *control.Error {
 	if reverse := refusal.Args["homeward"]; state.CheckTask(reverse) == nil {
 		args = append(args, "homeward", reverse)
 	}
+	if promoted := refusal.Args["promoted"]; receive.CheckShareName(promoted) == nil { // the commands of a failback take this name
+		args = append(args, "share", promoted)
+	}
 	if refusal.Args["unlisted"] != "" {
 		args = append(args, "unlisted", e.Task.Replica())
 	}

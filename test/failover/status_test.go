@@ -68,6 +68,39 @@ func TestStatus_LeadsThroughAFailback(t *testing.T) {
 	}
 }
 
+func TestStatus_NamesAShareAsItIsCalledOnItsStandIn(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		b.NewShare("docs", map[string]string{"own": "unrelated"})
+		a.Grant(b)
+		a.Crash()
+		time.Sleep(time.Minute)
+		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "docs@nas-a", As: "docs-2"})
+		b.Check(err)
+		b.Write("docs-2", map[string]string{"later": "work"})
+		a.Start()
+		time.Sleep(time.Minute)
+		_, err = b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "docs@nas-a", EverySeconds: 300})
+		b.Check(err)
+		time.Sleep(11 * time.Minute)
+		const handover, failback = "on nas-b: sudo btrmesh handover docs-2 --to nas-a", "sudo btrmesh failback docs-2 --from nas-b"
+		wantCauseHints(a, "share.taken_over", "to fail back, first "+handover, "then: "+failback,
+			"or, to keep using the shares here, on nas-b: sudo btrmesh failover docs-2 --from nas-a --undo",
+			"or, to leave them there: sudo btrmesh handover docs --to nas-b --for-good")
+		if refusal := a.Last("docs-nas-b").Error; refusal == nil || !slices.Contains(refusal.Hints, handover) {
+			a.T.Errorf("the last run ended with %+v, want the hint %q", refusal, handover)
+		}
+
+		var last control.ShareOperation
+		b.Check(b.HandOverShares(b.Ctx(), control.HandOverShares{Shares: []string{"docs-2"}, To: a.Name}, meshtest.LastOf(&last)))
+		b.Succeeds(last)
+		a.Check(a.Failback(a.Ctx(), control.TakeOver{Shares: []string{"docs-2"}, From: b.Name}, meshtest.LastOf(&last)))
+		a.Succeeds(last)
+		a.WantFile("docs", "later", "work")
+		b.Write("docs", map[string]string{"own": "still writable"})
+	})
+}
+
 func TestStatus_IgnoresAFailedBackShareThatARestoreReplaced(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {

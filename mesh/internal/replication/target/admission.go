@@ -71,7 +71,7 @@ func (a admission) judge(r receive.Replica) *wire.Refusal {
 		since := p.At.Format(time.DateOnly)
 		return &wire.Refusal{
 			Code: wire.ReplicaPromoted, Text: fmt.Sprintf("%s@%s was promoted on %s on %s", a.offer.Share, a.source, a.here, since),
-			Args: map[string]string{"since": since, contact.ArgReverseTask: a.reverseTask},
+			Args: map[string]string{"since": since, contact.ArgReverseTask: a.reverseTask, "promoted": p.Share},
 		}
 	}
 	if n := len(r.Snapshots); n > 0 && r.Snapshots[n-1].Modified && !a.offer.Full {

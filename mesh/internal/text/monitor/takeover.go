@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"slices"
 
 	"btrmesh/internal/seq"
@@ -74,7 +75,7 @@ func (svc *Service) unfinishedEnds(inv *inventory.Inventory) (list []control.Con
 // failbackHints returns the remaining steps that bring back the shares of retired tasks, which have the same target.
 func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.Task) []string {
 	standIn := retired[0].Target
-	shares := shareNames(retired)
+	shares := standInNames(inv, retired)
 	failback := "sudo btrmesh failback " + shares + shell.Command(" --from %s", svc.Peers.NameOf(standIn))
 	if !slices.ContainsFunc(retired, func(t inventory.Task) bool { return !isHandedBack(inv, t) }) {
 		return []string{failback}
@@ -85,8 +86,24 @@ func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.
 		"to fail back, first " + svc.View.On(standIn, handover),
 		"then: " + failback,
 		"or, to keep using the shares here, " + svc.View.On(standIn, undo),
-		"or, to leave them there: sudo btrmesh handover " + shares + shell.Command(" --to %s --for-good", svc.Peers.NameOf(standIn)),
+		"or, to leave them there: sudo btrmesh handover " + shareNames(retired) + shell.Command(" --to %s --for-good", svc.Peers.NameOf(standIn)),
 	}
+}
+
+// standInNames is like shareNames, but returns the names that the shares have on their stand-in. They may have been
+// promoted under other names or renamed, and an unrelated share there may have the name that they have here.
+func standInNames(inv *inventory.Inventory, retired []inventory.Task) string {
+	there := slices.Clone(retired)
+	for i, t := range retired {
+		replica, _ := inv.Copy(t.Route())
+		there[i].ShareName = cmp.Or(replica.Promotion.Name, t.ShareName)
+		for _, back := range inv.TasksOf(t.Target) {
+			if back.Share.Subvolume == replica.Promotion.Subvolume {
+				there[i].ShareName = back.ShareName
+			}
+		}
+	}
+	return shareNames(there)
 }
 
 // isHandedBack reports whether the share that was promoted from the replica of t is in a handover to the source of t.
