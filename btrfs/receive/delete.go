@@ -65,8 +65,27 @@ func (t *Target) delete(ctx context.Context, replica Replica, snap Received, new
 	if err := t.remove(dir, snap.Dir); err != nil {
 		return err
 	}
+	if err := moveLatestFrom(dir, snap.Dir); err != nil {
+		t.log.Warn("latest not replaced", "dir", replica.Path, "error", err)
+	}
 	t.log.Info("snapshot deleted", "source", replica.SourceName, "share", replica.Share, "snapshot", snap.Snapshot.String())
 	return nil
+}
+
+// moveLatestFrom points a latest symlink that names a deleted snapshot to the newest remaining
+// one, or removes it if there is none. Sweep does the same after a crash.
+func moveLatestFrom(replica *os.File, deleted string) error {
+	if readLatest(replica) != deleted+"/"+dataName {
+		return nil
+	}
+	remaining, err := readAll(replica)
+	if err != nil {
+		return err
+	}
+	if last := newest(remaining); last >= 0 {
+		return setLatest(replica, remaining[last].Dir)
+	}
+	return discardEntry(replica, latestName, 0)
 }
 
 // isSnapshotName reports whether name can be an entry of a replica directory.

@@ -96,6 +96,20 @@ func TestDelete_KeepsNewestIntact(t *testing.T) {
 	must(t, s.target.Delete(t.Context(), replica, replica.Snapshots[2]))
 }
 
+func TestDelete_LeavesNoDanglingLatest(t *testing.T) {
+	s, _ := threeSnapshots(t)
+	s.corrupt(t, s.replica(t).Snapshots[2])
+	replica := s.replica(t)
+	must(t, s.target.Delete(t.Context(), replica, replica.Snapshots[2]))
+	if got, want := s.latest(t), filepath.Join(replica.Path, replica.Snapshots[1].Dir, "data"); got != want {
+		t.Errorf("latest is %s, want %s", got, want)
+	}
+	must(t, s.target.DeleteAll(t.Context(), s.replica(t)))
+	if _, err := os.Lstat(filepath.Join(replica.Path, "latest")); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("latest outlives the last snapshot: %v", err)
+	}
+}
+
 func TestReceive_AlreadyCommitted(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	got, err := s.target.Receive(t.Context(), s.spec(snaps[2], snaps[1]), failing{io.ErrClosedPipe})
