@@ -241,6 +241,53 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 	})
 }
 
+func TestAcknowledge_OneHintEndsTheAlarmsAtTheEndOfARelay(t *testing.T) {
+	meshtest.WithCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		meshtest.PairNodes(b, c)
+		shares := []string{"docs", "photos"}
+		for _, share := range shares {
+			a.NewShare(share, meshtest.NumberedFiles(0, 50, "good"))
+			a.Add(share, b, 60)
+			time.Sleep(5 * time.Second)
+			b.Add(share+"@nas-a", c, 60)
+		}
+		time.Sleep(2 * time.Minute)
+		for _, share := range shares {
+			a.Write(share, meshtest.NumberedFiles(0, 50, "encrypted"))
+		}
+		time.Sleep(3 * time.Minute)
+
+		const acknowledgeAll = "sudo btrmesh acknowledge --from nas-b"
+		hints := func() []string {
+			causes := c.Overview().Causes
+			i := slices.IndexFunc(causes, func(cause control.Cause) bool {
+				return cause.ID == control.CauseID{Code: "guard.mass_change", Subject: "nas-b"}
+			})
+			if i < 0 {
+				t.Fatalf("the causes are %+v, want the mass change", causes)
+			}
+			return causes[i].Hints
+		}
+		for _, share := range shares {
+			if got := hints(); !strings.Contains(got[0], "replica restore") || slices.Index(got, acknowledgeAll) != len(got)-1 {
+				t.Errorf("before the rollback of %s the hints are %q, want restores and then %q", share, got, acknowledgeAll)
+			}
+			a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{share}, BeforeAlarm: true}))
+			time.Sleep(3 * time.Minute)
+		}
+		if got := hints(); !slices.Equal(got, []string{acknowledgeAll}) {
+			t.Errorf("the hints after the rollbacks are %q, want only %q", got, acknowledgeAll)
+		}
+
+		_, err := c.Acknowledge(c.Ctx(), control.Acknowledge{From: "nas-b"})
+		c.Check(err)
+		time.Sleep(time.Minute)
+		c.WantCondition("guard.mass_change", false)
+	})
+}
+
 func TestGuard_RestoredShareRaisesAnAlarmOnlyIfItLacksThePinnedFiles(t *testing.T) {
 	for content, wantAlarms := range map[string]int{"good": 1, "encrypted again": 2} {
 		t.Run(content, func(t *testing.T) {

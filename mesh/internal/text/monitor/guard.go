@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state/task"
 )
@@ -126,13 +127,14 @@ type alarmPlace struct {
 	name, place     string
 	source          certs.ID
 	share           string
-	pool            string       // of the share
-	holder, replica string       // replica is empty for a local share
+	pool            string // of the share
+	holder, replica string // replica is empty for a local share
+	isRelayed       bool
 	unplugged       string       // the place, if its disk is away
 	others          []alarmPlace // all that have alarms
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
-	// These are empty if one of the appliances may run an earlier release.
+	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.
 	rollBack, rollBackAll, acknowledgeAll, routine string
 }
 
@@ -160,7 +162,7 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 			c.Scope.Alarm = svc.describeAlarm(at, a)
 		}
 		if a.Kind == model.MassChange && at.acknowledgeAll != "" {
-			c.Scope.CommonHints = []string{at.rollBackAll, at.acknowledgeAll}
+			c.Scope.CommonHints = []string{cmp.Or(at.rollBackAll, at.restore(a.Snapshot)), at.acknowledgeAll}
 		}
 		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
 			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
@@ -169,13 +171,22 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 				c.Scope.CommonHints = slices.Insert(c.Scope.CommonHints, 0, "first plug in "+at.unplugged)
 			}
 		}
-		if a.Reversed && at.acknowledgeAll != "" {
+		if a.Reversed && at.acknowledgeAll != "" && !at.relayAwaitsRollback() {
 			c.Scope.CommonHints = []string{at.acknowledgeAll}
 			c.Scope.Summary = "a mass change on " + c.Scope.Cause.Subject + " was rolled back, and awaits your acknowledgement"
 		}
 		list = append(list, c)
 	}
 	return list
+}
+
+// relayAwaitsRollback reports whether at is a relayed replica whose acknowledgeAll would also end the alarm of a
+// mass change that has not been rolled back.
+func (at alarmPlace) relayAwaitsRollback() bool {
+	isPending := func(a model.Alarm) bool { return a.Kind == model.MassChange && !a.Reversed }
+	return at.isRelayed && slices.ContainsFunc(at.others, func(other alarmPlace) bool {
+		return other.source == at.source && other.holder == at.holder && slices.ContainsFunc(other.alarms, isPending)
+	})
 }
 
 // outermostWith returns the share whose restore includes the snapshot of an alarm, and which has that alarm too.
@@ -233,6 +244,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
+		isRelayed: writer.Kind == lifecycle.Relay,
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
@@ -251,7 +263,11 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 		at.unplugged = at.place
 		at.place += " (offline)"
 	}
-	if isBetweenNewReleases := c.ListsParts; isBetweenNewReleases && hasWriter && writer.Kind.OfShare() {
+	isBetweenNewReleases := c.ListsParts
+	if isBetweenNewReleases && (writer.Kind.OfShare() || at.isRelayed) {
+		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
+	}
+	if isBetweenNewReleases && writer.Kind.OfShare() {
 		host, live := c.ID.Source, writer
 		for _, t := range inv.TasksOf(c.ID.Holder) {
 			if t.Continues(c) { // a failover or failback has moved the share
@@ -260,7 +276,6 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 		}
 		at.rollBack = svc.View.On(host, shell.Command("sudo btrmesh rollback %s --before-alarm", live.PoolName+":"+live.ShareName))
 		at.rollBackAll = svc.View.On(host, rollBackAll)
-		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
 		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", c.Address))
 	}
 	return at
