@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
@@ -52,7 +53,23 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 // Status returns an overview of this appliance and its mesh.
 func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.Status, error) {
 	a.svc.Vaults.Refresh(ctx)
-	return a.PassiveStatus(ctx, req)
+	st, err := a.PassiveStatus(ctx, req)
+	if err != nil {
+		return st, err
+	}
+	a.askForGrants(ctx, st.Send)
+	return st, nil
+}
+
+// askForGrants queries the targets that have refused a task for lack of a grant. If one has given it since,
+// the task runs now, and its warning does not have to wait for the periodic query.
+func (a *API) askForGrants(ctx context.Context, tasks []control.Task) {
+	hasRefused := func(m certs.Member) bool {
+		return slices.ContainsFunc(tasks, func(t control.Task) bool {
+			return t.Enabled && t.Code == control.CodeNotGranted && t.Target == a.Peers.NameOf(m.ID)
+		})
+	}
+	a.Peers.AskMembers(ctx, seq.Filter(a.Peers.Others(), hasRefused))
 }
 
 // PassiveStatus is like Status, but sends no request to a vault, which may be billed.

@@ -165,6 +165,24 @@ func TestGrant_EndsTheBackoffOfARefusedTask(t *testing.T) {
 	})
 }
 
+func TestGrant_IsNoticedByStatus(t *testing.T) {
+	meshtest.PairWithTask(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		for _, content := range []string{"first", "second"} { // the periodic query cannot fall into both rounds
+			_, err := b.DenyPool(b.Ctx(), control.DenyPool{Pool: "tank", Appliance: "nas-a"})
+			b.Check(err)
+			a.Write("photos", map[string]string{"one": content})
+			a.Trigger(task, false)
+			a.WantCondition("task.not_granted", true)
+			meshtest.Allow(f.T, b, control.AllowPool{Appliance: "nas-a"})
+			_, err = a.Status(a.Ctx(), control.StatusRequest{})
+			a.Check(err)
+			time.Sleep(2 * time.Second)
+			b.WantReplicaOf(a, "photos")
+			a.WantCondition("task.not_granted", false)
+		}
+	})
+}
+
 func TestGrant_IncludesNestedSubvolumes(t *testing.T) {
 	meshtest.WithStranger(t, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		meshtest.Allow(a.T, b, control.AllowPool{Shares: []string{"photos"}})
