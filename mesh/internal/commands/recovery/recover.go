@@ -51,7 +51,7 @@ func (svc *Service) prepare(ctx context.Context, options Options) (*recoveryPlan
 	}
 	var adopted []pools.View
 	if options.Adopt {
-		adopted = svc.poolsToAdopt(p)
+		adopted = svc.poolsToAdopt(ctx, p)
 	}
 	if len(adopted) == 0 && options.Disk == "" {
 		return p, nil
@@ -122,7 +122,7 @@ func (r *recovering) run(ctx context.Context) error {
 	r.WakeUp()
 	omitted := seq.Filter(r.plan.notices, func(n Notice) bool { return n.Kind == PolicyKept })
 	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered))
-	return r.shortfall(failed)
+	return r.shortfall(ctx, failed)
 }
 
 // reserveNames stores the tasks of the remaining shares whose names are in use. Otherwise a policy would continue their
@@ -145,7 +145,7 @@ func (r *recovering) reserveNames(ctx context.Context, remaining []*lostShare) e
 }
 
 // shortfall returns the error for a recovery that has ended without everything, or nil.
-func (r *recovering) shortfall(failed []*lostShare) error {
+func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 	var e *control.Error
 	switch {
 	case len(failed) > 0:
@@ -164,11 +164,11 @@ func (r *recovering) shortfall(failed []*lostShare) error {
 	default:
 		return nil
 	}
-	return withGaps(e, r.plan.gaps).Hint("to continue: sudo btrmesh recover" + r.flagsFor(failed))
+	return withGaps(e, r.plan.gaps).Hint("to continue: sudo btrmesh recover" + r.flagsFor(ctx, failed))
 }
 
 // flagsFor returns the options that a recovery needs to get past the problems of some shares.
-func (r *recovering) flagsFor(failed []*lostShare) string {
+func (r *recovering) flagsFor(ctx context.Context, failed []*lostShare) string {
 	failedWith := func(code string) bool {
 		return slices.ContainsFunc(failed, func(s *lostShare) bool { return control.AsError(s.problem).Code == code })
 	}
@@ -182,7 +182,7 @@ func (r *recovering) flagsFor(failed []*lostShare) string {
 	if pool := r.plan.options.Pool; pool != "" {
 		flags += shell.Command(" --pool %s", pool)
 	}
-	if len(r.poolsToAdopt(r.plan)) > 0 {
+	if len(r.poolsToAdopt(ctx, r.plan)) > 0 {
 		flags += " --yes"
 	}
 	if r.plan.options.Accept.Missing || failedWith(control.CodePartMissing) {
@@ -212,7 +212,7 @@ func Reason(problem error) string {
 
 // recoverShare stores the tasks of s, disabled, restores the share, and gives each task a parent.
 func (r *recovering) recoverShare(ctx context.Context, s *lostShare) error {
-	if disk, isReplaced := r.replacementOf(s.pool); isReplaced {
+	if disk, isReplaced := r.replacementOf(ctx, s.pool); isReplaced {
 		return fmt.Errorf("the disk at %s becomes pool %s only with your consent", disk.Path, disk.Name)
 	}
 	view, err := r.Pools.Claim(ctx, s.pool, false)

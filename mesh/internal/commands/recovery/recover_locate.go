@@ -133,22 +133,58 @@ func nameTaken(by btrfs.Share) error {
 	return fmt.Errorf("%w; rename or delete %s, or move its files away so that it is recovered in place", errNameTaken, by.Path)
 }
 
-// replacementOf returns the disk that a recovery offers to adopt for an unusable pool: an unused one in its place, or its
-// own if an earlier installation last used it.
-func (svc *Service) replacementOf(v pools.View) (pools.Place, bool) {
+// replacementOf returns the disk that a recovery offers to adopt for an unusable pool: an unused one in its place, one whose
+// adoption was interrupted, or its own if an earlier installation last used it.
+func (svc *Service) replacementOf(ctx context.Context, v pools.View) (pools.Place, bool) {
 	if v.Usable(false) {
 		return pools.Place{}, false
 	}
 	disk, found := svc.Pools.Instead(v)
-	isNew := disk.UUID != v.UUID && !disk.Used
-	hasSurvived := disk.UUID == v.UUID && disk.IsForeign(svc.Me.String())
-	isWritable := found && !disk.ReadOnly && disk.Err == nil
-	return pools.Place{Name: v.Name, Path: disk.Path}, isWritable && (isNew || hasSurvived)
+	if !found || disk.ReadOnly || disk.Err != nil {
+		return pools.Place{}, false
+	}
+	place := pools.Place{Name: v.Name, Path: disk.Path}
+	isForeign := disk.IsForeign(svc.Me.String())
+	switch {
+	case disk.UUID == v.UUID:
+		return place, isForeign
+	case !disk.Used:
+		return place, true
+	case isForeign:
+		return place, false
+	}
+	isOnlyClaimed, err := svc.isOnlyClaimed(ctx, place)
+	if err != nil { // the pool remains a gap of the plan
+		svc.Log.Warn("replacement disk not read", "pool", v.Name, "err", err)
+	}
+	return place, isOnlyClaimed
+}
+
+// isOnlyClaimed reports whether a disk has no snapshot or replica, and no task or grant refers to it. An adoption leaves
+// a new disk like that if it is interrupted, because it claims the disk before it moves the tasks.
+func (svc *Service) isOnlyClaimed(ctx context.Context, disk pools.Place) (bool, error) {
+	pool, err := svc.Pools.Open(disk)
+	if err != nil {
+		return false, fmt.Errorf("open %s: %w", disk.Path, err)
+	}
+	defer pool.Close() //nolint:errcheck // opened for reading
+	if slices.ContainsFunc(svc.Pools.Meant(), func(m pools.Meant) bool { return m.ID == pool.UUID }) {
+		return false, nil
+	}
+	snapshots, err := pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return false, fmt.Errorf("list the snapshots at %s: %w", disk.Path, err)
+	}
+	replicas, err := pool.Replicas.Replicas(ctx)
+	if err != nil {
+		return false, fmt.Errorf("list the replicas at %s: %w", disk.Path, err)
+	}
+	return len(snapshots) == 0 && len(replicas) == 0, nil
 }
 
 // lookAt opens a pool for reading, or the disk that would replace it.
 func (svc *Service) lookAt(ctx context.Context, v pools.View) (pool *pools.Pool, leave func(), err error) {
-	disk, isReplaced := svc.replacementOf(v)
+	disk, isReplaced := svc.replacementOf(ctx, v)
 	if !isReplaced {
 		return svc.Pools.Look(ctx, v)
 	}
@@ -159,9 +195,9 @@ func (svc *Service) lookAt(ctx context.Context, v pools.View) (pool *pools.Pool,
 }
 
 // poolsToAdopt returns the pools of the planned shares that need their replacementOf.
-func (svc *Service) poolsToAdopt(p *recoveryPlan) []pools.View {
+func (svc *Service) poolsToAdopt(ctx context.Context, p *recoveryPlan) []pools.View {
 	return seq.Filter(svc.Pools.List(), func(v pools.View) bool {
-		_, isReplaced := svc.replacementOf(v)
+		_, isReplaced := svc.replacementOf(ctx, v)
 		return isReplaced && slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.pool.Name == v.Name })
 	})
 }

@@ -112,8 +112,8 @@ func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) 
 		return Rebuild{}, err
 	}
 	shown := Rebuild{Policies: policies, Plan: p.describe(), Notices: append(p.notices, untrustedHolders(p.shares)...)}
-	for _, v := range svc.poolsToAdopt(p) {
-		disk, _ := svc.replacementOf(v)
+	for _, v := range svc.poolsToAdopt(ctx, p) {
+		disk, _ := svc.replacementOf(ctx, v)
 		shown.Adopts = append(shown.Adopts, disk)
 	}
 	for _, s := range p.shares {
@@ -201,7 +201,7 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	svc.noteGaps(p, known)
+	svc.noteGaps(ctx, p, known)
 	return p.arrange(table.Tasks)
 }
 
@@ -233,8 +233,8 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 }
 
 // noteGaps names the places that were not searched. A disk that is about to receive the shares is none.
-func (svc *Service) noteGaps(p *recoveryPlan, known []state.Task) {
-	adopted := svc.poolsToAdopt(p)
+func (svc *Service) noteGaps(ctx context.Context, p *recoveryPlan, known []state.Task) {
+	adopted := svc.poolsToAdopt(ctx, p)
 	for _, gap := range p.finder.allGaps() {
 		switch {
 		case gap.Appliance == svc.Name() && slices.ContainsFunc(adopted, func(v pools.View) bool { return v.Name == gap.Pool }):

@@ -19,7 +19,7 @@ import (
 func (svc *Service) planVanished(ctx context.Context, p *recoveryPlan, table shares.Table) error {
 	for _, v := range svc.Pools.List() {
 		tasks := seq.Filter(table.Tasks, func(t state.Task) bool { return t.Pool == v.UUID && lifecycle.KindOf(t).OfShare() })
-		if _, isReplaced := svc.replacementOf(v); len(tasks) == 0 || (!v.IsOpen() && !isReplaced) { // it is one of the gaps
+		if _, isReplaced := svc.replacementOf(ctx, v); len(tasks) == 0 || (!v.IsOpen() && !isReplaced) { // it is one of the gaps
 			continue
 		}
 		slices.SortStableFunc(tasks, func(a, b state.Task) int {
