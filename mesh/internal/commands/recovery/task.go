@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -98,31 +99,58 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 	o := svc.newFetcher(f, pool, p).orderOfTask(t, req)
 	if exists {
 		result, err := o.confirm(ctx, dry)
-		return result.outcome(), err
+		return o.taskOutcome(result.planned), err
 	}
 	chosen, err := o.planWithParents(ctx)
 	if err != nil || dry {
-		return chosen.outcome(), err
+		return o.taskOutcome(chosen), err
 	}
 	result, err := o.createForTask(ctx, chosen)
 	if err != nil {
 		return Outcome{}, err
 	}
 	if err := result.incomplete(req.As); err != nil {
-		return result.outcome(), err
+		return o.taskOutcome(result.planned), err
 	}
 	if isHidden := func(n Notice) bool { return n.Kind == NewerMayExist }; slices.ContainsFunc(result.notices, isHidden) {
 		result.notices = slices.DeleteFunc(result.notices, isHidden)
 		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
 			req.As, result.root.Name)
 		hint := shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name)
-		return result.outcome(), withGaps(e, result.plan.Gaps).Hint(hint)
+		return o.taskOutcome(result.planned), withGaps(e, result.plan.Gaps).Hint(hint)
 	}
-	return result.outcome(), nil
+	return o.taskOutcome(result.planned), nil
 }
 
 func (p planned) outcome() Outcome {
 	return Outcome{Snapshot: p.root.Name, Plan: p.plan, Notices: p.notices}
+}
+
+// taskOutcome describes a restore of the share of a task.
+func (o *order) taskOutcome(p planned) Outcome {
+	p.notices = slices.Concat(p.notices, o.stoppedParts(p.choice))
+	return p.outcome()
+}
+
+// stoppedParts returns a notice for each part that stays empty, but has a copy from before its exclusion.
+func (o *order) stoppedParts(c choice) []Notice {
+	f := o.finder
+	var notices []Notice
+	for _, part := range c.parts {
+		if part.State != nesting.Excluded || part.Tentative {
+			continue
+		}
+		name := path.Join(o.task.Share, part.Path)
+		tasks := f.tasksWhere(func(t state.Task) bool { return t.ShareUUID == part.Share || t.Share == name })
+		if slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Enabled }) {
+			continue
+		}
+		hasCopy := func(t state.Task) bool { return len(f.history(t.ShareUUID, f.siblingsOf(t))) > 0 }
+		if i := slices.IndexFunc(tasks, hasCopy); i >= 0 {
+			notices = append(notices, Notice{Kind: LeftOutStopped, Share: name, Task: tasks[i].Name})
+		}
+	}
+	return notices
 }
 
 // createForTask is like create for the share of a task. If that gets its own name again, its next runs are prepared.
