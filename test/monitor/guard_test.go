@@ -378,3 +378,30 @@ func TestAcknowledge_DryRunReportsTheAlarmAsRaised(t *testing.T) {
 		}
 	})
 }
+
+func TestAcknowledge_IsNotTheFirstHintWhileAShareAwaitsItsRollback(t *testing.T) {
+	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		meshtest.PairNodes(a, b)
+		shares := []string{"docs", "photos"}
+		for _, share := range shares {
+			a.NewShare(share, meshtest.NumberedFiles(0, 50, "good"))
+			a.Add(share, b, 60)
+		}
+		time.Sleep(2 * time.Minute)
+		for _, share := range shares {
+			a.Write(share, meshtest.NumberedFiles(0, 50, "encrypted"))
+		}
+		time.Sleep(3 * time.Minute)
+		a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"docs"}, BeforeAlarm: true}))
+		time.Sleep(3 * time.Minute)
+
+		causes := b.Overview().Causes
+		i := slices.IndexFunc(causes, func(c control.Cause) bool { return c.Code == "guard.mass_change" })
+		if i < 0 || !strings.Contains(causes[i].Hints[0], "rollback") {
+			t.Fatalf("the causes are %+v, want a mass change whose first hint is a rollback", causes)
+		}
+		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
+		a.WantExactly("photos", meshtest.NumberedFiles(0, 50, "good"))
+	})
+}

@@ -127,9 +127,8 @@ type alarmPlace struct {
 	name, place     string
 	source          certs.ID
 	share           string
-	pool            string // of the share
-	holder, replica string // replica is empty for a local share
-	isRelayed       bool
+	pool            string       // of the share
+	holder, replica string       // replica is empty for a local share
 	unplugged       string       // the place, if its disk is away
 	others          []alarmPlace // all that have alarms
 	// These return the commands for a snapshot.
@@ -171,7 +170,7 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 				c.Scope.CommonHints = slices.Insert(c.Scope.CommonHints, 0, "first plug in "+at.unplugged)
 			}
 		}
-		if a.Reversed && at.acknowledgeAll != "" && !at.relayAwaitsRollback() {
+		if a.Reversed && at.acknowledgeAll != "" && !at.awaitsRollback() {
 			c.Scope.CommonHints = []string{at.acknowledgeAll}
 			c.Scope.Summary = "a mass change on " + c.Scope.Cause.Subject + " was rolled back, and awaits your acknowledgement"
 		}
@@ -180,11 +179,10 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 	return list
 }
 
-// relayAwaitsRollback reports whether at is a relayed replica whose acknowledgeAll would also end the alarm of a
-// mass change that has not been rolled back.
-func (at alarmPlace) relayAwaitsRollback() bool {
+// awaitsRollback reports whether acknowledgeAll would also end the alarm of a mass change that has not been rolled back.
+func (at alarmPlace) awaitsRollback() bool {
 	isPending := func(a model.Alarm) bool { return a.Kind == model.MassChange && !a.Reversed }
-	return at.isRelayed && slices.ContainsFunc(at.others, func(other alarmPlace) bool {
+	return slices.ContainsFunc(at.others, func(other alarmPlace) bool {
 		return other.source == at.source && other.holder == at.holder && slices.ContainsFunc(other.alarms, isPending)
 	})
 }
@@ -244,7 +242,6 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
-		isRelayed: writer.Kind == lifecycle.Relay,
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
@@ -264,7 +261,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 		at.place += " (offline)"
 	}
 	isBetweenNewReleases := c.ListsParts
-	if isBetweenNewReleases && (writer.Kind.OfShare() || at.isRelayed) {
+	if isBetweenNewReleases && (writer.Kind.OfShare() || writer.Kind == lifecycle.Relay) {
 		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
 	}
 	if isBetweenNewReleases && writer.Kind.OfShare() {
