@@ -36,6 +36,8 @@ func (d *drill) replaceShare() {
 	if d.readTree(path + "-new")["new"] != contentOf("new") {
 		d.fail(nothingVanishes, "the file of the new share is gone after %s", swap)
 	}
+	// The owner merges the files that clients have saved in the new share meanwhile.
+	d.system("find", path+"-new", "-maxdepth", "1", "-name", "file-*", "-exec", "cp", "-t", path, "{}", "+")
 }
 
 // awaitFirstHint returns the first hint of the warning about a deleted share, once it has the given prefix.
