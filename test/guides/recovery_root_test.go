@@ -201,13 +201,21 @@ func TestGuide_USBPools(t *testing.T) {
 	usb1, usb2 := lab.MountPoint(t, t.TempDir()), lab.MountPoint(t, t.TempDir())
 	a := l.Nodes[0]
 	a.Finds = true // the pools come from the file; discovery would find the disks of other tests
-	pools := fmt.Sprintf("[pools]\ntank = %q\nusb1 = %q\nusb2 = %q\n", a.Pool.Path(), usb1, usb2)
-	if err := os.WriteFile(a.Config, []byte(pools), 0o600); err != nil {
-		t.Fatal(err)
+	configure := func(text string) {
+		if err := os.WriteFile(a.Config, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-	lab.MustRun(t, "mount", first.Device, usb1)
+	tank := fmt.Sprintf("[pools]\ntank = %q\n", a.Pool.Path())
+	configure(tank)
 	r := lab.ReaderOf(l)
 	r.Follow("../README.md", "Quick start")
+
+	a.Kill(syscall.SIGTERM)
+	configure(tank + fmt.Sprintf("usb1 = %q\nusb2 = %q\n", usb1, usb2))
+	lab.MustRun(t, "mount", first.Device, usb1)
+	a.Start()
+	a.Eventually(lab.Patience, "nas-b has reported its copies", func() bool { return strings.Contains(a.Must("status"), "shares are safe") })
 	r.Follow("reference/policies.md", "Name pools that are not mounted")
 
 	r.Write(a, "second")
