@@ -117,10 +117,14 @@ func (s *session) recoveryResult(plan control.RecoveryPlan, done control.Operati
 
 // warningsOf returns the warnings of a restore or recovery. A daemon of an earlier release has joined them into one.
 func warningsOf(done control.Operation) []string {
-	if len(done.WarningList) == 0 && done.Warning != "" {
+	switch {
+	case done.WarningList != nil:
+		return *done.WarningList
+	case done.Warning != "":
 		return []string{done.Warning}
+	default:
+		return nil
 	}
-	return done.WarningList
 }
 
 // withWarnings returns a result with a line for each warning. Scripts get a single line.

@@ -56,10 +56,9 @@ func describeOutcome(status operation.Status, result recovery.Outcome) control.O
 	shown := describeOperation(status)
 	shown.Snapshot = result.Snapshot
 	shown.Restore = describePlan(result.Plan)
-	shown.Warning = joinNotices(result.Notices)
-	shown.WarningList = describeNotices(result.Notices)
+	setWarnings(&shown, result.Notices)
 	if shown.Error != nil { // clients show only the error
-		for _, warning := range shown.WarningList {
+		for _, warning := range describeNotices(result.Notices) {
 			shown.Error = shown.Error.Fact("warning: %s", warning)
 		}
 	}

@@ -232,8 +232,7 @@ func (a *API) TestRecovery(ctx context.Context, req control.Recover, send func(c
 	}
 	return o.Follow(ctx, func(status operation.Status, result recovery.Rehearsal) error {
 		shown := control.RecoveryTest{Operation: describeOperation(status)}
-		shown.Warning = joinNotices(result.Notices)
-		shown.WarningList = describeNotices(result.Notices)
+		setWarnings(&shown.Operation, result.Notices)
 		for _, p := range result.Places {
 			shown.Places = append(shown.Places, control.TestedPlace{
 				Place: p.Place, Restore: describePlan(p.Plan), Warnings: describeNotices(p.Notices), Failures: p.Failures,

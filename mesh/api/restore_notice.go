@@ -22,6 +22,14 @@ func joinNotices(notices []recovery.Notice) string {
 	return strings.Join(describeNotices(notices), "; ")
 }
 
+// setWarnings gives o the notices in both of its forms.
+func setWarnings(o *control.Operation, notices []recovery.Notice) {
+	o.Warning = joinNotices(notices)
+	if list := describeNotices(notices); len(list) > 0 {
+		o.WarningList = &list
+	}
+}
+
 func describeNotices(notices []recovery.Notice) []string {
 	var lines []string
 	for _, n := range notices {

@@ -194,7 +194,8 @@ type Operation struct {
 
 	Restore *RestorePlan `json:"restore_plan,omitempty"` // at the end of a restore of shares
 	// WarningList has the warnings that Warning joins. Only restores and recoveries set it, and 1.0.0 does not.
-	WarningList []string `json:"warning_list,omitempty"`
+	// It is a pointer, so that Operation stays comparable.
+	WarningList *[]string `json:"warning_list,omitempty"`
 }
 
 // Verification is the result of a successful verification. Its counts include the nested replicas.
