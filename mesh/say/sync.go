@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -56,8 +56,10 @@ func (s Style) Synced(result control.Sync) []string {
 
 // hasFailedPart reports whether a subvolume in the same share as that of c has failed to reach the place of c.
 func hasFailedPart(result control.Sync, c control.SyncCopy) bool {
-	return slices.ContainsFunc(result.Copies, func(other control.SyncCopy) bool {
-		isSameShare := nesting.Contains(c.Share, other.Share) || nesting.Contains(other.Share, c.Share)
-		return other.Error != nil && other.Place == c.Place && isSameShare
-	})
+	for _, parts := range wording.ByShare(result.Copies, func(part control.SyncCopy) (string, string) { return part.Place, part.Share }) {
+		if slices.Contains(parts, c) {
+			return slices.ContainsFunc(parts, func(part control.SyncCopy) bool { return part.Error != nil })
+		}
+	}
+	return false
 }

@@ -12,6 +12,7 @@ func TestSynced_DoesNotCountAShareWhosePartFailed(t *testing.T) {
 		{Share: "docs", Place: "nas-b:tank"},
 		{Share: "photos", Place: "nas-b:tank"},
 		{Share: "photos/raw", Place: "nas-b:tank", Error: control.Errorf(control.CodeNoSpace, "the pool is full.")},
+		{Share: "photos/scans", Place: "nas-b:tank"},
 		{Share: "photos", Place: "nas-c:tank"},
 		{Share: "photos/raw", Place: "nas-c:tank"},
 	}}
