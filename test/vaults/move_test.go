@@ -188,6 +188,31 @@ func TestMove_IncompleteDiskAtTheSameMountPoint(t *testing.T) {
 	})
 }
 
+func TestMove_IncompleteCopyWithoutAnOutage(t *testing.T) {
+	for name, isOff := range map[string]bool{"between two probes": false, "while the appliance is off": true} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+				time.Sleep(time.Minute + time.Second)
+				if isOff {
+					a.Halt()
+				}
+				must(a.T, os.Rename(v.Dir, v.Dir+".old"))
+				must(a.T, os.CopyFS(v.Dir, os.DirFS(v.Dir+".old")))
+				loseData(a.T, v.Dir)
+				if isOff {
+					a.Start()
+				}
+				time.Sleep(5 * time.Minute)
+				a.WantCondition("vault.harmed", true)
+				a.WantShare("photos", "safe", 1)
+				a.Halt()
+				recoverFrom(spare, v)
+				spare.WantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
+			})
+		})
+	}
+}
+
 func TestMove_FriendsDiskReturnsIncomplete(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		time.Sleep(time.Minute)

@@ -261,6 +261,7 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 			return err
 		}
 		state.CheckedAt = time.Time{} // that check saw other storage
+		state.Stamp = 0
 	}
 	state.Location = req.Location
 	state.TakenOverBy = ""

@@ -68,13 +68,18 @@ func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 	if err != nil {
 		return err
 	}
+	stamp, err := v.readStamp(ctx)
+	if err != nil {
+		return err
+	}
 
 	v.mu.Lock()
 	isSame := keyFiles == v.keyFiles && !v.status.ProbedAt.IsZero() && !v.state.Inherited.IsUnread
 	problem := v.status.Problem
 	v.keyFiles = keyFiles
 	v.mu.Unlock()
-	if isSame && !differs && (problem == nil || isOtherVault(problem)) {
+	isSameDirectory := problem == nil && !v.State().isNewStamp(stamp)
+	if isSame && !differs && (isSameDirectory || isOtherVault(problem)) {
 		return problem
 	}
 	r, err := v.open(ctx)
@@ -98,10 +103,14 @@ func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 		s.StoredBytes = stored
 		s.lock = lock
 	})
-	if err == nil || isLocked || errors.Is(err, errTakenOver) { // the storage works
-		return v.checkKey(ctx, r)
+	storageWorks := err == nil || isLocked || errors.Is(err, errTakenOver)
+	if !storageWorks {
+		return err
 	}
-	return err
+	if err := v.noteStamp(stamp); err != nil {
+		return err
+	}
+	return v.checkKey(ctx, r)
 }
 
 // contact returns the names of the key files, and measures the storage.

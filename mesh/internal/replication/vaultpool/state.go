@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/s3"
 )
@@ -24,6 +25,8 @@ type State struct {
 
 	CACert   string     `json:"cacert,omitempty"`   // PEM certificates to trust for its server
 	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // see pools.View
+
+	Stamp backend.DirStamp `json:"stamp,omitempty"` // of its directory; zero until a probe has read it
 
 	AnsweredAt time.Time `json:"answered_at,omitzero"` // Status.AnsweredAt as of the last Update
 	Outage     string    `json:"outage,omitempty"`     // see storeOutage
