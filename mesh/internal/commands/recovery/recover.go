@@ -156,6 +156,9 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 		for _, file := range r.skipped.Files {
 			e = e.Fact("skipped: %s", file)
 		}
+		if slices.ContainsFunc(failed, r.plan.lacksRoomFor) {
+			e = e.Hint("first add space to the pool, or free some; to see what uses it: btrmesh space")
+		}
 	case !r.skipped.IsZero():
 		return withGaps(fail.FilesSkipped("the data", r.skipped.Files, r.skipped.More), r.plan.gaps)
 	case len(r.plan.gaps) > 0:

@@ -55,6 +55,11 @@ func (p *recoveryPlan) arrange(tasks []state.Task) error {
 	return nil
 }
 
+// lacksRoomFor reports whether arrange has found no room for s.
+func (p *recoveryPlan) lacksRoomFor(s *lostShare) bool {
+	return slices.ContainsFunc(p.notices, func(n Notice) bool { return n.Kind == NoRoom && slices.Contains(n.Names, s.name) })
+}
+
 // isNamed reports whether the owner has named s or the share around it.
 func (p *recoveryPlan) isNamed(s *lostShare) bool {
 	return slices.ContainsFunc(p.options.Shares, func(name string) bool { return nesting.Contains(name, s.name) })
