@@ -10,26 +10,48 @@ import (
 	"btrmesh/mesh/control"
 )
 
+// deleteShareWithExcludedParts deletes photos with two excluded parts, of which only raw was ever copied.
+func deleteShareWithExcludedParts(a *meshtest.Member) {
+	a.MustProtect(control.SetPolicy{Exclude: []string{"photos/raw", "photos/cache"}})
+	a.NewShare("photos/cache", map[string]string{"three": "never copied"})
+	time.Sleep(time.Minute)
+	a.Write("photos", map[string]string{"one": "newer"})
+	a.WantSynced()
+	a.DeleteShares("photos/cache", "photos/raw", "photos")
+}
+
+// wantLastCopyOfRaw pastes the hint in a warning, and reads the restored part.
+func wantLastCopyOfRaw(a *meshtest.Member, warning string) {
+	a.T.Helper()
+	hint := regexp.MustCompile(`sudo btrmesh task restore (\S+) --as (\S+)`).FindStringSubmatch(warning)
+	if hint == nil || strings.Contains(warning, "cache") {
+		a.T.Fatalf("the warning is %q", warning)
+	}
+	a.Check(a.RestoreFromTask(control.RestoreTask{Task: hint[1], As: hint[2]}))
+	a.WantFile(hint[2], "two", "good")
+}
+
 func TestRestoreTask_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
-		a.MustProtect(control.SetPolicy{Exclude: []string{"photos/raw", "photos/cache"}})
-		a.NewShare("photos/cache", map[string]string{"three": "never copied"})
-		time.Sleep(time.Minute)
-		a.Write("photos", map[string]string{"one": "newer"})
-		a.WantSynced()
-		a.DeleteShares("photos/cache", "photos/raw", "photos")
-
+		deleteShareWithExcludedParts(a)
 		var last control.Operation
 		a.Check(a.RestoreTask(a.Ctx(), control.RestoreTask{Task: "photos-nas-b", As: "back"}, func(o control.Operation) error {
 			last = o
 			return nil
 		}))
-		a.WantFile("back", "one", "newer")
-		hint := regexp.MustCompile(`sudo btrmesh task restore (\S+) --as (\S+)`).FindStringSubmatch(last.Warning)
-		if last.Error != nil || hint == nil || strings.Contains(last.Warning, "cache") {
-			a.T.Fatalf("the restore ends with %v and the warning %q", last.Error, last.Warning)
+		if last.Error != nil {
+			a.T.Fatal(last.Error)
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: hint[1], As: hint[2]}))
-		a.WantFile(hint[2], "two", "good")
+		a.WantFile("back", "one", "newer")
+		wantLastCopyOfRaw(a, last.Warning)
+	})
+}
+
+func TestRollback_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		deleteShareWithExcludedParts(a)
+		last := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: "latest"}))
+		a.WantFile("photos", "one", "newer")
+		wantLastCopyOfRaw(a, strings.Join(last.Warnings, "\n"))
 	})
 }

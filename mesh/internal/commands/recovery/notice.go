@@ -30,7 +30,7 @@ const (
 	LeftOutArchived // its copy is the replica Names[0] on Appliance
 	LeftOutNameTaken
 	LeftOutDeleted
-	LeftOutStopped         // Task has its last copy; also of a task restore
+	LeftOutStopped         // Task has its last copy; also of a task restore or rollback
 	LeftOutUncopied        // Task has never sent it
 	Postponed              // the shares Names
 	NoRoom                 // for the shares Names

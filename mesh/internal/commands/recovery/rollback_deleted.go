@@ -49,6 +49,9 @@ func (r *rollingBack) recreate(ctx context.Context, o *order) Change {
 	if err == nil && !r.dry {
 		result, err = o.createForTask(ctx, p)
 	}
+	if err == nil {
+		r.result.Notices = append(r.result.Notices, o.stoppedParts(result.choice)...)
+	}
 	return Change{
 		Share: o.As, Pool: o.pool.Name, Path: path.Join(o.pool.Path, o.As), Nested: countFound(result.parts),
 		Snapshot: result.root.Name, Taken: result.root.Taken, Plan: result.plan, Notices: result.notices,
