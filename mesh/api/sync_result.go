@@ -1,0 +1,199 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/wording"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/support/contact"
+	"btrmesh/state"
+)
+
+// adviseOnMissing gives the copies of missing shares the hints of status. A run cannot tell why its share is gone.
+func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Protection) {
+	missing := seq.Filter(assessed, func(p health.Protection) bool { return p.Status == health.Deleted })
+	hints := map[string][]string{} // by task
+	for _, parts := range wording.ByShare(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name }) {
+		ofShare := a.svc.View.ShareCondition(parts[0]).Hints // its parts come back with it
+		for _, part := range parts {
+			for _, t := range part.Tasks {
+				hints[t.Name] = ofShare
+			}
+		}
+	}
+	for i, c := range copies {
+		isMissing := c.Error != nil && c.Error.Code == control.CodeShareNotFound
+		if isMissing && len(hints[c.Task]) > 0 {
+			copies[i].Error = copyOfError(c.Error)
+			copies[i].Error.Hints = hints[c.Task]
+		}
+	}
+}
+
+// omittedParts returns the nested subvolumes that no task copies.
+func omittedParts(assessed []health.Protection) (copies []control.SyncCopy) {
+	for _, p := range assessed {
+		for _, part := range p.Omits {
+			e := control.Errorf(control.CodeSyncIncomplete, "no task copies this nested subvolume.").Hint("btrmesh status")
+			copies = append(copies, control.SyncCopy{Share: p.Name + "/" + part, Result: control.ResultFailed, Error: e})
+		}
+	}
+	return copies
+}
+
+// appendUnlisted appends the copies of the shares that list does not mention.
+func appendUnlisted(list, more []control.SyncCopy) []control.SyncCopy {
+	for _, c := range more {
+		if !slices.ContainsFunc(list, func(other control.SyncCopy) bool { return other.Share == c.Share }) {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+func (a *API) syncProgress(all []tasks.Syncing) control.Sync {
+	progress := control.Sync{Tasks: int64(len(all))}
+	isActive := false
+	for _, one := range all {
+		var run control.Run
+		if one.Run.Number != 0 && one.State != tasks.SyncUnreachable {
+			run = a.svc.View.Run(one.Run)
+		}
+		done := one.EarlierBytes + run.AppliedBytes
+		progress.DoneBytes += done
+		progress.EstimateBytes += done
+		switch {
+		case one.State != tasks.SyncPending:
+			progress.EndedTasks++
+		case run.Number == 0:
+			progress.Waiting = cmp.Or(progress.Waiting, one.Reason)
+		default:
+			isActive = true
+			progress.EstimateBytes += max(0, run.EstimateBytes-run.AppliedBytes)
+			if run.BytesPerSecond != nil {
+				progress.BytesPerSecond += *run.BytesPerSecond
+			}
+		}
+	}
+	if isActive {
+		progress.Waiting = ""
+	}
+	return progress
+}
+
+func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
+	t := one.Task
+	shown := control.SyncCopy{Share: t.Share, Task: t.Name, Result: control.ResultFailed}
+	if !t.LocalOnly {
+		shown.Place = a.Peers.NameOf(t.Target) + ":" + t.TargetPool
+	}
+	switch one.State {
+	case tasks.SyncPending:
+		shown.Result = ""
+	case tasks.SyncCopied:
+		run := a.svc.View.Run(one.Run)
+		shown.Result = run.Result
+		shown.Bytes = one.EarlierBytes + run.AppliedBytes
+		if shown.Bytes > 0 {
+			shown.Result = control.ResultOK
+		}
+	case tasks.SyncFailed, tasks.SyncUnreachable:
+		shown.Error = a.runError(one)
+	case tasks.SyncBlocked:
+		shown.Error = a.blockedError(t, one.Reason)
+	case tasks.SyncAway:
+		shown.Result = control.ResultAway
+	case tasks.SyncRetired:
+		shown.Error = control.Errorf(control.CodeSyncIncomplete, "its task was stopped during the sync, and no other place took the copy.").
+			Hint("sudo btrmesh sync")
+	case tasks.SyncRefused, tasks.SyncOffline:
+		shown.Error = control.AsError(one.Err)
+	}
+	return shown
+}
+
+// runError explains why the run of a sync failed.
+func (a *API) runError(one tasks.Syncing) *control.Error {
+	e := fail.OfRun(a.svc.View.Run(one.Run))
+	if len(e.Hints) > 0 || !contact.WasLost(one.Run) {
+		return e
+	}
+	if one.Task.Target != a.Me {
+		e = e.Hint(shell.Command("btrmesh ping %s", a.Peers.NameOf(one.Task.Target)))
+	}
+	return e.Hint("the copy is retried automatically; to retry it now: sudo btrmesh sync")
+}
+
+// blockedError explains why t cannot run. If its local target pool is unusable, the hints of that pool come first.
+func (a *API) blockedError(t state.Task, reason string) *control.Error {
+	e := control.Errorf(control.CodeSyncIncomplete, "%s.", strings.TrimSuffix(reason, "."))
+	disk, isListed := a.Engine.Pools.Named(t.TargetPool)
+	if t.Target == a.Me && isListed && disk.Obstacle() != "" {
+		for _, hint := range disk.Hints {
+			e = e.Hint(hint)
+		}
+	}
+	return e.Hint(shell.Command("btrmesh task show %s", t.Name))
+}
+
+// requireOneDisk fails the copies of the shares whose places are all away. copies corresponds to all.
+func requireOneDisk(all []tasks.Syncing, copies []control.SyncCopy) {
+	hasPlace := map[btrfs.UUID]bool{}
+	for _, one := range all {
+		if one.State != tasks.SyncAway && !one.Task.LocalOnly {
+			hasPlace[one.Task.ShareUUID] = true
+		}
+	}
+	for i, one := range all {
+		if one.State == tasks.SyncAway && !hasPlace[one.Task.ShareUUID] {
+			copies[i].Error = control.Errorf(control.CodePoolAbsent, "the disk is not mounted, and no other place took the copy.").
+				Hint("plug in and mount a disk, then: sudo btrmesh sync")
+		}
+	}
+}
+
+// failsSync reports whether a copy makes the sync fail. It is the only place that decides this.
+func failsSync(c control.SyncCopy) bool { return c.Error != nil }
+
+// maxSyncHints limits the hints of a failed sync, which may have one for each share.
+const maxSyncHints = 4
+
+// syncError names each place and cause once, with the shares that it affects. It returns nil if nothing failed.
+func syncError(copies []control.SyncCopy) *control.Error {
+	type cause struct{ place, text string }
+	failed := seq.Filter(copies, failsSync)
+	if len(failed) == 0 {
+		return nil
+	}
+	var causes []cause
+	var hints []string
+	shares := map[cause][]string{}
+	for _, c := range failed {
+		key := cause{c.Place, c.Error.Msg}
+		if shares[key] == nil {
+			causes = append(causes, key)
+			hints = append(hints, seq.Filter(c.Error.Hints, func(hint string) bool { return !slices.Contains(hints, hint) })...)
+		}
+		shares[key] = append(shares[key], c.Share)
+	}
+	e := control.Errorf(control.CodeSyncIncomplete, "not everything was copied.")
+	for _, key := range causes {
+		subject := btrfs.Some(shares[key])
+		if key.place != "" {
+			subject += " → " + key.place
+		}
+		e = e.Fact("%s: %s", subject, key.text)
+	}
+	for _, hint := range hints[:min(len(hints), maxSyncHints)] {
+		e = e.Hint(hint)
+	}
+	return e
+}
