@@ -25,7 +25,8 @@ func (a *API) copyNote(b policy.ByProduct, now control.Share, shares []control.S
 		return view.Condition(code, subject, control.Note, append(a.keepHint(b), a.deleteHint(now)...),
 			"%s is not replicated: %s.", now.Name, reason)
 	}
-	return view.Condition(code, subject, control.Note, append(moveBackHints(now, successor, stranded), a.keepHint(b)...),
+	hints := append(view.MoveBackHints(now.Path, successor.Path, stranded...), a.keepHint(b)...)
+	return view.Condition(code, subject, control.Note, hints,
 		"%s is not replicated: %s. It still has nested subvolumes that %s lacks: %s.", now.Name, reason, successor.Name, btrfs.Some(stranded))
 }
 
@@ -44,6 +45,13 @@ func (a *API) isAwaited(s control.Share) bool {
 	})
 }
 
+// hasStrandedWarning reports whether the monitor reports a part in a moved-aside share, so that a note would repeat it.
+func (a *API) hasStrandedWarning(old btrfs.UUID) bool {
+	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Tasks, func(t inventory.Task) bool {
+		return slices.ContainsFunc(t.Stranded, func(part inventory.StrandedPart) bool { return part.Old.UUID == old })
+	})
+}
+
 // strandedParts returns the outermost subvolumes in old that its successor lacks, relative to both. A snapshot has only
 // an empty directory in the place of each, so a rollback by hand leaves them behind. successor may be zero.
 func strandedParts(old, successor control.Share) (stranded []string) {
@@ -57,23 +65,6 @@ func strandedParts(old, successor control.Share) (stranded []string) {
 		}
 	}
 	return stranded
-}
-
-// moveBackHints returns the commands that move parts from old to its successor, or nothing unless both are mounted.
-// mv -T replaces only an empty directory.
-func moveBackHints(old, successor control.Share, parts []string) (hints []string) {
-	if old.Path == "" || successor.Path == "" {
-		return nil
-	}
-	for _, part := range parts {
-		to := path.Join(successor.Path, part)
-		command := shell.Command("sudo mv -T %s %s", path.Join(old.Path, part), to)
-		if path.Dir(part) != "." {
-			command = shell.Command("sudo mkdir -p %s && ", path.Dir(to)) + command
-		}
-		hints = append(hints, "to move it back: "+command)
-	}
-	return hints
 }
 
 // deleteHint returns the command that deletes a by-product, or nothing if it is not mounted or has a replicated share inside.

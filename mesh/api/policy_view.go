@@ -129,7 +129,7 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 	for _, b := range a.svc.Policies.ByProducts() {
 		name, pool := b.Share.Name, b.Share.PoolName
 		switch now, exists := findShare(shares, pool, name); {
-		case !exists, a.isAwaited(now):
+		case !exists, a.isAwaited(now), a.hasStrandedWarning(b.Share.UUID):
 		case b.Reason != placement.Transient:
 			notes = append(notes, a.copyNote(b, now, shares))
 		case !hasContainerNote[pool]:

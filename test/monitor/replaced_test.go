@@ -118,6 +118,9 @@ func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
 				const restore = "sudo btrmesh task restore photos-nas-b --as photos"
 				wantCause(a, "not been recovered", "sudo btrmesh recover", restore)
 				wantCause(b, "not been recovered", "on nas-a: sudo btrmesh recover", "on nas-a: "+restore)
+				if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, []string{"sudo btrmesh recover", restore}) {
+					a.T.Errorf("the hints of sync are %q, want those of status", hints)
+				}
 				a.MustRecover(control.RecoveryScope{})
 				settle()
 				a.WantQuiet()
@@ -127,11 +130,45 @@ func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
 	}
 }
 
+func rollBackPhotosByHand(a *meshtest.Member) {
+	a.Check(a.Fake.CloneSubvolume("photos", "target"))
+	a.Move("photos", "photos.OLD")
+	a.Move("target", "photos")
+}
+
+func TestStatus_WarnsOfAStrandedPartUntilTheOwnerDecides(t *testing.T) {
+	const code = "share.part_stranded"
+	for name, decide := range map[string]func(*meshtest.Member){
+		"moved back": func(a *meshtest.Member) { a.Move("photos.OLD/raw", "photos/raw") },
+		"deleted":    func(a *meshtest.Member) { a.DeleteShares("photos.OLD/raw") },
+		"dismissed": func(a *meshtest.Member) {
+			_, err := a.DismissNotice(a.Ctx(), control.DismissNotice{Code: code, Subject: "tank:photos.OLD/raw"})
+			a.Check(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+				rollBackPhotosByHand(a)
+				settle()
+				settle()
+				if !a.Alerted(code) || a.Overview().Exit() == control.ExitOK {
+					a.T.Error("the owner is not warned")
+				}
+				wantCause(a, "no longer copied", "to move it back: sudo mv -T /fake/tank/photos.OLD/raw /fake/tank/photos/raw",
+					"sudo btrmesh notice dismiss share.part_stranded tank:photos.OLD/raw  # to do without it")
+				decide(a)
+				settle()
+				if st := a.Overview(); st.Exit() != control.ExitOK {
+					a.T.Errorf("the warnings are %+v", st.Warnings)
+				}
+			})
+		})
+	}
+}
+
 func TestStatus_MovesAPartBackAfterARollbackByHand(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		a.Check(a.Fake.CloneSubvolume("photos", "target"))
-		a.Move("photos", "photos.OLD")
-		a.Move("target", "photos")
+		rollBackPhotosByHand(a)
 		for range 2 { // before and after the policy archives the task of the part
 			settle()
 			if hints := a.HintsWith("subvolume delete"); len(hints) > 0 {

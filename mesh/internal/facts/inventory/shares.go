@@ -113,6 +113,9 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 		for i, share := range resolved {
 			svc.inspect(ctx, pool, tasks[i], table.Of(tasks[i]), share, others, &report.Tasks[i])
 			svc.inspectNested(ctx, pool, share, list(), isCopied, &report.Tasks[i])
+			if report.Tasks[i].Phase.Runs() {
+				report.Tasks[i].Stranded = svc.strandedParts(pool, table, tasks[i], share, list())
+			}
 		}
 	}
 

@@ -75,7 +75,8 @@ type Task struct {
 
 	Absence Absence `json:"absence,omitzero"` // set if the task runs and its share is gone
 
-	Keys shares.KeyPresence `json:"-"` // in its share; known only on the source
+	Keys     shares.KeyPresence `json:"-"` // in its share; known only on the source
+	Stranded []StrandedPart     `json:"-"` // known only on the source
 
 	// ShareExists is set for an archived task whose share is still there. Such a task has no Drift.
 	ShareExists bool `json:"share_exists,omitempty"`

@@ -10,7 +10,7 @@ import (
 )
 
 // dismissibleWarnings are the codes of the warnings that the owner can dismiss like notices.
-var dismissibleWarnings = []string{codeFormerPlace, codeKeysExposed, view.CodeVaultExposed, view.CodeVaultLocks}
+var dismissibleWarnings = []string{codeFormerPlace, codeKeysExposed, codeStranded, view.CodeVaultExposed, view.CodeVaultLocks}
 
 func isDismissed(me state.Appliance, c control.Condition) bool {
 	return c.Level == control.Note && slices.ContainsFunc(me.Dismissed, func(d state.Alert) bool {

@@ -185,7 +185,8 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 		return r, fmt.Errorf("read appliance: %w", err)
 	}
 	r.RecoveryTests = svc.recoveryTests(me, inv)
-	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), failedRecoveryTests(r.RecoveryTests))
+	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv),
+		failedRecoveryTests(r.RecoveryTests))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"maps"
 	"slices"
 
 	"btrmesh/internal/input"
@@ -9,7 +10,32 @@ import (
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/view"
+	"btrmesh/state"
 )
+
+const codeStranded = "share.part_stranded"
+
+// strandedParts warns about each part that a rollback by hand has left behind. A dismissed warning is a notice.
+func (svc *Service) strandedParts(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
+	parts := map[string]inventory.StrandedPart{} // by subject; every task of a share reports them
+	for _, t := range inv.TasksOf(svc.Me) {
+		for _, part := range t.Stranded {
+			parts[t.PoolName+":"+part.Old.Name+"/"+part.Path] = part
+		}
+	}
+	for _, subject := range slices.Sorted(maps.Keys(parts)) {
+		part := parts[subject]
+		hints := append(view.MoveBackHints(part.Old.Path, part.Successor.Path, part.Path),
+			shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeStranded, subject))
+		c := view.Condition(codeStranded, subject, control.Note, hints,
+			"%s lacks its nested subvolume %s, which stayed in %s and is no longer copied.", part.Successor.Name, part.Path, part.Old.Name)
+		if !isDismissed(me, c) {
+			c.Level = control.Degraded
+		}
+		list = append(list, c)
+	}
+	return list
+}
 
 // unsentParts reports the local tasks whose copies can never count, unless the warning about their share says so.
 func (svc *Service) unsentParts(inv *inventory.Inventory, shares []health.Protection) (list []control.Condition) {
