@@ -43,7 +43,7 @@ const soakTask, soakReplica = "photos-nas-b", "photos@nas-a"
 func TestSoak_RecoversFromRandomKills(t *testing.T) {
 	kills := cmp.Or(*soakKills, lab.InLongForm(20, 2000))
 	seed := cmp.Or(*soakSeed, rand.Uint64())
-	t.Logf("%d kills, seed %d: go test -tags root ./test -run %s -soak.kills %d -soak.seed %d",
+	t.Logf("%d kills, seed %d: go test -tags root ./test/simulation -run %s -soak.kills %d -soak.seed %d",
 		kills, seed, t.Name(), kills, seed)
 	s := newSoak(t, seed)
 	for s.kills < kills {
