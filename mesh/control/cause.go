@@ -58,6 +58,8 @@ type Scope struct {
 	Incident bool // it is news even if its cause was already reported for other shares
 	Urgent   bool // see Cause
 	Expected bool // see Cause
+
+	Dismissible bool // the owner can dismiss it like a notice
 }
 
 // ID returns the identity that c has as a cause.

@@ -5,12 +5,19 @@ import (
 
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/view"
 	"btrmesh/state"
 )
 
-// dismissibleWarnings are the codes of the warnings that the owner can dismiss like notices.
-var dismissibleWarnings = []string{codeFormerPlace, codeKeysExposed, codeStranded, view.CodeVaultExposed, view.CodeVaultLocks}
+// dismissible returns a warning that the owner can dismiss. A dismissed one is a notice.
+func dismissible(me state.Appliance, warning control.Condition) control.Condition {
+	warning.Scope.Dismissible = true
+	notice := warning
+	notice.Level = control.Note
+	if isDismissed(me, notice) {
+		return notice
+	}
+	return warning
+}
 
 func isDismissed(me state.Appliance, c control.Condition) bool {
 	return c.Level == control.Note && slices.ContainsFunc(me.Dismissed, func(d state.Alert) bool {
@@ -29,7 +36,7 @@ func (svc *Service) Notices(conditions []control.Condition) ([]control.Notice, e
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	notices := []control.Notice{}
 	for _, c := range conditions {
-		if c.Level == control.Note || slices.Contains(dismissibleWarnings, c.Code) {
+		if c.Level == control.Note || c.Scope.Dismissible {
 			notices = append(notices, control.Notice{Condition: c, Dismissed: isDismissed(me, c)})
 		}
 	}

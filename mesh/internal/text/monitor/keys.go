@@ -44,13 +44,10 @@ func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (l
 	for _, place := range slices.Sorted(maps.Keys(remedies)) {
 		hints := append(remedies[place],
 			shell.Command("sudo btrmesh notice dismiss %s %s  # if you trust everyone who can read it", codeKeysExposed, place))
-		c := view.Condition(codeKeysExposed, place, control.Note, hints,
+		c := view.Condition(codeKeysExposed, place, control.Degraded, hints,
 			"the copies on %s include the keys of %s, unencrypted. Anyone who can read them can act as %[2]s and open its vaults.",
 			place, svc.Name())
-		if !isDismissed(me, c) {
-			c.Level = control.Degraded
-		}
-		list = append(list, c)
+		list = append(list, dismissible(me, c))
 	}
 	return list
 }

@@ -173,17 +173,17 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	for _, p := range r.Shares {
 		safe[p.Share.Subvolume] = p.Severity == health.OK
 	}
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		return r, fmt.Errorf("read appliance: %w", err)
+	}
 	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv), svc.twinWarnings(inv))
-	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(inv), moves), r.Tasks, safe)
+	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), r.Tasks, safe)
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
 	overdue := svc.overdueDisks(r.Disks, svc.Now())
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
-	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
-	if err != nil {
-		return r, fmt.Errorf("read appliance: %w", err)
-	}
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv),
 		failedRecoveryTests(r.RecoveryTests))

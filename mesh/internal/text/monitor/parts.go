@@ -27,12 +27,9 @@ func (svc *Service) strandedParts(me state.Appliance, inv *inventory.Inventory) 
 		part := parts[subject]
 		hints := append(view.MoveBackHints(part.Old.Path, part.Successor.Path, part.Path),
 			shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeStranded, subject))
-		c := view.Condition(codeStranded, subject, control.Note, hints,
+		c := view.Condition(codeStranded, subject, control.Degraded, hints,
 			"%s lacks its nested subvolume %s, which stayed in %s and is no longer copied.", part.Successor.Name, part.Path, part.Old.Name)
-		if !isDismissed(me, c) {
-			c.Level = control.Degraded
-		}
-		list = append(list, c)
+		list = append(list, dismissible(me, c))
 	}
 	return list
 }

@@ -25,10 +25,7 @@ func (svc *Service) formerPlaces(me state.Appliance, inv *inventory.Inventory) (
 			continue
 		}
 		c := svc.formerPlace(place)
-		if !isDismissed(me, c) {
-			c.Level = control.Degraded
-		}
-		list = append(list, c)
+		list = append(list, dismissible(me, c))
 	}
 	return list
 }
@@ -55,7 +52,7 @@ func (svc *Service) formerPlace(place state.FormerPlace) control.Condition {
 		hints = []string{"if it still exists, run there: " + replace}
 	}
 	hints = append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeFormerPlace, subject))
-	return view.Condition(codeFormerPlace, subject, control.Note, hints,
+	return view.Condition(codeFormerPlace, subject, control.Degraded, hints,
 		"%s had copies before the recovery, and gets none now. It may have newer work.", name)
 }
 

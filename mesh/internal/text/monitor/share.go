@@ -12,6 +12,8 @@ import (
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/view"
+	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // unreachable reports the members that answer only third members, and the gateways that cannot be used.
@@ -33,7 +35,7 @@ func (svc *Service) unreachable() (list []control.Condition) {
 const gatewayGrace = 2 * time.Minute
 
 // copyConditions reports the missing and unusable replicas that this appliance sends or holds.
-func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Condition) {
+func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
 	for _, t := range inv.Tasks() {
 		source := t.Share.Appliance
 		if (source == svc.Me || t.Target == svc.Me) && t.Phase.Runs() && inv.Missing(t) {
@@ -67,9 +69,22 @@ func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Con
 			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State)
 		unusable.Scope = svc.replicaScope(unusable.Code, c.Route(), shareOf(inv, c), "are "+string(c.State)+" and do not count as copies")
 		unusable.Scope.Incident = true
+		isStopped := hasWriter && (t.Phase == task.Archived || t.Phase == task.Disabled)
+		if isStopped || (c.Archived && !hasWriter) {
+			unusable = dismissible(me, svc.withoutRepair(unusable, c))
+		}
 		list = append(list, unusable)
 	}
 	return list
+}
+
+// withoutRepair adds the ways to end the warning about a copy that no run will replace. It may still have intact files.
+func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) control.Condition {
+	const why = "  # no task will repair it; the remaining files stay"
+	accept := shell.Command("sudo btrmesh notice dismiss %s %s", warning.Code, warning.Subject) + why
+	remove := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica delete %s", c.Address))
+	warning.Hints = slices.Concat([]string{accept}, warning.Hints, []string{remove})
+	return warning
 }
 
 func (svc *Service) replicaSubject(r inventory.Route) string {

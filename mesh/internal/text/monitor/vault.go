@@ -119,12 +119,12 @@ func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
 	_, reason := v.State().Protection.ResistsRoot()
 	isUnversioned := reason == s3.ReasonVersioningOff || reason == s3.ReasonUnknown
 	for i, c := range list {
-		if !slices.Contains(dismissibleWarnings, c.Code) {
+		if c.Code != view.CodeVaultExposed && c.Code != view.CodeVaultLocks {
 			continue
 		}
-		list[i].Hints = append(list[i].Hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to accept this", c.Code, c.Subject))
-		c.Level = control.Note
-		if isDismissed(me, c) || (c.Code == view.CodeVaultExposed && isUnversioned) {
+		c.Hints = append(c.Hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to accept this", c.Code, c.Subject))
+		list[i] = dismissible(me, c)
+		if c.Code == view.CodeVaultExposed && isUnversioned {
 			list[i].Level = control.Note
 		}
 	}

@@ -1,0 +1,36 @@
+package monitor
+
+import (
+	"testing"
+	"time"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func TestStatus_DamagedCopyCanBeDismissedOnlyWhileItsTaskIsStopped(t *testing.T) {
+	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		dismiss := control.DismissNotice{Code: "replica.damaged"}
+		meshtest.DisableTask(a, task)
+		b.DamageReplica("one")
+		time.Sleep(time.Minute)
+		for _, m := range []*meshtest.Member{a, b} {
+			m.WantFirstHint("sudo btrmesh notice dismiss replica.damaged")
+			_, err := m.DismissNotice(m.Ctx(), dismiss)
+			m.Check(err)
+			if st := m.Overview(); st.Exit() != control.ExitOK {
+				m.T.Errorf("the warnings of %s are %+v", m.Name, st.Warnings)
+			}
+		}
+
+		a.SwitchService(false) // so that no repair starts
+		_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: task})
+		a.Check(err)
+		time.Sleep(time.Minute)
+		if got := b.ConditionsOf(dismiss.Code); len(got) != 1 || got[0].Level != control.Critical {
+			b.T.Errorf("the warnings are %+v, want a critical one", got)
+		}
+		_, err = b.DismissNotice(b.Ctx(), dismiss)
+		meshtest.WantCode(b.T, err, control.CodeUsage)
+	})
+}
