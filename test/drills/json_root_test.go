@@ -15,6 +15,7 @@ type (
 		MeshTasks  []task       `json:"mesh_tasks"`
 		Protection []protection `json:"protection"`
 		Causes     []cause      `json:"causes"`
+		Warnings   []cause      `json:"warnings"` // before they are grouped
 	}
 	member struct {
 		Name  string `json:"name"`

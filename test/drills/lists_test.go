@@ -58,6 +58,9 @@ const (
 	vaultMoved       trouble = "vault-moved"
 	standInAttacked  trouble = "stand-in-attacked"
 	shareReplaced    trouble = "share-replaced"
+	rolledBackByHand trouble = "rolled-back-by-hand"
+	vaultSwapped     trouble = "vault-swapped"
+	recoveredInSteps trouble = "recovered-in-steps"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -70,7 +73,7 @@ var (
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved,
+		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 	}
 )
 
@@ -109,7 +112,7 @@ var impossibilities = []impossibility{
 	},
 	{
 		setups:   []setup{quickStart, btrfsDisk, relay, rockstor},
-		troubles: []trouble{vaultFilesLost, vaultMoved},
+		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped},
 		reason:   "there is no vault",
 	},
 }

@@ -55,3 +55,38 @@ func (d *drill) awaitFirstHint(prefix string) (hint string, found bool) {
 	}
 	return hint, found
 }
+
+// rollBackByHand swaps a share for a snapshot of it, which lacks its parts. The owner pastes the hints that move them back.
+func (d *drill) rollBackByHand() {
+	const share = "photos"
+	path := d.live.path(share)
+	d.system("btrfs", "subvolume", "snapshot", path, path+".new")
+	d.must(os.Rename(path, path+".old"))
+	d.must(os.Rename(path+".new", path))
+	d.live.run("sync")
+	for _, s := range d.subvolumes {
+		if !s.isDirectory && strings.HasPrefix(s.name(), share+"/") {
+			d.moveBack(s)
+		}
+	}
+}
+
+// moveBack pastes the hint that returns a part to its share.
+func (d *drill) moveBack(part *subvolume) {
+	var move string
+	hasHint := func() bool {
+		for _, w := range d.live.status().Causes {
+			for _, hint := range w.Hints {
+				if command, isMove := strings.CutPrefix(hint, "to move it back: sudo "); isMove && strings.HasSuffix(hint, "/"+part.name()) {
+					move = command
+				}
+			}
+		}
+		return move != ""
+	}
+	if !eventually(*patience, hasHint) {
+		d.fail(nothingVanishes, "no hint moves %s back", part.name())
+		return
+	}
+	d.system("sh", "-c", move)
+}

@@ -30,6 +30,9 @@ var troubleScripts = map[trouble]func(*drill){
 	vaultMoved:       (*drill).moveVault,
 	standInAttacked:  (*drill).failBackAfterRansomware,
 	shareReplaced:    (*drill).replaceShare,
+	rolledBackByHand: (*drill).rollBackByHand,
+	vaultSwapped:     (*drill).swapVault,
+	recoveredInSteps: (*drill).recoverInSteps,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
@@ -101,6 +104,15 @@ func (d *drill) loseSourceDisk() {
 	d.do(d.source, "recover")
 }
 
+// recoverInSteps recovers the last share of a dead disk, and leaves the others to the hints of sync.
+func (d *drill) recoverInSteps() {
+	shares := d.shares()
+	d.replaceDisk(d.source, d.source.tank)
+	if d.do(d.source, "recover", shares[len(shares)-1]) {
+		d.do(d.source, "sync")
+	}
+}
+
 func (d *drill) rollBackToLatest() {
 	d.do(d.live, slices.Concat([]string{"rollback"}, d.shares(), []string{"--to", "latest"})...)
 }
@@ -148,6 +160,27 @@ func (d *drill) moveVault() {
 	d.sync()
 	d.system("mv", interim, usual)
 	d.do(d.source, "vault", "add", p.disk.label, usual)
+	d.sync()
+}
+
+// swapVault puts a copy that lacks the data in the place of a vault, while its appliance is off. No command prompts a check.
+func (d *drill) swapVault() {
+	p := d.placesOf(usbVault)[0]
+	d.attach(p)
+	d.sync()
+	d.source.shutDown()
+	usual := vaultIn(p.disk.dir)
+	d.copyVault(p, usual+"-new")
+	d.must(os.RemoveAll(usual + "-new/data"))
+	d.must(os.RemoveAll(usual))
+	d.must(os.Rename(usual+"-new", usual))
+	d.switchOn(d.source)
+	reportsHarm := func() bool {
+		return slices.ContainsFunc(d.source.status().Warnings, func(w cause) bool { return w.Code == "vault.harmed" })
+	}
+	if !eventually(*patience, reportsHarm) {
+		d.fail(safeIsTrue, "status does not report that %s has lost its data", p)
+	}
 	d.sync()
 }
 
