@@ -20,29 +20,28 @@ import (
 	"btrmesh/state/task"
 )
 
-// record stores the provenance of a new snapshot. taken has, by share, the snapshots that were taken together
-// with it. A failure is only logged, because the data is worth more than its record: the snapshot is then
+// record stores the provenance of a new snapshot. together has the jobs of its whole
+// tree. A failure is only logged, because the data is worth more than its record: the snapshot is then
 // sent like one of an earlier release, and the next run replaces it.
-func (svc *Service) record(
-	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, snap btrfs.Snapshot, taken map[btrfs.UUID]btrfs.UUID,
-) {
-	provenance, err := svc.provenanceOf(ctx, pool, t, share, taken)
+func (svc *Service) record(ctx context.Context, pool *pools.Pool, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob) {
+	provenance, err := svc.provenanceOf(ctx, pool, t, job, together)
 	if err == nil {
-		err = svc.Catalog.In(pool).Record(ctx, snap, provenance)
+		err = svc.Catalog.In(pool).Record(ctx, job.Snapshot, provenance)
 	}
 	if err != nil {
-		svc.Log.Warn("snapshot not recorded", "task", t.Name, "snapshot", snap.Name, "err", err)
+		svc.Log.Warn("snapshot not recorded", "task", t.Name, "snapshot", job.Snapshot.Name, "err", err)
 	}
 }
 
 func (svc *Service) provenanceOf(
-	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, taken map[btrfs.UUID]btrfs.UUID,
+	ctx context.Context, pool *pools.Pool, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob,
 ) (model.Provenance, error) {
+	share := job.Share
 	forks, err := svc.Catalog.In(pool).Forks(ctx, t)
 	if err != nil {
 		return model.Provenance{}, err
 	}
-	parts, err := svc.partsOf(ctx, pool, share)
+	parts, err := svc.partsOf(ctx, pool, share, presentAt(ctx, pool, job, together))
 	if err != nil {
 		return model.Provenance{}, err
 	}
@@ -57,6 +56,7 @@ func (svc *Service) provenanceOf(
 		return model.Provenance{}, err
 	}
 	provenance := model.Provenance{ID: record.ID, Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
+	taken := originsByShare(together)
 	for _, part := range parts {
 		part.Snapshot = taken[part.Share]
 		if part.Snapshot.IsZero() && !part.Excluded {
@@ -70,6 +70,18 @@ func (svc *Service) provenanceOf(
 	return provenance, nil
 }
 
+// presentAt returns, by name, the members of a tree that may have existed when outer was snapshotted. One whose own
+// snapshot failed may have been deleted just afterwards, but that would have changed outer.
+func presentAt(ctx context.Context, pool *pools.Pool, outer *btrfs.SnapshotJob, together []*btrfs.SnapshotJob) map[string]btrfs.Share {
+	present := map[string]btrfs.Share{}
+	for _, job := range together {
+		if job.Err == nil || !isUnchanged(ctx, pool, []*btrfs.SnapshotJob{outer}) {
+			present[job.Share.Name] = job.Share
+		}
+	}
+	return present
+}
+
 // livePart is a subvolume that is nested directly in a live share.
 type livePart struct {
 	model.Part
@@ -77,8 +89,9 @@ type livePart struct {
 	tasks     []state.Task
 }
 
-// partsOf returns the parts that a snapshot of share would have now, without their snapshots.
-func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.Share) ([]livePart, error) {
+// partsOf returns the parts that a snapshot of share would have now, without their snapshots. A part in earlier
+// counts even if it has been deleted or renamed since.
+func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.Share, earlier map[string]btrfs.Share) ([]livePart, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
@@ -105,7 +118,11 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 		// A part that cannot be opened stays in the list, so that no copy counts as whole.
 		part.subvolume, err = pool.Share(ctx, name)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue
+			vanished, counts := earlier[name]
+			if !counts {
+				continue
+			}
+			part.subvolume = vanished
 		}
 		part.Share = part.subvolume.UUID
 		part.tasks = seq.Filter(tasks, func(t state.Task) bool { return t.ShareUUID == part.Share })
@@ -218,7 +235,7 @@ func (svc *Service) listsPresentParts(ctx context.Context, pool *pools.Pool, sha
 	if len(share.Nested) == 0 || hasTooManyToList {
 		return true, nil
 	}
-	parts, err := svc.partsOf(ctx, pool, share)
+	parts, err := svc.partsOf(ctx, pool, share, nil)
 	if err != nil {
 		return false, err
 	}

@@ -76,10 +76,9 @@ func (svc *Service) take(ctx context.Context, pool *pools.Pool, tr tree, holder 
 	} else if err := pool.SnapshotAll(ctx, jobs, svc.Now()); err != nil {
 		return nil, err
 	}
-	taken := originsByShare(jobs)
 	for i, job := range jobs {
 		if job.Err == nil {
-			svc.record(context.WithoutCancel(ctx), pool, tr[i].tasks[0], job.Share, job.Snapshot, taken)
+			svc.record(context.WithoutCancel(ctx), pool, tr[i].tasks[0], job, jobs)
 		}
 	}
 	return jobs, nil
