@@ -30,8 +30,11 @@ func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Prote
 		}
 	}
 	for i, c := range copies {
-		isMissing := c.Error != nil && c.Error.Code == control.CodeShareNotFound
-		if isMissing && len(hints[c.Task]) > 0 {
+		if c.Error == nil || len(hints[c.Task]) == 0 {
+			continue
+		}
+		isReplaced := c.Error.Code == control.CodeNoCommonSnapshot
+		if isReplaced || c.Error.Code == control.CodeShareNotFound {
 			copies[i].Error = copyOfError(c.Error)
 			copies[i].Error.Hints = hints[c.Task]
 		}

@@ -54,6 +54,9 @@ func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored"}))
 		settle()
 		wantCause(a, "replaced", swapPhotos+swapComment, keepNewPhotos)
+		if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, []string{swapPhotos + swapComment, keepNewPhotos}) {
+			a.T.Errorf("the hints of sync are %q, want those of status", hints)
+		}
 		wantCause(b, "replaced", "on nas-a: "+swapPhotos+swapComment, "on nas-a: "+keepNewPhotos)
 
 		a.Move("photos", "photos-new")
