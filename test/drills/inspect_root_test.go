@@ -32,13 +32,17 @@ func (d *drill) writeOffLosses() {
 	}
 }
 
-// filesInVault returns the names of the files in all snapshots of a vault.
+// filesInVault returns the names of the complete files in all snapshots of a vault.
 func (d *drill) filesInVault(p *place) []string {
 	inspector := d.inspectVault(p)
 	defer inspector.destroy()
 	var names []string
 	for _, r := range inspector.replicas() {
 		for _, entry := range query[fileList](inspector, "file", "find", r.Address, "file-").Item.Entries {
+			if entry.Size < len(contentOf(entry.Name)) { // a client was still writing it
+				d.note("%s has only %d bytes of %s", p, entry.Size, entry.Name)
+				continue
+			}
 			names = append(names, entry.Name)
 		}
 	}

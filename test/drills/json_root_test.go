@@ -54,6 +54,7 @@ type (
 	fileList struct {
 		Entries []struct {
 			Name string `json:"name"`
+			Size int    `json:"size_bytes"`
 		} `json:"entries"`
 	}
 	answer[T any] struct {
