@@ -15,7 +15,9 @@ func TestStatus_DamagedCopyCanBeDismissedOnlyWhileItsTaskIsStopped(t *testing.T)
 		b.DamageReplica("one")
 		time.Sleep(time.Minute)
 		for _, m := range []*meshtest.Member{a, b} {
-			m.WantFirstHint("sudo btrmesh notice dismiss replica.damaged")
+			if len(m.HintsWith("sudo btrmesh notice dismiss replica.damaged")) == 0 {
+				m.T.Errorf("no hint of %s ends the warning", m.Name)
+			}
 			_, err := m.DismissNotice(m.Ctx(), dismiss)
 			m.Check(err)
 			if st := m.Overview(); st.Exit() != control.ExitOK {

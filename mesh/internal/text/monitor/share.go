@@ -83,7 +83,11 @@ func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) c
 	const why = "  # no task will repair it; the remaining files stay"
 	accept := shell.Command("sudo btrmesh notice dismiss %s %s", warning.Code, warning.Subject) + why
 	remove := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica delete %s", c.Address))
-	warning.Hints = slices.Concat([]string{accept}, warning.Hints, []string{remove})
+	warning.Hints = append(warning.Hints, accept, remove)
+	warning.Scope.CommonHints = []string{
+		"btrmesh status --check  # shows the commands for each copy",
+		shell.Command("sudo btrmesh notice dismiss %s  # only for the copies that no task will repair", warning.Code),
+	}
 	return warning
 }
 
