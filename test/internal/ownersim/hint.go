@@ -83,6 +83,11 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 	for i, word := range words {
 		words[i] = strings.NewReplacer("APPLIANCE", other.Name(), "POOL", Pool).Replace(word)
 	}
+	if i := slices.Index(words, "LOCATION"); i >= 0 {
+		if words[i], ok = s.locationOnSheet(n, hint); !ok {
+			return c, false
+		}
+	}
 	c, err = parse(n, words)
 	s.must(err)
 	if c.verb == "replica delete" || c.verb == "appliance remove" {
@@ -104,6 +109,16 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 		s.fail("the hint %q is a dead end: %v", c.verb, err)
 	}
 	return c, err == nil
+}
+
+// locationOnSheet returns the location of a lost appliance's vault, if a hint asks for it. The simulation cannot move
+// a USB disk to another appliance, or give one appliance two vaults.
+func (s *sim) locationOnSheet(n *node, hint string) (string, bool) {
+	lost, found := last(filter(s.nodes, func(other *node) bool { return other.lost && other.vault != nil }))
+	if !found || n.vault != nil || !strings.Contains(hint, "recovery sheet") {
+		return "", false
+	}
+	return lost.vault.location, true
 }
 
 // isBeyondSimulatedSalvage reports whether a salvage failed only because of the limits of a simulated pool. It
