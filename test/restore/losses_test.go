@@ -113,6 +113,22 @@ func TestRecover_WarnsAboutAFormerPlaceUntilItIsDismissed(t *testing.T) {
 	})
 }
 
+func TestRecover_PlaceStaysBackAfterItsCopiesAreDeleted(t *testing.T) {
+	withSuccessor(t, func(b, c *meshtest.Member, v meshtest.Vault) {
+		c.Fake.Inject(meshtest.Fault(btrfstest.OpSend)) // the recovered tasks commit nothing
+		c.MustRecover(only("docs"))
+		_, err := c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+		c.Check(err)
+		c.MustRecover(only("docs"))
+		time.Sleep(10 * time.Minute)
+		c.WantCondition("place.former", false)
+		meshtest.DisableTask(c, "docs-nas-b")
+		b.EraseReplicas()
+		time.Sleep(time.Minute)
+		c.WantCondition("place.former", false)
+	})
+}
+
 func TestRecover_RaisesTheAlarmWhenAPlaceReturnsWithNewerWork(t *testing.T) {
 	for _, isInPlace := range []bool{false, true} {
 		t.Run(fmt.Sprint("in place=", isInPlace), func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -62,7 +63,8 @@ func (svc *Service) rememberPlaces(tx *state.Tx, recovered []*lostShare) error {
 		for _, at := range s.shelves {
 			// A former holder may be the successor. The pool of a share is no place for its copies.
 			isElsewhere := func(t inventory.Task) bool { return t.Target != svc.Me || t.TargetPool != s.pool.Name }
-			senders = append(senders, seq.Filter(at.Siblings, isElsewhere)...)
+			isBack := func(t inventory.Task) bool { return t.Target != svc.Me && s.hasShelfAt(t.Target, t.TargetPool) }
+			senders = append(senders, slices.DeleteFunc(seq.Filter(at.Siblings, isElsewhere), isBack)...)
 			if _, isOnlyRead := at.holder.(*places.Visit); isOnlyRead {
 				senders = append(senders, inventory.Task{
 					Name: at.Task.Name, Kind: at.Task.Kind, Share: inventory.ShareID{Appliance: at.Sender}, Target: svc.Me, TargetPool: at.Copy.PoolName,
@@ -84,6 +86,11 @@ func (svc *Service) rememberPlaces(tx *state.Tx, recovered []*lostShare) error {
 			}
 		}
 	})
+}
+
+// hasShelfAt reports whether the recovery has found the copies of s in a pool.
+func (s *lostShare) hasShelfAt(holder certs.ID, pool string) bool {
+	return slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == holder && at.Copy.PoolName == pool })
 }
 
 // visit adds the replicas of the vault or disk that the options name, if any, without taking it over.
