@@ -115,7 +115,7 @@ func TestRecover_WarnsAboutAFormerPlaceUntilItIsDismissed(t *testing.T) {
 
 func TestRecover_PlaceStaysBackAfterItsCopiesAreDeleted(t *testing.T) {
 	withSuccessor(t, func(b, c *meshtest.Member, v meshtest.Vault) {
-		c.Fake.Inject(meshtest.Fault(btrfstest.OpSend)) // the recovered tasks commit nothing
+		c.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: btrfstest.ErrCrashed, Every: true}) // the recovered tasks commit nothing
 		c.MustRecover(only("docs"))
 		_, err := c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		c.Check(err)
