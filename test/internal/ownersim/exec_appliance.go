@@ -79,9 +79,11 @@ func (s *sim) execAllow(ctx context.Context, c command) error {
 
 // execReplace expects a successor without a grant to inherit that of the lost appliance, in the pools that hold its replicas.
 func (s *sim) execReplace(ctx context.Context, c command) error {
-	if _, err := call(ctx, c.on, control.RouteApplianceReplace, c.object, control.ReplaceAppliance{Successor: c.operand}); err != nil {
+	replaced, err := call(ctx, c.on, control.RouteApplianceReplace, c.object, control.ReplaceAppliance{Successor: c.operand})
+	if err != nil {
 		return err
 	}
+	c.object = replaced.Appliance // a hint gives its ID instead of its name
 	holds := map[string]bool{} // by pool
 	for _, v := range s.disks {
 		if v.on == c.on && v.Replica != "" && v.sender() == c.object {

@@ -37,6 +37,7 @@ func (s *sim) tidy() {
 	}
 	s.settle()
 	s.acknowledgeAlarms()
+	s.giveUpFormerPlaces()
 	clear(s.spare)
 	clear(s.private)
 	clear(s.promotions)
@@ -78,6 +79,17 @@ func (s *sim) acknowledgeAlarms() {
 				break
 			}
 			s.paste(n, hint)
+		}
+	}
+}
+
+// giveUpFormerPlaces dismisses the warnings about the places of a lost appliance that the owner has not brought back.
+func (s *sim) giveUpFormerPlaces() {
+	for _, n := range s.running() {
+		for _, w := range filter(s.settle()[n].Warnings, func(w control.Condition) bool { return w.Code == "place.former" }) {
+			s.note(n, "give up the former place %s", w.Subject)
+			req := control.DismissNotice{Code: w.Code, Subject: w.Subject}
+			s.must(errorOf(call(s.t.Context(), n, control.RouteNoticeDismiss, "", req)))
 		}
 	}
 }
