@@ -157,6 +157,9 @@ func (x fetcher) hold(ctx context.Context, c storedCopy, subvolume receive.Recei
 // readAll reads every file of a local snapshot. It returns places.ErrUnreadable if one is damaged.
 func (x fetcher) readAll(ctx context.Context, snapshot btrfs.UUID) error {
 	root, err := x.pool.OpenUUID(snapshot)
+	if errors.Is(err, syscall.EIO) {
+		return unreadableError{"."}
+	}
 	if err != nil {
 		return err
 	}
