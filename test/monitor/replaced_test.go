@@ -192,3 +192,23 @@ func TestStatus_MovesAPartBackAfterARollbackByHand(t *testing.T) {
 		b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "better")
 	})
 }
+
+func TestStatus_SuggestsTheFailbackOfAMissingShareAfterItsHandover(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.ReplaceDisk()
+		a.MustRecover(control.RecoveryScope{Shares: []string{"docs"}})
+		a.Grant(b)
+		b.FailOver("photos@nas-a")
+		b.Write("photos", map[string]string{"one": "newer"})
+		b.Succeeds(b.HandOverAll(a))
+		settle()
+		a.WantFirstHint("sudo btrmesh failback --all --from nas-b")
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("photos", "one", "newer")
+
+		settle()
+		a.DeleteShares("photos/raw", "photos")
+		settle()
+		a.WantFirstHint("sudo btrmesh task restore photos-nas-b --as photos")
+	})
+}

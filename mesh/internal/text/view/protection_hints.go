@@ -5,10 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/fail"
-	"btrmesh/state/task"
-
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/input"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/seq"
@@ -17,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/state/task"
 )
 
 // defaultEvery is the interval, in seconds, that a hint suggests if none is known.
@@ -89,21 +88,29 @@ func (svc *Service) failbackHints(tasks ...inventory.Task) []string {
 	return svc.standInHints(seq.Filter(tasks, func(t inventory.Task) bool { return t.Drift == inventory.Deleted })...)
 }
 
-// standInHints returns the commands of a failback if the share of the tasks is in use on a stand-in, or nil.
+// standInHints returns the remaining commands of a failback if the share of the tasks is on a stand-in, or nil.
 func (svc *Service) standInHints(tasks ...inventory.Task) []string {
 	for _, t := range tasks {
 		if t.StandIn || t.ID.IsZero() || !svc.Members.Has(t.Target) {
 			continue
 		}
 		home := t.Share.Appliance
-		standsIn := func(back inventory.Task) bool {
-			return back.StandIn && back.ID == t.ID && back.Target == home && !back.IsGone() && back.Role == shares.Live
-		}
-		if slices.ContainsFunc(svc.Inventory.ReportOf(t.Target).Tasks, standsIn) {
-			return []string{
-				svc.On(t.Target, shell.Command("sudo btrmesh handover --all --to %s", svc.Peers.NameOf(home))),
-				svc.On(home, shell.Command("sudo btrmesh failback --all --from %s", svc.Peers.NameOf(t.Target))),
-			}
+		handover := svc.On(t.Target, shell.Command("sudo btrmesh handover --all --to %s", svc.Peers.NameOf(home)))
+		failback := svc.On(home, shell.Command("sudo btrmesh failback --all --from %s", svc.Peers.NameOf(t.Target)))
+		standIn := svc.Inventory.ReportOf(t.Target)
+		standsIn := seq.Filter(standIn.Tasks, func(back inventory.Task) bool {
+			return back.StandIn && back.ID == t.ID && back.Target == home && !back.IsGone()
+		})
+		isLive := slices.ContainsFunc(standsIn, func(back inventory.Task) bool { return back.Role == shares.Live })
+		isHandedBack := slices.ContainsFunc(standsIn, func(back inventory.Task) bool { return back.Phase == task.HandedOver })
+		isStillPromoted := slices.ContainsFunc(standIn.Copies, func(c inventory.Copy) bool {
+			return c.Route() == t.Route() && c.State == inventory.Promoted
+		})
+		switch {
+		case isLive:
+			return []string{handover, failback}
+		case t.IsGone() && isHandedBack && isStillPromoted:
+			return []string{failback}
 		}
 	}
 	return nil
