@@ -84,6 +84,7 @@ func (s *sim) execReplace(ctx context.Context, c command) error {
 		return err
 	}
 	c.object = replaced.Appliance // a hint gives its ID instead of its name
+
 	holds := map[string]bool{} // by pool
 	for _, v := range s.disks {
 		if v.on == c.on && v.Replica != "" && v.sender() == c.object {
