@@ -4,6 +4,7 @@ package restore
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -17,18 +18,25 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
-// countingWriter adds the size of a response to a total.
-type countingWriter struct {
+const fetchedBytes = 112 << 20 // the first checkpoint comes after 64 MiB
+
+// stallingWriter adds the size of a response to a total. It withholds the end of a whole download until the client is
+// gone, because a restore that completes deletes its checkpoint, perhaps before the test has seen it.
+type stallingWriter struct {
 	http.ResponseWriter
-	total *atomic.Int64
+	total      *atomic.Int64
+	isStalling bool
+	clientGone <-chan struct{}
 }
 
-func (w countingWriter) Write(data []byte) (int, error) {
-	w.total.Add(int64(len(data)))
+func (w stallingWriter) Write(data []byte) (int, error) {
+	total := w.total.Add(int64(len(data)))
+	if w.isStalling && total >= fetchedBytes {
+		<-w.clientGone
+		return 0, net.ErrClosed
+	}
 	return w.ResponseWriter.Write(data)
 }
-
-const fetchedBytes = 96 << 20 // the first checkpoint comes after two thirds
 
 // restoreWithAKill restores a snapshot that only the target of a task has. It kills the daemon at the first checkpoint, and
 // calls restarted before it repeats the command.
@@ -73,15 +81,19 @@ func TestFetch_ResumesFromAVaultAfterAKill(t *testing.T) {
 				t.Fatal(err)
 			}
 			var downloaded atomic.Int64
+			var hasRestarted atomic.Bool
 			server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-				next.ServeHTTP(countingWriter{w, &downloaded}, r)
+				next.ServeHTTP(stallingWriter{w, &downloaded, !hasRestarted.Load(), r.Context().Done()}, r)
 			})
 			a.Forward(server.Location.Host)
 			a.Share("photos")
 			a.Start()
 			a.Must("vault", "add", "cloud", server.Location.String(), "--credentials", a.Dir+"/login", "--key-file", a.Dir+"/key")
 			a.Must("protect", "--to", "cloud", "--keep-source", "1", "--keep-target", "last=9", "--yes")
-			restoreWithAKill(t, a, "photos-cloud", files, func() { t.Logf("%d MiB before the kill", downloaded.Swap(0)>>20) })
+			restoreWithAKill(t, a, "photos-cloud", files, func() {
+				t.Logf("%d MiB before the kill", downloaded.Swap(0)>>20)
+				hasRestarted.Store(true)
+			})
 			t.Logf("%d MiB after it", downloaded.Load()>>20)
 			if downloaded.Load() > fetchedBytes/2 {
 				t.Errorf("the second attempt downloaded %d of %d bytes", downloaded.Load(), fetchedBytes)

@@ -38,14 +38,19 @@ type download struct {
 	err      error // valid after done
 }
 
+func (d *download) finish(err error) {
+	d.err = err
+	close(d.done)
+}
+
 // readAhead downloads a list of blobs by pack, and hands them out in the order of the list. It is for one goroutine.
 type readAhead struct {
-	slots   []slot
-	planned []*download    // not started, in order
-	started chan *download // has room for all
-	ring    []byte         // holds the slots from the next one on
-	stop    context.CancelFunc
-	workers sync.WaitGroup
+	slots      []slot
+	planned    []*download    // not started, in order
+	started    chan *download // has room for all
+	ring       []byte         // holds the slots from the next one on
+	stop       context.CancelFunc
+	dispatcher sync.WaitGroup
 }
 
 // startReadAhead plans the downloads. The caller must call close.
@@ -66,22 +71,35 @@ func (s *Reader) startReadAhead(ctx context.Context, ids []format.ID) (*readAhea
 	ctx, stop := context.WithCancel(ctx)
 	planned := planDownloads(slots, limits)
 	a := &readAhead{slots: slots, planned: planned, started: make(chan *download, len(planned)), ring: ring, stop: stop}
+	a.dispatcher.Go(func() { a.dispatch(ctx, s) })
+	return a, nil
+}
+
+// dispatch runs the started downloads, and admits them strictly in order. Otherwise the reader would wait for an early
+// blob while later ones use the link, and an interrupted restore would lose them all.
+func (a *readAhead) dispatch(ctx context.Context, s *Reader) {
 	inFlight := semaphore.NewWeighted(maxBytesInFlight)
-	for range min(parallelLoads, len(planned)) {
-		a.workers.Go(func() {
-			for d := range a.started {
-				d.err = a.fetch(ctx, s, d, inFlight)
-				close(d.done)
-			}
+	var running sync.WaitGroup
+	defer running.Wait()
+	requests := make(chan struct{}, parallelLoads)
+	for d := range a.started {
+		if err := inFlight.Acquire(ctx, int64(d.size())); err != nil {
+			d.finish(context.Cause(ctx))
+			continue
+		}
+		requests <- struct{}{}
+		running.Go(func() {
+			d.finish(a.fetch(ctx, s, d))
+			<-requests
+			inFlight.Release(int64(d.size()))
 		})
 	}
-	return a, nil
 }
 
 func (a *readAhead) close() {
 	a.stop()
 	close(a.started)
-	a.workers.Wait()
+	a.dispatcher.Wait()
 	deallocate(a.ring)
 }
 
@@ -165,11 +183,7 @@ func downloadsOf(slots []*slot, limits spanLimits) []*download {
 	return downloads
 }
 
-func (a *readAhead) fetch(ctx context.Context, s *Reader, d *download, inFlight *semaphore.Weighted) error {
-	if err := inFlight.Acquire(ctx, int64(d.size())); err != nil {
-		return context.Cause(ctx)
-	}
-	defer inFlight.Release(int64(d.size()))
+func (a *readAhead) fetch(ctx context.Context, s *Reader, d *download) error {
 	buf, err := allocate(d.size())
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"btrmesh/internal/vault/backend/backendtest"
 	"btrmesh/internal/vault/format"
@@ -77,6 +78,40 @@ func TestLoadEach_ReusesItsRing(t *testing.T) {
 		if got.Loads != 3 {
 			t.Errorf("took %d requests, want one for each horizon and one for the oversize blob", got.Loads)
 		}
+	})
+}
+
+//test:full
+func TestLoadEach_DownloadsTheFirstBlobsFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const fileSize = 7 << 20 // each takes a request of its own
+		const concurrent = maxBytesInFlight / fileSize
+		f := inMemory(t)
+		files := seeds(fileSize, fileSize+2*parallelLoads, 2)
+		f.backup(files...)
+		var ids []format.ID
+		for _, seed := range files {
+			ids = append(ids, dataBlob(seed).ID)
+		}
+		f.read(func(ctx context.Context, s *Reader) error {
+			s.LimitReads(func(context.Context, int) error {
+				time.Sleep(time.Second)
+				return nil
+			})
+			a, err := s.startReadAhead(ctx, ids)
+			f.must(err)
+			defer a.close()
+			synctest.Wait()
+			start := time.Now()
+			for i := range ids {
+				_, err := a.take(nil)
+				f.must(err)
+				if got, want := time.Since(start), time.Duration(1+i/concurrent)*time.Second; got != want {
+					t.Errorf("blob %d arrived after %v, want %v", i, got, want)
+				}
+			}
+			return nil
+		})
 	})
 }
 
