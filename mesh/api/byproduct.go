@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -19,9 +18,9 @@ func (a *API) copyNote(b policy.ByProduct, now control.Share, shares []control.S
 	const code = "share.by_product"
 	subject := now.Pool + ":" + now.Name
 	reason := view.SkipReason(b.Reason)
-	successor, _ := findShare(shares, now.Pool, b.Share.Successor)
-	stranded := strandedParts(now, successor)
-	if len(stranded) == 0 {
+	successor, hasSuccessor := findShare(shares, now.Pool, b.Share.Successor)
+	stranded := inventory.LeftBehind(now.Name, now.Nested, successor.Nested)
+	if !hasSuccessor || len(stranded) == 0 {
 		return view.Condition(code, subject, control.Note, append(a.keepHint(b), a.deleteHint(now)...),
 			"%s is not replicated: %s.", now.Name, reason)
 	}
@@ -50,21 +49,6 @@ func (a *API) hasStrandedWarning(old btrfs.UUID) bool {
 	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Tasks, func(t inventory.Task) bool {
 		return slices.ContainsFunc(t.Stranded, func(part inventory.StrandedPart) bool { return part.Old.UUID == old })
 	})
-}
-
-// strandedParts returns the outermost subvolumes in old that its successor lacks, relative to both. A snapshot has only
-// an empty directory in the place of each, so a rollback by hand leaves them behind. successor may be zero.
-func strandedParts(old, successor control.Share) (stranded []string) {
-	if successor.Name == "" {
-		return nil
-	}
-	for _, part := range old.Nested {
-		movesWithOuter := slices.ContainsFunc(stranded, func(outer string) bool { return nesting.Contains(outer, part) })
-		if !movesWithOuter && !slices.Contains(successor.Nested, part) && !model.IsTransient(old.Name+"/"+part) {
-			stranded = append(stranded, part)
-		}
-	}
-	return stranded
 }
 
 // deleteHint returns the command that deletes a by-product, or nothing if it is not mounted or has a replicated share inside.

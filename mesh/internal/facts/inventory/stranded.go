@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -32,14 +34,26 @@ func (svc *Service) strandedParts(
 		if !slices.Contains(former, old.UUID) {
 			continue
 		}
-		for _, part := range DirectlyNested(old) {
+		for _, part := range LeftBehind(old.Name, old.Nested, share.Nested) {
 			tasks := shares.TasksOf(table.Tasks, listed[old.Name+"/"+part].UUID)
-			if !slices.Contains(share.Nested, part) && hasLeftPolicy(tasks) {
+			if hasLeftPolicy(tasks) {
 				stranded = append(stranded, StrandedPart{Path: part, Old: old, Successor: share})
 			}
 		}
 	}
 	return stranded
+}
+
+// LeftBehind returns the outermost subvolumes in the share old that its successor lacks. The paths are sorted, and relative
+// to the shares. A snapshot has only an empty directory in the place of each, so a rollback by hand leaves them behind.
+func LeftBehind(old string, inOld, inSuccessor []string) (parts []string) {
+	for _, part := range inOld {
+		movesWithOuter := slices.ContainsFunc(parts, func(outer string) bool { return nesting.Contains(outer, part) })
+		if !movesWithOuter && !slices.Contains(inSuccessor, part) && !model.IsTransient(old+"/"+part) {
+			parts = append(parts, part)
+		}
+	}
+	return parts
 }
 
 // hasLeftPolicy reports whether a policy once copied the subvolume of tasks, and nothing copies it now.
