@@ -36,3 +36,30 @@ func TestStatus_DamagedCopyCanBeDismissedOnlyWhileItsTaskIsStopped(t *testing.T)
 		meshtest.WantCode(b.T, err, control.CodeUsage)
 	})
 }
+
+func TestStatus_DismissalDoesNotHideDamageAfterARepair(t *testing.T) {
+	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		stopAndDamage := func() {
+			meshtest.DisableTask(a, task)
+			b.DamageReplica("one")
+			time.Sleep(time.Minute)
+		}
+		stopAndDamage()
+		_, err := b.DismissNotice(b.Ctx(), control.DismissNotice{Code: "replica.damaged"})
+		b.Check(err)
+
+		_, err = a.EnableTask(a.Ctx(), control.TaskRequest{Task: task})
+		a.Check(err)
+		time.Sleep(time.Minute)
+		a.Trigger(task, true)
+		time.Sleep(time.Minute)
+		if end := b.Verify(control.VerifyReplica{Deep: true}); end.Error != nil {
+			b.T.Fatalf("the repaired copy fails its verification: %v", end.Error)
+		}
+
+		stopAndDamage()
+		if got := b.ConditionsOf("replica.damaged"); len(got) != 1 || got[0].Level != control.Critical {
+			b.T.Errorf("the warnings are %+v, want a critical one", got)
+		}
+	})
+}

@@ -83,7 +83,15 @@ func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) c
 	const why = "  # no task will repair it; the remaining files stay"
 	accept := shell.Command("sudo btrmesh notice dismiss %s %s", warning.Code, warning.Subject) + why
 	remove := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica delete %s", c.Address))
+	// A check lists the damaged snapshots too, and it notices if the uploads of other shares have replaced the lost data.
+	if vault, isVault := model.VaultOf(c.PoolName); isVault {
+		warning.Hints = []string{shell.Command("sudo btrmesh vault check %s", vault)}
+	}
 	warning.Hints = append(warning.Hints, accept, remove)
+	// A dismissal lasts until the text changes, and must not cover the snapshots of later runs.
+	if c.SnapshotName != "" {
+		warning.Text += " Its newest snapshot is " + control.Plain(c.SnapshotName) + "."
+	}
 	warning.Scope.CommonHints = []string{
 		"btrmesh status --check  # shows the commands for each copy",
 		shell.Command("sudo btrmesh notice dismiss %s  # only for the copies that no task will repair", warning.Code),
