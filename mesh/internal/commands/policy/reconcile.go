@@ -133,7 +133,7 @@ func (r records) settingsFor(c placement.Change) task.Settings {
 
 func noteFailure(goals []placement.Goal, c placement.Change, err error) {
 	for i := range goals {
-		if g := &goals[i]; g.Share.UUID == c.Task.Share && c.Action == placement.Add {
+		if g := &goals[i]; c.Action == placement.Add && slices.Contains(g.Tasks, c.Task) {
 			g.Tasks = slices.DeleteFunc(g.Tasks, func(t placement.Task) bool { return t == c.Task })
 			g.Shortage = placement.Shortage{Cause: placement.Failed, Err: err}
 		}
