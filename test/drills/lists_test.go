@@ -61,6 +61,7 @@ const (
 	rolledBackByHand trouble = "rolled-back-by-hand"
 	vaultSwapped     trouble = "vault-swapped"
 	recoveredInSteps trouble = "recovered-in-steps"
+	targetJoinsLate  trouble = "target-joins-late"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -74,6 +75,7 @@ var (
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
+		targetJoinsLate,
 	}
 )
 
@@ -114,6 +116,11 @@ var impossibilities = []impossibility{
 		setups:   []setup{quickStart, btrfsDisk, relay, rockstor},
 		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped},
 		reason:   "there is no vault",
+	},
+	{
+		setups:   []setup{quickStart, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor},
+		troubles: []trouble{targetJoinsLate},
+		reason:   "it needs both a vault and a second appliance",
 	},
 }
 

@@ -33,6 +33,7 @@ var troubleScripts = map[trouble]func(*drill){
 	rolledBackByHand: (*drill).rollBackByHand,
 	vaultSwapped:     (*drill).swapVault,
 	recoveredInSteps: (*drill).recoverInSteps,
+	targetJoinsLate:  (*drill).recoverBeforePairing,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
@@ -240,6 +241,31 @@ func (d *drill) loseSource() {
 
 // replaceSource installs a successor, and gives it the USB disks and the replicas of the lost source.
 func (d *drill) replaceSource() {
+	lost := d.source
+	d.installSuccessor()
+	d.passReplicas(lost)
+}
+
+// recoverBeforePairing recovers from the vault alone. When the target joins, the policies act before the owner does.
+func (d *drill) recoverBeforePairing() {
+	lost := d.source
+	lost.destroy()
+	d.writeOffLosses()
+	d.installSuccessor()
+	d.live = d.source
+	d.target().kill()
+	vault := d.placesOf(usbVault)[0]
+	d.attach(vault)
+	d.do(d.source, "recover", "--from", vaultIn(vault.disk.dir))
+	d.target().start()
+	d.passReplicas(lost)
+	d.do(d.source, "appliance", "trust", d.target().name)
+	d.do(d.source, "sync") // its hint is the second recovery
+	d.pastePrintedRestores()
+	d.do(d.target(), "acknowledge", "--newer-work")
+}
+
+func (d *drill) installSuccessor() {
 	var usbPools []string
 	for _, p := range d.placesOf(usbPool) {
 		usbPools = append(usbPools, p.pool())
@@ -247,7 +273,6 @@ func (d *drill) replaceSource() {
 	for _, p := range d.placesOf(targetPool) {
 		d.need(p.host)
 	}
-	lost := d.source
 	d.source = d.newAppliance("nas-new", usbPools...)
 	for _, p := range d.placesOf(usbPool, usbVault) {
 		p.disk.unplug()
@@ -256,6 +281,9 @@ func (d *drill) replaceSource() {
 	for _, p := range d.placesOf(usbPool) {
 		d.attach(p)
 	}
+}
+
+func (d *drill) passReplicas(lost *appliance) {
 	for _, p := range d.placesOf(targetPool) {
 		d.pair(p.host, d.source)
 		d.do(p.host, "appliance", "replace", lost.name, d.source.name)

@@ -172,6 +172,9 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 		if of.Adjust != nil {
 			of.Adjust(&nt.Task)
 		}
+		if err := nt.checkNoRecoveryPending(all); err != nil {
+			return err
+		}
 		if of.Batch != nil {
 			tx.DeferMirror()
 		}

@@ -2,9 +2,11 @@ package tasks
 
 import (
 	"fmt"
+	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
@@ -60,6 +62,24 @@ func PassRelays(tx *state.Tx, r inventory.Replica, successor certs.ID) error {
 			if err := tx.PutTask(t); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// checkNoRecoveryPending keeps a policy from starting a second replica beside the one that a lost appliance made of the
+// same share. Only a recovery may continue that replica, because it can have newer work. all are the stored tasks.
+func (nt *newTask) checkNoRecoveryPending(all []state.Task) error {
+	if nt.Task.Policy == "" || nt.id.IsZero() {
+		return nil
+	}
+	for _, c := range nt.replicas {
+		writesIt := func(t state.Task) bool {
+			return t.Target == c.ID.Holder && t.TargetPool == c.PoolName && t.Replica() == string(c.ID.Key)
+		}
+		if c.ShareID == nt.id && c.AwaitsRecovery() && !slices.ContainsFunc(all, writesIt) {
+			return control.Errorf(control.CodeTaskExists, "%s:%s has its copy from before the recovery, which no task continues yet.",
+				nt.target.Name, c.PoolName).Hint("sudo btrmesh recover")
 		}
 	}
 	return nil

@@ -65,6 +65,9 @@ type Copy struct {
 	Acknowledged model.Point        `json:"acknowledged,omitzero"` // the owner has accepted the mass changes up to here
 }
 
+// AwaitsRecovery reports whether a recovery by the successor of its source would continue c.
+func (c Copy) AwaitsRecovery() bool { return c.Inherited && !c.Archived && c.State == Intact }
+
 // setNewest describes the newest snapshot of c.
 func (c *Copy) setNewest(s model.Snapshot) {
 	position := s.Position()

@@ -24,13 +24,13 @@ func (svc *Service) formerPlaces(me state.Appliance, inv *inventory.Inventory) (
 		if isBack {
 			continue
 		}
-		c := svc.formerPlace(place)
+		c := svc.formerPlace(place, inv)
 		list = append(list, dismissible(me, c))
 	}
 	return list
 }
 
-func (svc *Service) formerPlace(place state.FormerPlace) control.Condition {
+func (svc *Service) formerPlace(place state.FormerPlace, inv *inventory.Inventory) control.Condition {
 	subject := place.Pool
 	if place.Holder != svc.Me {
 		subject = svc.Peers.NameOf(place.Holder) + ":" + place.Pool
@@ -50,6 +50,12 @@ func (svc *Service) formerPlace(place state.FormerPlace) control.Condition {
 	default:
 		name = "the appliance of task " + place.Task
 		hints = []string{"if it still exists, run there: " + replace}
+	}
+	hasPassedCopies := slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool {
+		return c.ID.Source == svc.Me && c.ID.Holder == place.Holder && c.PoolName == place.Pool && c.Inherited
+	})
+	if hasPassedCopies {
+		hints = []string{"sudo btrmesh recover"}
 	}
 	hints = append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeFormerPlace, subject))
 	return view.Condition(codeFormerPlace, subject, control.Degraded, hints,
