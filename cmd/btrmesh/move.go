@@ -83,24 +83,9 @@ func handoverCommand() *cli.Command {
 			if s.has(flagForGood) {
 				return confirmAndChangeShares(s, control.RouteHandOverShares, req)
 			}
-			if err := s.confirmHandoverWarnings(req(control.Dry{DryRun: true})); err != nil {
-				return err
-			}
 			return changeShares(s, control.RouteHandOverShares, req(s.dry))
 		},
 	}.command()
-}
-
-// confirmHandoverWarnings asks on a terminal, if the plan of a handover warns about a share.
-func (s *session) confirmHandoverWarnings(dryRun control.HandOverShares) error {
-	if s.dry.DryRun || s.has(flagYes) || !s.interactive() {
-		return nil
-	}
-	plan, err := previewShares(s, control.RouteHandOverShares, dryRun)
-	if err != nil || !slices.ContainsFunc(plan.Shares, func(c control.ShareChange) bool { return len(c.Warnings) > 0 }) {
-		return err
-	}
-	return s.agree(s.ShareOperation(plan, true))
 }
 
 // previewShares returns the result of a dry run.

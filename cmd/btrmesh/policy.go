@@ -72,10 +72,8 @@ func (s *session) policyLines(done string) func(control.PolicyChange) []string {
 	}
 }
 
-func policyWarnings(c control.PolicyChange) []string { return c.Policy.Warnings }
-
 func runPolicyAdd(s *session) error {
-	return askWarned(s, control.RoutePolicyAdd, s.policyRequest, policyWarnings, func(c control.PolicyChange) []string {
+	return ask(s, control.RoutePolicyAdd, s.policyRequest(s.dry), func(c control.PolicyChange) []string {
 		selected, _ := s.Selected(c.Policy)
 		return s.policyLines("added; it selects " + control.Count(selected, "share"))(c)
 	})

@@ -59,21 +59,6 @@ func askConfirmed[Req, Resp any](
 	return ask(s, r, req(s.dry), lines)
 }
 
-// askWarned is like ask, but on a terminal it asks first if a dry run has warnings.
-func askWarned[Req, Resp any](
-	s *session, r control.Route[Req, Resp], req func(control.Dry) Req, warnings, lines func(Resp) []string,
-) error {
-	if !s.interactive() {
-		return ask(s, r, req(s.dry), lines)
-	}
-	return askConfirmed(s, r, req, func(would Resp) error {
-		if len(warnings(would)) == 0 {
-			return nil
-		}
-		return s.agree(indentedWarnings(warnings(would)))
-	}, lines)
-}
-
 // planOf extracts the plan from the response to any dry run. It returns nil if the request was not a dry run
 // or would change nothing. Only a restore of shares has the second result.
 func planOf[T any](a control.Answer[T]) (*control.Plan, *control.RestorePlan) {

@@ -62,16 +62,14 @@ func checkTaskAdd(c *cli.Context) error {
 
 func runTaskAdd(s *session) error {
 	patch := s.settingsPatch()
-	req := func(dry control.Dry) control.AddTask {
-		return control.AddTask{
-			Share: s.arg(0), To: s.text(flagTo), Pool: s.text(flagPool), Name: s.text(flagName), Dry: dry,
-			TaskSettings: patch.Apply(task.Settings{}), NoVerify: patch.DisablesVerify(), LocalOnly: s.has(flagLocalOnly),
-		}
+	req := control.AddTask{
+		Share: s.arg(0), To: s.text(flagTo), Pool: s.text(flagPool), Name: s.text(flagName), Dry: s.dry,
+		TaskSettings: patch.Apply(task.Settings{}), NoVerify: patch.DisablesVerify(), LocalOnly: s.has(flagLocalOnly),
 	}
 	if s.has(flagRecursive) {
-		return askWarned(s, control.RoutePolicyForTree, req, policyWarnings, s.policyLines("added"))
+		return ask(s, control.RoutePolicyForTree, req, s.policyLines("added"))
 	}
-	return askWarned(s, control.RouteTaskAdd, req, func(c control.TaskChange) []string { return c.Warnings }, addedLines)
+	return ask(s, control.RouteTaskAdd, req, addedLines)
 }
 
 func addedOrResumed(resumed bool) string {

@@ -116,9 +116,8 @@ func TestRockstor_MoveAndReturn(t *testing.T) {
 	const forgets = "Rockstor forgets photos once it is read-only"
 	wantRockstorWarning(b, forgets, "failover", "--all", "--from", "nas-a", "--undo")
 	wantRockstorWarning(b, forgets, "task", "handover", "photos-nas-a")
-	b.Declines(forgets, "handover", "--all", "--to", "nas-a")
 	wantListing(b, "@home photos", "photos/raw")
-	b.Must("handover", "--all", "--to", "nas-a")
+	b.Proceeds(forgets, "handover", "--all", "--to", "nas-a")
 	wantListing(b, "", "")
 
 	wantRockstorWarning(a, "", "failback", "--all", "--from", "nas-b")

@@ -60,6 +60,27 @@ func (a *Appliance) Refuses(code int, text string, args ...string) {
 // Declines runs a client command on a terminal, and checks that it prints text, asks, and fails if the answer is no.
 func (a *Appliance) Declines(text string, args ...string) {
 	a.T.Helper()
+	screen, exit := a.onTerminal(a.client(args))
+	if exit == 0 || !strings.Contains(screen, text) || !strings.Contains(screen, "othing was changed") {
+		a.T.Errorf("%s: btrmesh %s did not ask about %q:\n%s", a.Name, strings.Join(args, " "), text, screen)
+	}
+}
+
+// Proceeds runs a client command on a terminal, and checks that it prints text and succeeds without a question.
+func (a *Appliance) Proceeds(text string, args ...string) {
+	a.T.Helper()
+	if screen, exit := a.onTerminal(a.client(args)); exit != 0 || !strings.Contains(screen, text) {
+		a.T.Errorf("%s: btrmesh %s: exit %d, want 0 with %q:\n%s", a.Name, strings.Join(args, " "), exit, text, screen)
+	}
+}
+
+func (a *Appliance) client(args []string) *exec.Cmd {
+	return exec.CommandContext(a.T.Context(), a.Binary, append([]string{"--socket", a.Socket()}, args...)...)
+}
+
+// onTerminal runs cmd on a terminal whose user answers no.
+func (a *Appliance) onTerminal(cmd *exec.Cmd) (screen string, exit int) {
+	a.T.Helper()
 	terminal, err := ptytest.Open(500)
 	if err != nil {
 		a.T.Fatal(err)
@@ -67,16 +88,13 @@ func (a *Appliance) Declines(text string, args ...string) {
 	if err := terminal.Type("no"); err != nil {
 		a.T.Fatal(err)
 	}
-	cmd := exec.CommandContext(a.T.Context(), a.Binary, append([]string{"--socket", a.Socket()}, args...)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal.TTY, terminal.TTY, terminal.TTY
-	result := cmd.Run()
-	screen, err := terminal.Finish()
+	exit = startShellJob(a.T, cmd).wait()
+	screen, err = terminal.Finish()
 	if err != nil {
 		a.T.Fatal(err)
 	}
-	if result == nil || !strings.Contains(screen, text) || !strings.Contains(screen, "othing was changed") {
-		a.T.Errorf("%s: btrmesh %s did not ask about %q:\n%s", a.Name, strings.Join(args, " "), text, screen)
-	}
+	return screen, exit
 }
 
 // Items runs a list command with --json and returns the decoded items.

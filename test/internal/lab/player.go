@@ -157,8 +157,10 @@ type shellJob struct {
 func startShellJob(tb testing.TB, cmd *exec.Cmd) *shellJob {
 	tb.Helper()
 	j := &shellJob{t: tb, cmd: cmd}
-	cmd.Stdout = &j.stdout
-	cmd.Stderr = &j.stderr
+	if cmd.Stdout == nil {
+		cmd.Stdout = &j.stdout
+		cmd.Stderr = &j.stderr
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		tb.Fatal(err)
