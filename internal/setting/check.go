@@ -134,5 +134,11 @@ func checkAway(s *task.Settings) error {
 	if s.AwaySeconds != 0 && !inRange {
 		return control.Usage("--away must be between 1h and 366d, or off.")
 	}
+	if s.AwayMode != "" && s.AwayMode != task.AwayWarn {
+		return control.Usage("the mode of --away must be warn, or empty.")
+	}
+	if !s.MayBeAway() { // a missing disk then always causes a warning
+		s.AwayMode = ""
+	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
+	"strings"
 )
 
 func checkUnscheduled(p *task.Patch) error {
@@ -104,6 +105,10 @@ func readDelta(p *task.Patch, field, text string) error {
 }
 
 func readAway(p *task.Patch, field, text string) error {
+	if i := strings.LastIndexByte(text, ','); i >= 0 && task.AwayMode(parse.Normalize(text[i+1:])) == task.AwayWarn {
+		p.AwayMode = new(task.AwayWarn)
+		text = text[:i]
+	}
 	seconds, err := input.SecondsOrOff(field, text)
 	if err != nil {
 		return err

@@ -75,11 +75,12 @@ var All = []Setting{{
 		Label: "Delta transfer", Help: "auto sends only the changed parts of rewritten files; off disables this.",
 	}},
 }, {
-	Name: "away", Kind: Option, fields: []string{"AwaySeconds"},
+	Name: "away", Kind: Option, fields: []string{"AwaySeconds", "AwayMode"},
 	check: checkAway, show: showAway,
 	Inputs: []Input{{
-		Name: "away", Read: readAway, Text: func(s task.Settings) string { return input.SecondsText(s.AwaySeconds) },
-		usage: "let the target disk be unplugged for `DURATION` (14d) without a warning, or off",
-		Label: "Disk may be away for", Help: "For USB disks that you rotate, for example 14 days, or off.",
+		Name: "away", Read: readAway, Text: AwayText,
+		usage: "let the target disk be unplugged for `DURATION` (14d) without a warning, or off; 14d,warn warns while no disk is mounted",
+		Label: "Disk may be away for",
+		Help:  "For USB disks that you rotate, for example 14 days, or off. 14d,warn also warns while no disk is plugged in.",
 	}},
 }}

@@ -79,5 +79,17 @@ func showAway(s task.Settings, _ control.Units) string {
 	if !s.MayBeAway() {
 		return "never"
 	}
-	return "up to " + input.SecondsText(s.AwaySeconds)
+	limit := "up to " + input.SecondsText(s.AwaySeconds)
+	if s.AwayMode == task.AwayWarn {
+		return limit + ", with a warning while no disk is mounted"
+	}
+	return limit
+}
+
+// AwayText returns the value of --away that gives the setting in s.
+func AwayText(s task.Settings) string {
+	if s.AwayMode == "" {
+		return input.SecondsText(s.AwaySeconds)
+	}
+	return input.SecondsText(s.AwaySeconds) + "," + string(s.AwayMode)
 }

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/input"
 	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
@@ -171,7 +172,7 @@ func (a *API) keepHint(b policy.ByProduct) []string {
 		words = append(words, fmt.Sprintf("--copies %d", b.Policy.Copies))
 	}
 	if b.Policy.Settings.MayBeAway() {
-		words = append(words, shell.Command("--away %s", input.SecondsText(b.Policy.Settings.AwaySeconds)))
+		words = append(words, shell.Command("--away %s", setting.AwayText(b.Policy.Settings)))
 	}
 	for _, to := range a.placesFor(b) {
 		words = append(words, shell.Command("--to %s", a.svc.View.Target(to)))

@@ -19,6 +19,7 @@ type Patch struct {
 
 	Delta       *DeltaMode `json:"delta,omitempty"`
 	AwaySeconds *int64     `json:"away_seconds,omitempty"`
+	AwayMode    *AwayMode  `json:"away_mode,omitempty"`
 }
 
 // fields yields each field of p with the field of s that has the same name.
@@ -33,13 +34,16 @@ func (p *Patch) fields(s *Settings) iter.Seq2[reflect.Value, reflect.Value] {
 }
 
 // Apply returns s with the changes in p. An interval replaces a schedule, and a count of source
-// snapshots replaces a policy. It does not validate the result.
+// snapshots replaces a policy. A time away resets its mode. It does not validate the result.
 func (p Patch) Apply(s Settings) Settings {
 	if p.EverySeconds != nil {
 		s.Schedule = ""
 	}
 	if p.KeepSource != nil {
 		s.KeepSourcePolicy = ""
+	}
+	if p.AwaySeconds != nil {
+		s.AwayMode = ""
 	}
 	if p.Delta != nil && p.Delta.OrDefault() == s.Delta.OrDefault() {
 		p.Delta = nil

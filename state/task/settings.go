@@ -38,7 +38,15 @@ type Settings struct {
 
 	// AwaySeconds is how long the target's disk may be unplugged without a warning. 0 means not at all.
 	AwaySeconds int64 `cbor:"130,keyasint,omitzero" json:"away_seconds,omitempty"`
+	// AwayMode is empty unless AwaySeconds is set.
+	AwayMode AwayMode `cbor:"135,keyasint,omitzero" json:"away_mode,omitempty"`
 }
+
+// AwayMode says how a share is judged while all its disks are unplugged. With the zero value, it is healthy until one is overdue.
+type AwayMode string
+
+// AwayWarn causes a warning as soon as none of the disks of a share is mounted.
+const AwayWarn AwayMode = "warn"
 
 // MayBeAway reports whether the target is a disk that is unplugged at times.
 func (s Settings) MayBeAway() bool { return s.AwaySeconds > 0 }

@@ -126,6 +126,7 @@ func (r records) settingsFor(c placement.Change) task.Settings {
 	if i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like }); i >= 0 {
 		settings := r.tasks[i].Settings
 		settings.AwaySeconds = 0 // it applied to the drained disk
+		settings.AwayMode = ""
 		return settings
 	}
 	return r.policies[r.indexOf(c.Task.Policy)].Settings

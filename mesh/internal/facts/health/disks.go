@@ -57,6 +57,9 @@ func isExcused(inv *inventory.Inventory, writer inventory.Task, c Copy) bool {
 
 // waitsForDisk reports whether p goes only to disks that may be away, and one of them has a whole copy that is not due yet.
 func (p Protection) waitsForDisk(inv *inventory.Inventory) bool {
+	if slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Settings.AwayMode == task.AwayWarn }) {
+		return false
+	}
 	shouldBeCurrent := func(t inventory.Task) bool { return !t.Settings.MayBeAway() || (t.Failing && !inv.IsAway(t)) }
 	suffices := func(c Copy) bool { return c.Excused && c.IsWhole() }
 	return !slices.ContainsFunc(p.Tasks, shouldBeCurrent) && slices.ContainsFunc(p.Copies, suffices)
