@@ -101,13 +101,18 @@ func (a *API) Invites(context.Context, control.None) ([]control.Invite, error) {
 	return list, nil
 }
 
-// FollowInvite sends an invite each time its state changes, until it is no longer open.
+// FollowInvite sends an invite each time its state changes, until it is no longer open. A used invite counts as open
+// until its joiner is a member, so that the caller's next request can name that appliance.
 func (a *API) FollowInvite(ctx context.Context, req control.InviteRequest, send func(control.Invite) error) error {
 	last := ""
 	return operation.Poll(ctx, a.Runs.Turned, func() (bool, error) {
-		shown, err := a.InviteNumber(req.Number)
+		invite, err := a.svc.Roster.InviteNumber(req.Number)
 		if err != nil {
 			return false, err
+		}
+		shown := a.showInvite(invite)
+		if a.svc.Roster.AwaitsJoiner(invite) {
+			shown.State = control.OpenInvite
 		}
 		if shown.State != last {
 			last = shown.State

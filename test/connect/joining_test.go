@@ -112,6 +112,26 @@ func crashJoining(f *meshtest.Cluster, done func(a, c *meshtest.Member) bool, la
 	}
 }
 
+// appliance replace names the joiner as soon as this call returns.
+func TestFollowInvite_WaitsUntilTheJoinerIsAMember(t *testing.T) {
+	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		code, number := a.NewInvite(control.CreateInvite{})
+		resume := time.Now().Add(2 * time.Second)
+		f.DropPackets(func(simnet.Packet) bool { return time.Now().Before(resume) && len(usedInvites(a)) > 0 })
+		joined := make(chan error, 1)
+		go func() {
+			_, err := b.JoinVia(code, a)
+			joined <- err
+		}()
+		a.Check(a.FollowInvite(a.Ctx(), control.InviteRequest{Number: number}, func(control.Invite) error { return nil }))
+		if members := a.MemberNames(); len(members) != 2 {
+			f.T.Errorf("the members are %q", members)
+		}
+		b.Check(<-joined)
+	})
+}
+
 // usedInvites returns the numbers of m's used invites.
 func usedInvites(m *meshtest.Member) []uint64 {
 	var used []uint64

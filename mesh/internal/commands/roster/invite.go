@@ -37,6 +37,15 @@ func StateOf(invite state.Invite, now time.Time) InviteState {
 	return InviteOpen
 }
 
+// AwaitsJoiner reports whether the appliance that used an invite has yet to confirm its admission, and still has time for that.
+func (svc *Service) AwaitsJoiner(invite state.Invite) bool {
+	if invite.UsedBy.IsZero() || invite.Expired(svc.Now()) {
+		return false
+	}
+	_, wasRemoved := svc.Members.Removed(invite.UsedBy)
+	return !wasRemoved && !svc.Members.Has(invite.UsedBy)
+}
+
 // Invite creates an invite. Its code is not stored. Unless replaces is zero, the joiner succeeds that appliance.
 func (svc *Service) Invite(life time.Duration, grant state.Grant, replaces certs.ID) (invite state.Invite, code string, err error) {
 	invite, secret, err := svc.Members.NewInvite(life, grant)
