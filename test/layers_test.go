@@ -74,6 +74,7 @@ var layers = map[string][]string{
 	"internal/parse":          {},
 	"internal/inodes":         {},
 	"internal/mkfs":           {},
+	"internal/caller":         {},
 	"internal/jitter":         {},
 	"internal/stall":          {},
 	"internal/wallclock":      {},
@@ -267,7 +268,7 @@ func TestLayers(t *testing.T) {
 		}
 		// Any package may use these.
 		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes",
-			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall", "internal/wording")
+			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall", "internal/wording", "internal/caller")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}

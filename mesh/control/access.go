@@ -5,9 +5,9 @@ import (
 	"maps"
 	"os"
 	"os/user"
-	"slices"
-	"strconv"
 	"syscall"
+
+	"btrmesh/internal/caller"
 )
 
 // Access is the permission level of a client. Each level includes the lower ones.
@@ -45,15 +45,7 @@ func inGroup(p syscall.Ucred, name string) bool {
 	if err != nil {
 		return false
 	}
-	if group.Gid == strconv.FormatUint(uint64(p.Gid), 10) {
-		return true
-	}
-	account, err := user.LookupId(strconv.FormatUint(uint64(p.Uid), 10))
-	if err != nil {
-		return false
-	}
-	gids, err := account.GroupIds()
-	return err == nil && slices.Contains(gids, group.Gid)
+	return caller.User{UID: p.Uid, GID: p.Gid}.IsIn(group.Gid)
 }
 
 // accessKey is the context key of a request's Access.

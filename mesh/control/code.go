@@ -94,7 +94,7 @@ const (
 	CodeFileUnchanged    = "file_unchanged"    // the live file equals its newest version, and an earlier one exists
 	CodeFileUnreadable   = "file_unreadable"   // no copy of the file can be read
 	CodeBadDestination   = "bad_destination"   // a restore cannot write to the destination
-	CodeNeedsRoot        = "needs_root"        // only root may restore or host a vault outside a pool, or read a disk directly
+	CodeNeedsRoot        = "needs_root"        // only root may restore outside a pool, host in another's directory or read a disk directly
 
 	CodePartMissing       = "part_missing"       // a restore found no copy of a nested subvolume
 	CodeSnapshotDamaged   = "snapshot_damaged"   // a restore found no intact copy

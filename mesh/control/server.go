@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"btrmesh/internal/caller"
 )
 
 // maxClients bounds the connections served at a time; more wait to be accepted.
@@ -112,6 +114,7 @@ func (s *Server) identify(ctx context.Context, c net.Conn) context.Context {
 		return ctx
 	}
 	ctx = WithRoot(ctx, who.Uid == 0)
+	ctx = caller.With(ctx, caller.User{UID: who.Uid, GID: who.Gid})
 	return WithAccess(ctx, s.opts.Authorize(*who))
 }
 

@@ -66,9 +66,14 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 	private := filepath.Join(a.Dir, "restic")
 	lab.MustRun(t, "mkdir", "-p", filepath.Join(private, "keys"))
 	lab.MustRun(t, "ln", "-s", private, filepath.Join(share, "link"))
+	lab.MustRun(t, "install", "-d", "-o", fmt.Sprint(admins), filepath.Join(a.Dir, "home"))
+	lab.MustRun(t, "ln", "-s", private, filepath.Join(a.Dir, "home/link"))
 	for dir, want := range map[string]int{
-		private:                      control.ExitNotAllowed,
-		filepath.Join(share, "link"): control.ExitNotAllowed,
+		filepath.Join(a.Dir, "new"):                      control.ExitNotAllowed,
+		filepath.Join(a.Dir, "home/link"):                control.ExitNotAllowed,
+		filepath.Join(a.Dir, "home/link/new"):            control.ExitNotAllowed,
+		private:                                          control.ExitNotAllowed,
+		filepath.Join(share, "link"):                     control.ExitNotAllowed,
 		filepath.Join(a.Pool.Path(), "guests", "friend"): control.ExitOK,
 	} {
 		if got := exitCode(admins, "vault", "host", dir, "--quota", "1G"); got != want {

@@ -15,6 +15,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/caller"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
@@ -122,7 +123,7 @@ func (svc *Service) newGuest(ctx context.Context, req Invitation) (state.Guest, 
 	if err := svc.checkOthers(record); err != nil {
 		return state.Guest{}, err
 	}
-	if err := svc.CheckDirectory(dir, req.ByRoot); err != nil {
+	if err := svc.CheckDirectory(dir, req.ByRoot || svc.belongsToCaller(ctx, dir)); err != nil {
 		return state.Guest{}, err
 	}
 	point, err := btrfs.MountPoint(dir)
@@ -134,6 +135,26 @@ func (svc *Service) newGuest(ctx context.Context, req Invitation) (state.Guest, 
 	}
 	record.MountPoint = point
 	return record, checkContents(dir)
+}
+
+// belongsToCaller reports whether the user who sent a request owns dir or could create it.
+func (svc *Service) belongsToCaller(ctx context.Context, dir string) bool {
+	user, isKnown := caller.Of(ctx)
+	if !isKnown {
+		return false
+	}
+	// The first invitation has created the directory as root.
+	_, isRepeated := svc.find(func(g state.Guest) bool { return g.Directory == dir })
+	if isRepeated && isRealDirectory(dir) && user.MayWriteIn(filepath.Dir(dir)) {
+		return true
+	}
+	return user.Owns(dir) || user.MayCreate(dir)
+}
+
+// isRealDirectory reports whether path is a directory, and no link to one.
+func isRealDirectory(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir()
 }
 
 // checkNeedsCode fails if a guest has used its code, unless its vault is gone.

@@ -31,7 +31,7 @@ type Deps struct {
 
 	MountAt func(path string) *stall.Mount
 	// CheckDirectory refuses a directory that cannot hold a vault, or that the user may not give away.
-	CheckDirectory func(dir string, byRoot bool) error
+	CheckDirectory func(dir string, isCallersOwn bool) error
 	// Changed is called when the result of Keys has changed. It must not block.
 	Changed func()
 }

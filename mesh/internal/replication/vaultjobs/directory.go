@@ -161,8 +161,8 @@ func existingAncestor(path string) string {
 }
 
 // CheckGuestDirectory fails if dir cannot hold a vault, or overlaps one of this appliance. A guest can read and delete
-// a repository that is there already, so only root may name a directory outside the pools.
-func (svc *Service) CheckGuestDirectory(dir string, byRoot bool) error {
+// a repository that is there already, so a directory outside the pools must be the caller's own. For root, all are.
+func (svc *Service) CheckGuestDirectory(dir string, isCallersOwn bool) error {
 	if existingAncestor(dir) == "/" {
 		return errNotMounted(dir, "none of its directories exists")
 	}
@@ -172,8 +172,8 @@ func (svc *Service) CheckGuestDirectory(dir string, byRoot bool) error {
 	}
 	pool, isOnPool := svc.poolUnder(vaultpool.Location(resolved))
 	isInPool := isOnPool && nesting.Contains(strings.TrimSuffix(pool.Path, "/"), resolved)
-	if !isInPool && !byRoot {
-		return control.Errorf(control.CodeNeedsRoot, "%s is outside the pools, where only root may host a vault.", dir)
+	if !isInPool && !isCallersOwn {
+		return control.Errorf(control.CodeNeedsRoot, "%s is outside the pools and is not yours, so only root may host a vault there.", dir)
 	}
 	for _, v := range svc.Vaults.All() {
 		own := v.State().Location
