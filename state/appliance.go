@@ -47,6 +47,7 @@ type FormerPlace struct {
 	Pool   string   `cbor:"2,keyasint,omitzero"`
 	Lost   certs.ID `cbor:"3,keyasint,omitzero"`
 	Task   string   `cbor:"4,keyasint,omitzero"` // one that sent there; it hints at a holder whose name is unknown
+	Policy string   `cbor:"5,keyasint,omitzero"` // set if all tasks that sent there belonged to it
 }
 
 // RecoveryTest records the rehearsals of a recovery from one place.

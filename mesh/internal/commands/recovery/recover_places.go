@@ -67,22 +67,29 @@ func (svc *Service) rememberPlaces(tx *state.Tx, recovered []*lostShare) error {
 			senders = append(senders, slices.DeleteFunc(seq.Filter(at.Siblings, isElsewhere), isBack)...)
 			if _, isOnlyRead := at.holder.(*places.Visit); isOnlyRead {
 				senders = append(senders, inventory.Task{
-					Name: at.Task.Name, Kind: at.Task.Kind, Share: inventory.ShareID{Appliance: at.Sender}, Target: svc.Me, TargetPool: at.Copy.PoolName,
+					Name: at.Task.Name, Kind: at.Task.Kind, Policy: at.Task.Policy,
+					Share: inventory.ShareID{Appliance: at.Sender}, Target: svc.Me, TargetPool: at.Copy.PoolName,
 				})
 			}
 		}
 	}
 	return tx.ChangeAppliance(func(me *state.Appliance) {
 		for _, t := range senders {
-			place := state.FormerPlace{Holder: t.Target, Pool: t.TargetPool, Lost: t.Share.Appliance, Task: t.Name}
+			place := state.FormerPlace{Holder: t.Target, Pool: t.TargetPool, Lost: t.Share.Appliance, Task: t.Name, Policy: t.Policy}
 			if place.Holder == place.Lost {
 				place.Holder = svc.Me
 			}
-			isKnown := slices.ContainsFunc(me.FormerPlaces, func(p state.FormerPlace) bool {
+			if t.Kind != lifecycle.Replicate || place.Lost == svc.Me {
+				continue
+			}
+			i := slices.IndexFunc(me.FormerPlaces, func(p state.FormerPlace) bool {
 				return p.Holder == place.Holder && p.Pool == place.Pool
 			})
-			if t.Kind == lifecycle.Replicate && place.Lost != svc.Me && !isKnown {
+			switch {
+			case i < 0:
 				me.FormerPlaces = append(me.FormerPlaces, place)
+			case me.FormerPlaces[i].Policy != place.Policy:
+				me.FormerPlaces[i].Policy = ""
 			}
 		}
 	})

@@ -14,8 +14,10 @@ import (
 
 const codeFormerPlace = "place.former"
 
-// formerPlaces warns about each place of a lost appliance that its successor does not use yet. A dismissed one is a notice.
+// formerPlaces warns about each place of a lost appliance that its successor does not use yet. It is only a notice once
+// the owner has dismissed it, or has disabled the only policy that used the place.
 func (svc *Service) formerPlaces(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
+	report, _ := inv.Member(svc.Me)
 	for _, place := range me.FormerPlaces {
 		isBack := slices.ContainsFunc(inv.TasksOf(svc.Me), func(t inventory.Task) bool {
 			_, hasCopy := inv.Copy(t.Route())
@@ -25,6 +27,9 @@ func (svc *Service) formerPlaces(me state.Appliance, inv *inventory.Inventory) (
 			continue
 		}
 		c := svc.formerPlace(place, inv)
+		if slices.ContainsFunc(report.Policies, func(p state.Policy) bool { return p.Name == place.Policy && p.Disabled }) {
+			c.Level = control.Note
+		}
 		list = append(list, dismissible(me, c))
 	}
 	return list
