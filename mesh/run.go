@@ -72,7 +72,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),
 		n.periodic(time.Minute, "verification", n.services.Verify.StartDue),
 		n.periodic(time.Minute, "guard", n.services.Guard.CatchUp),
-		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs), n.services.Space.ServeRecent,
+		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs), n.services.Space.ServeRecent, n.services.Space.ServeReliefs,
 		n.periodic(traffic.FlushInterval, "totals", n.services.Traffic.Flush),
 		n.periodic(time.Hour, "history", func(context.Context) error { return n.store.TrimRuns(runsKept) }),
 	} {

@@ -91,6 +91,53 @@ func (svc *Service) PlanReliefs(ctx context.Context) error {
 	return errors.Join(failures...)
 }
 
+// refreshPatience bounds the wait of RefreshReliefs, since a disk may be large or hang.
+const refreshPatience = time.Second
+
+// RefreshReliefs updates KnownRelief if a pool is known to lack space. Slow planning continues in the background.
+func (svc *Service) RefreshReliefs(ctx context.Context) {
+	if !svc.hasRelief() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, refreshPatience)
+	defer cancel()
+	done := make(chan struct{})
+	select {
+	case svc.replan <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
+
+func (svc *Service) hasRelief() bool {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	for _, relief := range svc.reliefs {
+		if relief.Missing > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// ServeReliefs does the planning for RefreshReliefs until ctx is done.
+func (svc *Service) ServeReliefs(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case done := <-svc.replan:
+			if err := svc.PlanReliefs(ctx); err != nil && ctx.Err() == nil {
+				svc.Log.Warn("cannot plan how to free space", "err", err)
+			}
+			close(done)
+		}
+	}
+}
+
 func (svc *Service) updateRelief(ctx context.Context, disk *pools.Pool) (Relief, error) {
 	space, err := disk.Space()
 	if err != nil {

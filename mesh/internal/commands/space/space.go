@@ -49,6 +49,7 @@ type Service struct {
 
 	measuring chan struct{} // held during a measurement, so that callers cannot multiply the load on the disks
 	survey    survey
+	replan    chan chan struct{} // ServeReliefs closes each request when it is done
 
 	mu       sync.Mutex
 	measured map[btrfs.UUID]measurement // by pool
@@ -59,7 +60,7 @@ type Service struct {
 func New(d Deps) *Service {
 	return &Service{
 		Deps: d, measuring: make(chan struct{}, 1), measured: map[btrfs.UUID]measurement{}, reliefs: map[btrfs.UUID]Relief{},
-		survey: survey{requests: make(chan struct{}, 1)},
+		survey: survey{requests: make(chan struct{}, 1)}, replan: make(chan chan struct{}),
 	}
 }
 
@@ -188,7 +189,7 @@ func (svc *Service) describe(ctx context.Context, disk *pools.Pool, maxAge time.
 	if err != nil {
 		return Pool{}, err
 	}
-	occupancy, err := svc.measure(ctx, disk, space, maxAge)
+	occupancy, err := svc.measure(ctx, disk, stampOf(space, subjects), maxAge)
 	if err != nil {
 		return Pool{}, fmt.Errorf("measure: %w", err)
 	}
@@ -211,18 +212,37 @@ func used(space btrfs.Space) uint64 { return space.Total - min(space.Free, space
 // measurement is the occupancy of a pool at one time.
 type measurement struct {
 	btrfs.Occupancy
-	at   time.Time
-	free uint64
+	at    time.Time
+	stamp stamp
+}
+
+// stamp tells whether a pool has changed since a measurement. The free space alone does not: deleting a file that a snapshot
+// holds frees nothing, but makes that snapshot worth deleting.
+type stamp struct {
+	free           uint64
+	newestSnapshot uint64 // its subvolume ID
+	generation     uint64 // of the live share that changed last
+}
+
+func stampOf(space btrfs.Space, subjects []subject) stamp {
+	now := stamp{free: space.Free}
+	for _, s := range subjects {
+		now.generation = max(now.generation, s.live.Generation)
+		for _, snap := range s.snapshots {
+			now.newestSnapshot = max(now.newestSnapshot, snap.id)
+		}
+	}
+	return now
 }
 
 const (
 	measureBudget = 4 * time.Second
-	// idleMaxAge is the life of a measurement while the free space stays the same, so that a full pool can sleep.
+	// idleMaxAge is the life of a measurement while its stamp stays the same, so that a full pool can sleep.
 	idleMaxAge = 24 * time.Hour
 )
 
 // measure returns the occupancy of a pool. A maxAge of zero asks for a new measurement.
-func (svc *Service) measure(ctx context.Context, disk *pools.Pool, space btrfs.Space, maxAge time.Duration) (btrfs.Occupancy, error) {
+func (svc *Service) measure(ctx context.Context, disk *pools.Pool, now stamp, maxAge time.Duration) (btrfs.Occupancy, error) {
 	select {
 	case svc.measuring <- struct{}{}:
 		defer func() { <-svc.measuring }()
@@ -232,10 +252,10 @@ func (svc *Service) measure(ctx context.Context, disk *pools.Pool, space btrfs.S
 	svc.mu.Lock()
 	last, isKnown := svc.measured[disk.UUID]
 	svc.mu.Unlock()
-	change := max(last.free, space.Free) - min(last.free, space.Free)
+	change := max(last.stamp.free, now.free) - min(last.stamp.free, now.free)
 	age := time.Since(last.at)
-	isIdle := change == 0 && age < idleMaxAge
-	isRecent := change <= last.Margin && age < maxAge
+	isIdle := now == last.stamp && age < idleMaxAge
+	isRecent := now.newestSnapshot == last.stamp.newestSnapshot && change <= last.Margin && age < maxAge
 	if isKnown && maxAge > 0 && (isIdle || isRecent) {
 		return last.Occupancy, nil
 	}
@@ -245,6 +265,6 @@ func (svc *Service) measure(ctx context.Context, disk *pools.Pool, space btrfs.S
 	}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.measured[disk.UUID] = measurement{occupancy, time.Now(), space.Free}
+	svc.measured[disk.UUID] = measurement{occupancy, time.Now(), now}
 	return occupancy, nil
 }
