@@ -13,9 +13,7 @@ import (
 	"btrmesh/state"
 )
 
-const codeHoldsKeys = "share.holds_keys"
-
-// withheldNotes returns a note for each share that policies leave out for its keys, and one for the system subvolumes.
+// withheldNotes returns a note about the system subvolumes that policies leave out.
 func (a *API) withheldNotes() (notes []control.Condition) {
 	var system []placement.Skipped
 	var names []string
@@ -23,11 +21,7 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 		if s.Reason == placement.System {
 			system = append(system, s)
 			names = append(names, s.Share.Name)
-			continue
 		}
-		subject := s.Share.PoolName + ":" + s.Share.Name
-		notes = append(notes, view.Condition(codeHoldsKeys, subject, control.Note, a.holdsKeysHints(subject),
-			"%s is left out: %s.", s.Share.Name, view.SkipReason(s.Reason)))
 	}
 	if len(system) > 0 {
 		hint := shell.Command("btrmesh policy show %s  # lists them; protect takes one by its name", system[0].Policy)
@@ -35,15 +29,6 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 			"the subvolumes of the operating system are left out: %s.", btrfs.Some(names)))
 	}
 	return notes
-}
-
-// holdsKeysHints returns the commands that give a share an encrypted copy, or accept that it has none.
-func (a *API) holdsKeysHints(share string) []string {
-	encrypt := "btrmesh vault add --help  # a copy in a vault is encrypted"
-	if vaults := a.svc.Vaults.All(); len(vaults) > 0 {
-		encrypt = shell.Command("sudo btrmesh protect %s --to %s --every 1h  # a copy in a vault is encrypted", share, vaults[0].Name())
-	}
-	return []string{encrypt, shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", codeHoldsKeys, share)}
 }
 
 // keysWarnings warns if a task would put the keys into a readable copy.

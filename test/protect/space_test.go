@@ -131,6 +131,21 @@ func TestSpace_FullTargetNamesADeletionThatIsEnough(t *testing.T) {
 	})
 }
 
+func TestSpace_AdviceFollowsADeletedFile(t *testing.T) {
+	withProtectedPhotos(t, func(a, _ *meshtest.Member) {
+		a.Fake.Resize(1010)
+		time.Sleep(2*time.Minute + 10*time.Second)
+		if len(a.HintsWith("is not enough")) == 0 {
+			a.T.Fatalf("status has %+v", a.Overview().Warnings)
+		}
+		a.Write("photos", map[string]string{"video": ""})
+		a.WantSynced()
+		if len(a.HintsWith("is not enough")) > 0 || len(a.HintsWith("snapshot delete")) == 0 {
+			a.T.Errorf("status has %+v", a.Overview().Warnings)
+		}
+	})
+}
+
 //test:full
 func TestSpace_ForecastsFromSamplesThatSurviveARestart(t *testing.T) {
 	meshtest.SkipIfRace(t)

@@ -94,8 +94,6 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 
 	wantText(a.Must("protect", "--share", "@/va*"), "@/var: it contains the keys", "@/var-clone: it contains the keys")
 	wantText(status(), "@/var is left out: it contains the keys", "vault add --help", "notice dismiss share.holds_keys")
-	a.Declines(warning, "task", "add", "/var", "--to", "nas-b", "--every", "1h")
-	a.Declines(warning, "policy", "add", "var", "--share", "@/var", "--to", "nas-b", "--every", "1h")
 	a.Declines(warning, "protect", "/var")
 	wantTasksFor(a, "")
 	wantText(a.Must("task", "add", "/var", "--to", "nas-b", "--every", "1h", "--dry-run"), warning)
@@ -121,6 +119,10 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 		t.Fatalf("status reports %+v", exposed)
 	}
 	a.Must("notice", "dismiss", "keys.exposed")
+	if clone := warningOf(a, "share.holds_keys"); clone.Level != control.Degraded {
+		t.Errorf("for the clone without a copy, status reports %+v", clone)
+	}
+	a.Must("notice", "dismiss", "share.holds_keys")
 	a.Must("status", "--check")
 	a.Must("notice", "dismiss", "keys.exposed", "--undo")
 
@@ -133,6 +135,14 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 	if lab.HasKeyOf(a, b) {
 		t.Error("nas-b still has the key")
 	}
+}
+
+func TestKeys_AddingATaskOrPolicyWarnsWithoutAsking(t *testing.T) {
+	t.Parallel()
+	a, _ := pairOn(t, distro.OpenSUSE)
+	const warning = "@/var contains the keys of btrmesh"
+	a.Proceeds(warning, "task", "add", "/var", "--to", "nas-b", "--every", "1h")
+	a.Proceeds(warning, "policy", "add", "var", "--share", "@/var", "--to", "nas-b", "--every", "1h")
 }
 
 func warningOf(a *lab.Appliance, code string) control.Condition {

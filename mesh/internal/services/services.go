@@ -207,7 +207,7 @@ func New(a Appliance) *Set {
 	s.Monitor = monitor.New(monitor.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
-		Gateways: a.Gateways, Hosting: s.Hosting, RequestRun: s.Source.RequestRun,
+		Gateways: a.Gateways, Hosting: s.Hosting, RequestRun: s.Source.RequestRun, Withheld: s.Policies.Withheld,
 	})
 	noteUnreadable := func(ctx context.Context, found catalog.Unreadable) { s.Verify.NoteUnreadable(ctx, found) } // it is built later
 	recreate := func(ctx context.Context, t state.Task, snapshot string, allowMissing bool) (int64, error) {

@@ -20,7 +20,38 @@ import (
 	"btrmesh/state/task"
 )
 
-const codeKeysExposed = "keys.exposed"
+const (
+	codeKeysExposed = "keys.exposed"
+	codeHoldsKeys   = "share.holds_keys"
+)
+
+// withheldForKeys warns about each share that has no copy because it contains the keys. A subvolume of the operating system
+// gets only a notice, since a policy for all shares would leave it out anyway.
+func (svc *Service) withheldForKeys(me state.Appliance) (list []control.Condition) {
+	for _, s := range svc.Withheld() {
+		if s.Reason != placement.HoldsKeys {
+			continue
+		}
+		subject := s.Share.PoolName + ":" + s.Share.Name
+		c := view.Condition(codeHoldsKeys, subject, control.Note, svc.holdsKeysHints(subject),
+			"%s is left out: %s.", s.Share.Name, view.SkipReason(s.Reason))
+		if !s.Share.System {
+			c.Level = control.Degraded
+			c = dismissible(me, c)
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// holdsKeysHints returns the commands that give a share an encrypted copy, or accept that it has none.
+func (svc *Service) holdsKeysHints(share string) []string {
+	encrypt := "btrmesh vault add --help  # a copy in a vault is encrypted"
+	if vaults := svc.VaultJobs.Vaults.All(); len(vaults) > 0 {
+		encrypt = shell.Command("sudo btrmesh protect %s --to %s --every 1h  # a copy in a vault is encrypted", share, vaults[0].Name())
+	}
+	return []string{encrypt, shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", codeHoldsKeys, share)}
+}
 
 // trackKeys updates and returns the records of the subvolumes that have or had this appliance's keys.
 func (svc *Service) trackKeys(me state.Appliance, inv *inventory.Inventory) []state.KeyPlace {

@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/commands/space"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/guard"
 	"btrmesh/mesh/internal/replication/vaultjobs"
@@ -74,6 +75,8 @@ type Deps struct {
 	// RequestRun requests a run of a task, unless one has committed since base.
 	RequestRun func(task string, base btrfs.UUID) error
 	VaultJobs  *vaultjobs.Service
+	// Withheld returns the shares that policies leave out without being told to.
+	Withheld func() []placement.Skipped
 }
 
 // Service watches one appliance. It is safe for concurrent use.
@@ -153,6 +156,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	if err != nil {
 		return Result{}, err
 	}
+	svc.Space.RefreshReliefs(ctx)
 	return svc.judge(ctx, inv)
 }
 
@@ -186,7 +190,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv),
-		failedRecoveryTests(r.RecoveryTests))
+		svc.withheldForKeys(me), failedRecoveryTests(r.RecoveryTests))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())
