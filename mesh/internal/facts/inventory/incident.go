@@ -3,6 +3,7 @@ package inventory
 import (
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/seq"
@@ -42,10 +43,14 @@ func (c Copy) settles(a model.Alarm, writer Task) bool {
 	if isEarlierRelease && c.MassChange.Snapshot == "" {
 		acknowledged = model.Point{Share: c.Share, Sequence: c.Sequence}
 	}
-	if acknowledged.Share == writer.Share.Subvolume { // a restored share continues the sequence of its pool
-		acknowledged.Share = a.SeenAt.Share
-	}
-	return acknowledged.Reaches(a.SeenAt)
+	return acknowledged.Reaches(a.SeenAt) || writer.hasReplaced(a.SeenAt.Share, acknowledged.Share)
+}
+
+// hasReplaced reports whether the share of t has had both subvolumes, in this order. Their sequences cannot tell, because a
+// restored subvolume starts with that of its snapshot.
+func (t Task) hasReplaced(earlier, later btrfs.UUID) bool {
+	i := slices.Index(t.Former, earlier)
+	return i >= 0 && (later == t.Share.Subvolume || slices.Contains(t.Former[:i], later))
 }
 
 // IsAcknowledged reports whether the owner has already acknowledged, on this appliance, the mass change for which a place

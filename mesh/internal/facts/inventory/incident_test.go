@@ -30,3 +30,14 @@ func TestCopy_Settles(t *testing.T) {
 		}
 	}
 }
+
+func TestCopy_SettlesAcrossSwaps(t *testing.T) {
+	writer := Task{Share: ShareID{Subvolume: btrfs.UUID{4}}, Former: []btrfs.UUID{{3}, {2}, {1}}}
+	alarm := model.Alarm{SeenAt: model.Point{Share: btrfs.UUID{2}, Sequence: 5}}
+	for subvolume, want := range map[btrfs.UUID]bool{{1}: false, {2}: false, {3}: true, {4}: true, {9}: false} {
+		c := Copy{Guard: model.GuardSetting{Threshold: 30}, Acknowledged: model.Point{Share: subvolume, Sequence: 4}}
+		if got := c.settles(alarm, writer); got != want {
+			t.Errorf("acknowledged in subvolume %d: got %t", subvolume[0], got)
+		}
+	}
+}
