@@ -28,6 +28,17 @@ type Share struct {
 	Home     certs.ID `cbor:"238,keyasint,omitzero"`
 	Handover Handover `cbor:"239,keyasint,omitzero"` // zero unless the role is part of a handover
 	TookOver Takeover `cbor:"240,keyasint,omitzero"` // the last one in place
+
+	Guard ShareGuard `cbor:"245,keyasint,omitzero"`
+}
+
+// ShareGuard says how a source judges the mass changes of a share. With the zero value, it follows the share's places.
+type ShareGuard struct {
+	Percent  int64 `cbor:"1,keyasint,omitzero"`
+	Off      bool  `cbor:"2,keyasint,omitzero"`
+	Rotating bool  `cbor:"3,keyasint,omitzero"`
+	// WhileLocal ends the setting when the share gets a place. It marks one that comes from an upgrade, not from the owner.
+	WhileLocal bool `cbor:"4,keyasint,omitzero"`
 }
 
 // Role says whether a share is in use on this appliance.

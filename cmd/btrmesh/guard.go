@@ -48,7 +48,10 @@ func runAcknowledge(s *session) error {
 func runReplicaGuard(s *session) error {
 	req := control.SetGuard{Replica: s.arg(0), Guard: s.arg(1), Dry: s.dry}
 	return ask(s, control.RouteReplicaGuard, req, func(c control.GuardChange) []string {
-		lines := []string{fmt.Sprintf("✓ The guard of %s is %s.", c.Replica, describeGuard(c.Guard))}
+		lines := []string{fmt.Sprintf("✓ The guard of %s is %s.", c.Replica, describeGuard(c.Guard, c.OnSource))}
+		if c.OnSource {
+			lines = append(lines, "  This applies to the share's local snapshots. Any copies keep their own settings.")
+		}
 		if n := int64(len(c.Acknowledged)); n > 0 {
 			lines = append(lines, "  Acknowledged "+control.Count(n, "mass change")+"; snapshot list shows how long they stay pinned.")
 		}
@@ -56,9 +59,12 @@ func runReplicaGuard(s *session) error {
 	})
 }
 
-func describeGuard(setting string) string {
+func describeGuard(setting string, onSource bool) string {
 	switch setting {
 	case control.GuardDefault:
+		if onSource {
+			return "that of its strictest place, or else the default"
+		}
 		return "that of its grant"
 	case control.GuardOff:
 		return "off"

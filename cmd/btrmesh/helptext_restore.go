@@ -165,9 +165,10 @@ var restoreDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh acknowledge --from nas-a"},
 	},
 	"replica guard": {
-		summary: "Set the mass-change guard of one replica",
+		summary: "Set the mass-change guard of one replica or share",
 		details: "SETTING is a percentage of the files, off, default (that of the grant) or rotating. Use rotating for a share " +
-			"that deletes its oldest files all the time, such as a camera's: only the loss within one run then counts.",
+			"that deletes its oldest files all the time, such as a camera's: only the loss within one run then counts. " +
+			"Name a local share as POOL:SHARE to set the guard of its own snapshots.",
 		examples: []string{"sudo btrmesh replica guard camera@nas-a rotating"},
 	},
 	"replica acknowledge": {

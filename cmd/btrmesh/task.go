@@ -127,6 +127,9 @@ func runTaskShow(s *session) error {
 		lines = append(lines, s.activityLines(t)...)
 		pace := strings.Join(s.Pace(t.TaskSettings), "    ")
 		lines = append(lines, detail("keep", say.Retention(t.TaskSettings, t.LocalOnly)+"    "+pace))
+		if t.Guard != "" {
+			lines = append(lines, detail("guard", t.Guard))
+		}
 		if t.Policy != "" {
 			lines = append(lines, detail("policy", t.Policy))
 		}

@@ -33,7 +33,7 @@ func IsNearlyAll(part, loss int64) bool {
 	return part >= loss*percent/100
 }
 
-// GuardSetting is the owner's exception for one replica. The zero value leaves the guard to the replica's grant. It is
+// GuardSetting is the owner's exception for one replica or share. The zero value leaves the guard to its grant or places. It is
 // stored as JSON, so its fields may only be added to.
 type GuardSetting struct {
 	Threshold Threshold `json:"threshold,omitempty"` // zero: that of the grant

@@ -16,29 +16,49 @@ import (
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/text/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )
 
-// SetGuard sets the mass-change guard of one replica.
+// SetGuard sets the mass-change guard of one replica, or of a share on its source.
 func (a *API) SetGuard(ctx context.Context, req control.SetGuard) (control.GuardChange, error) {
 	setting, err := parseGuard(req.Guard)
 	if err != nil {
 		return control.GuardChange{}, err
 	}
-	r, err := a.findReplica(ctx, req.Replica)
+	subject, err := a.findGuarded(ctx, req.Replica)
 	if err != nil {
 		return control.GuardChange{}, err
 	}
-	change, err := a.svc.Snapshots.SetGuard(ctx, r, setting, req.DryRun)
+	change, err := a.svc.Snapshots.SetGuard(ctx, subject, setting, req.DryRun)
 	if err != nil {
 		return control.GuardChange{}, err
 	}
-	shown := control.GuardChange{Replica: r.Address, Guard: view.Guard(setting), Acknowledged: change.Snapshots, Unchanged: change.Unchanged}
-	shown.Plan = req.Would("set the guard of %s to %s and acknowledge %s", r.Address, shown.Guard,
+	if _, err := a.svc.Inventory.Ask(ctx, a.Me); err != nil { // the guard of a source reads its setting from there
+		return control.GuardChange{}, err
+	}
+	shown := control.GuardChange{
+		Replica: subject.Name, OnSource: subject.Replica == nil, Guard: view.Guard(setting),
+		Acknowledged: change.Snapshots, Unchanged: change.Unchanged,
+	}
+	shown.Plan = req.Would("set the guard of %s to %s and acknowledge %s", subject.Name, shown.Guard,
 		control.Count(int64(len(change.Snapshots)), "mass change"))
 	return shown, nil
+}
+
+// findGuarded resolves a local replica, or else a local share that has a task.
+func (a *API) findGuarded(ctx context.Context, given string) (snapshots.Subject, error) {
+	r, replicaErr := a.findReplica(ctx, given)
+	if replicaErr == nil || control.AsError(replicaErr).Code != control.CodeReplicaNotFound {
+		return snapshots.OfReplica(r), replicaErr
+	}
+	share, err := a.findSubject(ctx, given)
+	if err == nil && slices.ContainsFunc(share.Tasks, func(t state.Task) bool { return lifecycle.KindOf(t).OfShare() }) {
+		return share, nil
+	}
+	return snapshots.Subject{}, replicaErr
 }
 
 func parseGuard(text string) (model.GuardSetting, error) {

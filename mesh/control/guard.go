@@ -7,7 +7,7 @@ const (
 	GuardRotating = "rotating" // only the loss within one run counts
 )
 
-// SetGuard sets the mass-change guard of one local replica.
+// SetGuard sets the mass-change guard of one local replica. If none has that name, it sets the source's guard of a local share.
 type SetGuard struct {
 	Replica string `json:"-" query:"replica"`
 	Guard   string `json:"guard"` // a percentage, or one of the Guard constants
@@ -17,6 +17,7 @@ type SetGuard struct {
 // GuardChange is the response to SetGuard.
 type GuardChange struct {
 	Replica      string   `json:"replica"`
+	OnSource     bool     `json:"on_source,omitempty"` // Replica names a share, whose copies keep their own settings
 	Guard        string   `json:"guard"`
 	Acknowledged []string `json:"acknowledged,omitempty"` // the snapshots whose alarms have ended
 	Unchanged    bool     `json:"unchanged,omitempty"`

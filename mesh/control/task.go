@@ -63,6 +63,7 @@ type Task struct {
 	Policy         string     `json:"policy,omitempty"`          // that maintains it
 	LocalOnly      bool       `json:"local_only,omitempty"`      // it has no target and makes no copy
 	Relay          bool       `json:"relay,omitempty"`           // it forwards a replica
+	Guard          string     `json:"guard,omitempty"`           // of its share, as in SetGuard; empty if its places decide
 
 	// These describe Reason, so that the web UI need not parse it.
 	QueuePosition   int  `json:"-"` // from 1, if the task waits for other runs to end

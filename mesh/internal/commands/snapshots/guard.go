@@ -6,22 +6,27 @@ import (
 
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/facts/catalog"
-	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
-// SetGuard changes the guard setting of a replica. If the owner declares its losses routine, or turns its guard off,
-// that also acknowledges its mass changes and ends its baselines. The pins of the mass changes run out as usual.
-func (svc *Service) SetGuard(ctx context.Context, r inventory.Replica, setting model.GuardSetting, dry bool) (Change, error) {
-	return svc.change(ctx, OfReplica(r), func(pool *pools.Pool, list []catalog.Item) (Change, error) {
+// SetGuard changes the guard setting of a replica, or of a share on its source. If the owner declares its losses routine, or turns
+// its guard off, that also acknowledges its mass changes and ends its baselines. The pins of the mass changes run out as usual.
+func (svc *Service) SetGuard(ctx context.Context, s Subject, setting model.GuardSetting, dry bool) (Change, error) {
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
 		snapshots := svc.Catalog.In(pool)
+		previous, err := svc.guardOf(s)
+		if err != nil {
+			return Change{}, err
+		}
 		if !dry {
-			if err := snapshots.SetGuard(r.Replica, setting); err != nil {
+			if err := svc.storeGuard(snapshots, s, setting); err != nil {
 				return Change{}, err
 			}
 		}
 		if !setting.Rotating && !setting.Off {
-			return Change{Unchanged: setting == r.Guard}, nil
+			return Change{Unchanged: setting == previous}, nil
 		}
 		for _, item := range list {
 			if _, isBaseline := item.Pin(model.PinBaseline); !isBaseline || dry {
@@ -31,8 +36,23 @@ func (svc *Service) SetGuard(ctx context.Context, r inventory.Replica, setting m
 				return Change{}, fmt.Errorf("end the baseline %s: %w", item.Name, err)
 			}
 		}
-		change, err := svc.acknowledge(pool, OfReplica(r), list, dry, model.MassChange)
-		change.Unchanged = change.Unchanged && setting == r.Guard
+		change, err := svc.acknowledge(pool, s, list, dry, model.MassChange)
+		change.Unchanged = change.Unchanged && setting == previous
 		return change, err
 	})
+}
+
+func (svc *Service) guardOf(s Subject) (model.GuardSetting, error) {
+	if s.Replica != nil {
+		return s.Replica.Guard, nil
+	}
+	record, err := shares.Get(svc.Store, s.Tasks[0])
+	return shares.Guard(record), err
+}
+
+func (svc *Service) storeGuard(pool *catalog.Pool, s Subject, setting model.GuardSetting) error {
+	if s.Replica != nil {
+		return pool.SetGuard(s.Replica.Replica, setting)
+	}
+	return svc.Store.Update(func(tx *state.Tx) error { return shares.SetGuard(tx, s.Tasks[0].Name, setting) })
 }

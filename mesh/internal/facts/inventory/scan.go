@@ -150,6 +150,7 @@ func (svc *Service) Task(t state.Task) Task {
 func (t Task) Of(s state.Share) Task {
 	t.ID = s.ID
 	t.Role = s.Role
+	t.Guard = shares.Guard(s)
 	t.Former = s.Former
 	t.StandIn = !s.Home.IsZero() && s.Home == t.Target
 	if s.TookOver.From == t.Target {

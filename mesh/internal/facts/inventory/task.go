@@ -86,6 +86,8 @@ type Task struct {
 	Parts  []Part        `json:"parts,omitempty"`  // the nested subvolumes that have a task
 	Alarms []model.Alarm `json:"alarms,omitempty"` // of its local snapshots
 
+	Guard model.GuardSetting `json:"-"` // the share's own; known only on the source
+
 	Settled      []model.Alarm `json:"-"` // alarms that no longer count, because the owner has acknowledged them in a place
 	Acknowledged []model.Alarm `json:"-"` // alarms that the owner has ended on the source; known only there
 }

@@ -70,6 +70,7 @@ func move(tx *state.Tx, t state.Task, previous state.Share, f Found) error {
 	isSameShare := f.Relation.Continues() && !previous.Subvolume.IsZero()
 	if isSameShare {
 		next.ID = previous.ID
+		next.Guard = previous.Guard
 	}
 	next.Former = formerAfter(previous, next)
 	if carriesRole(t) {

@@ -205,7 +205,7 @@ func describes(s state.Share, tasks []state.Task) bool {
 	return implied == s.Role
 }
 
-// migrate stores the record for the tasks of one subvolume. It keeps the ID that the share had before a downgrade.
+// migrate stores the record for the tasks of one subvolume. It keeps the ID and the guard that the share had before a downgrade.
 func (table Table) migrate(tx *state.Tx, tasks []state.Task, promotedFrom certs.ID) error {
 	for i, t := range tasks {
 		if phase := ReleasedPhase(t.Enabled, t.HandedOver); phase.InHandover() || t.Phase.InHandover() {
@@ -213,8 +213,12 @@ func (table Table) migrate(tx *state.Tx, tasks []state.Task, promotedFrom certs.
 		}
 	}
 	s := fromReleased(tasks...)
+	s.Guard = releasedGuard(tasks)
 	for _, subvolume := range slices.Backward(append([]btrfs.UUID{s.Subvolume}, s.Former...)) {
-		s.ID = cmp.Or(table.records[subvolume].ID, s.ID)
+		if stored, isStored := table.records[subvolume]; isStored {
+			s.ID = cmp.Or(stored.ID, s.ID)
+			s.Guard = stored.Guard
+		}
 	}
 	_, isKnown := table.records[s.Subvolume]
 	if wasHereBefore := isKnown || len(s.Former) > 0 || s.TookOver != (state.Takeover{}); !wasHereBefore {
@@ -224,4 +228,15 @@ func (table Table) migrate(tx *state.Tx, tasks []state.Task, promotedFrom certs.
 		return err
 	}
 	return storeReleased(tx, s, tasks...)
+}
+
+// releasedGuard returns the guard of a share from a release without share records. Only places raised alarms there, so a
+// share without one had no guard.
+func releasedGuard(tasks []state.Task) state.ShareGuard {
+	hasPlace := slices.ContainsFunc(tasks, func(t state.Task) bool { return !t.LocalOnly && t.Phase != task.Archived })
+	hasLocalTask := slices.ContainsFunc(tasks, func(t state.Task) bool { return t.LocalOnly })
+	if hasPlace || !hasLocalTask {
+		return state.ShareGuard{}
+	}
+	return state.ShareGuard{Off: true, WhileLocal: true}
 }

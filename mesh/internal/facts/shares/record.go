@@ -124,6 +124,9 @@ func Attach(tx *state.Tx, t *state.Task, subvolume btrfs.Share, id btrfs.UUID, a
 		s.Name = subvolume.Name
 	}
 	s = Step(s, Protect)
+	if s.Guard.WhileLocal && !t.LocalOnly {
+		s.Guard = state.ShareGuard{}
+	}
 	inheritLineage(t, siblings)
 	toReleased(s, t)
 	return tx.PutShare(s)
@@ -166,6 +169,7 @@ func Succeed(tx *state.Tx, t *state.Task, old state.Task, isSame bool) error {
 		s.Home = previous.Home
 		if isSame {
 			s.ID = previous.ID
+			s.Guard = previous.Guard
 			SetLineage(t, Lineage(old))
 		}
 	})

@@ -66,8 +66,8 @@ func (in Incident) SmallLoss(losses []model.Loss) (best model.Loss, found bool) 
 	return best, best.Lost > 0 && best.Lost < model.MinLostFiles
 }
 
-// sourceSetting returns the setting by which a source judges one of its subvolumes: that of its strictest place, or
-// else the default. Earlier releases do not report theirs. leaveToPlaces means that there are only such places, and
+// sourceSetting returns the setting by which a source judges one of its subvolumes: its own, that of its strictest place,
+// or else the default. Earlier releases do not report theirs. leaveToPlaces means that there are only such places, and
 // that one is there to judge.
 func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) (_ model.GuardSetting, leaveToPlaces bool) {
 	var reported []model.GuardSetting
@@ -75,7 +75,10 @@ func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) 
 	for _, t := range inv.TasksOf(source) {
 		c, exists := inv.Copy(t.Route())
 		switch {
-		case !exists || t.Share.Subvolume != share || t.Phase == task.Archived:
+		case t.Share.Subvolume != share || t.Phase == task.Archived:
+		case t.Guard != model.GuardSetting{}:
+			return t.Guard.Over(model.GuardSetting{}), false
+		case !exists:
 		case c.Guard != model.GuardSetting{}:
 			reported = append(reported, c.Guard)
 		default:

@@ -279,7 +279,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 }
 
 func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
-	return alarmPlace{
+	at := alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
 		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
 		rollBack: shell.Command("sudo btrmesh rollback %s --before-alarm", t.PoolName+":"+t.ShareName), rollBackAll: rollBackAll,
@@ -291,6 +291,10 @@ func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
 			return shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.Name, snapshot)
 		},
 	}
+	if t.Kind == lifecycle.Local {
+		at.routine = shell.Command("sudo btrmesh replica guard %s off  # if it always replaces its files", at.subject)
+	}
+	return at
 }
 
 // restoredName returns a name for a restored snapshot that needs no enclosing share.

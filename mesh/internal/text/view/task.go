@@ -97,6 +97,9 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if err != nil {
 		svc.Log.Error("share record not read", "task", t.Name, "err", err)
 	}
+	if record.Guard != (state.ShareGuard{}) {
+		shown.Guard = Guard(shares.Guard(record))
+	}
 	shown.StandIn = !t.LocalOnly && record.Home == t.Target
 	if shown.Phase.InHandover() {
 		shown.HandedOverAt = record.Handover.Began
