@@ -21,7 +21,7 @@ import (
 // The fixtures come from testdata/releases/generate.sh.
 var (
 	schema1Releases = []string{"999400e", "07e4518"}
-	releases        = append(slices.Clip(schema1Releases), "eca60df", "829dfe29")
+	releases        = append(slices.Clip(schema1Releases), "eca60df", "829dfe29", "09c29e16")
 )
 
 // renamed maps the fields of 999400e to their current names.
@@ -120,6 +120,7 @@ func compareFields(t *testing.T, s *Store, dir string, wanted func(line string) 
 		linesOf("AlertDelivery", mustRead(t, s, (*Tx).AlertDeliveries)...),
 		linesOf("Gateways", mustRead(t, s, (*Tx).Gateways)),
 		linesOf("Guest", mustRead(t, s, (*Tx).Guests)...),
+		linesOf("Share", mustRead(t, s, (*Tx).Shares)...),
 		linesOf("SpaceHistory", mustRead(t, s, (*Tx).SpaceHistories)...),
 		linesOf("Traffic", mustRead(t, s, fixtureTraffic)),
 		linesOf("Web", mustRead(t, s, (*Tx).Web)),
@@ -204,6 +205,7 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 		"07e4518":  mirroredField,
 		"eca60df":  mirroredField,
 		"829dfe29": mirroredField,
+		"09c29e16": mirroredField,
 	} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
@@ -213,7 +215,7 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 }
 
 func TestReadBackup_Released(t *testing.T) {
-	for _, release := range []string{"07e4518", "eca60df", "829dfe29"} {
+	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16"} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
 			file, err := os.ReadFile(filepath.Join(dir, "backup"))

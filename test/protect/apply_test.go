@@ -112,7 +112,7 @@ func TestExport_OmitsAwayWhenOff(t *testing.T) {
 
 // Each fixture is the output of "btrmesh export" of the release that it is named after.
 func TestApply_ExportOfRelease(t *testing.T) {
-	for _, release := range []string{"eca60df", "829dfe29"} {
+	for _, release := range []string{"eca60df", "829dfe29", "09c29e16"} {
 		t.Run(release, func(t *testing.T) { applyExportOf(t, release) })
 	}
 }
@@ -143,7 +143,7 @@ func applyExportOf(t *testing.T, release string) {
 		}
 		document := withIDsOf(a.MustExport(), string(fixture))
 		released := tablesOf(strings.ReplaceAll(document, "away = 'off'\n", ""))
-		changes := len(released) - strings.Count(document, "[[appliance]]") // pairing has given the same trust
+		changes := strings.Count(document, "[[") - strings.Count(document, "[[appliance]]") // pairing has given the same trust
 		a.WantApplied(control.Apply{TOML: document}, changes)
 		a.WantApplied(control.Apply{TOML: document}, 0)
 

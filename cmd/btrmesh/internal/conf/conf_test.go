@@ -54,6 +54,7 @@ func TestParse_ReleaseFixtures(t *testing.T) {
 		}},
 		"eca60df":  withWeb,
 		"829dfe29": withWeb,
+		"09c29e16": withWeb,
 	} {
 		content, err := os.ReadFile("testdata/" + release + ".toml")
 		if err != nil {
