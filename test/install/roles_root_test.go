@@ -16,19 +16,9 @@ import (
 )
 
 func TestSocket_EachGroupHasItsRole(t *testing.T) {
-	const readers, admins, strangers = 61001, 61002, 61003
+	const readers, admins, strangers = lab.ReadGroup, lab.AdminGroup, 61003
 	a := lab.New(t, "nas-a").Nodes[0]
-	groups, client := filepath.Join(a.Dir, "group"), filepath.Join(a.Dir, "btrmesh")
-	if err := os.WriteFile(groups, fmt.Appendf(nil, "btrmesh:x:%d:\nbtrmesh-admin:x:%d:\n", readers, admins), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	lab.MustRun(t, "cp", lab.Program(t), client)
-	lab.MustRun(t, "chmod", "755", filepath.Dir(a.Dir), a.Dir, client)
-
-	// Only the daemon sees these groups, in a mount namespace of its own.
-	config := a.Daemon()
-	config.Wrapper = append(config.Wrapper, "unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/group && exec "$@"`, groups)
-	a.StartWith(config)
+	client := a.StartWithGroups()
 	defer func() {
 		if exit := a.Process.Stop(syscall.SIGTERM); !exit.Success() {
 			t.Errorf("the daemon ended with %s", exit)

@@ -279,7 +279,12 @@ func TestUpgrade_UsesStoredData(t *testing.T) {
 		for _, old := range lab.ReleasesSince(t, s.Since) {
 			t.Run(s.Name+"/"+old.Commit, func(t *testing.T) {
 				t.Parallel()
-				lab.NewPlayer(t, s, old.Binary(t)).Play()
+				p := lab.NewPlayer(t, s, old.Binary(t))
+				if s.StatesStatus() {
+					p.PlayWithStatus(old)
+				} else {
+					p.Play()
+				}
 			})
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // protectedPair returns two appliances, of which the first protects photos and photos/raw. The named ones run the last release.
-func protectedPair(t *testing.T, old ...string) (a, b *lab.Appliance) {
+func protectedPair(t *testing.T, r lab.Release, old ...string) (a, b *lab.Appliance) {
 	t.Helper()
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b = l.Nodes[0], l.Nodes[1]
@@ -19,7 +19,7 @@ func protectedPair(t *testing.T, old ...string) (a, b *lab.Appliance) {
 	a.MakeShares("photos/raw")
 	for _, n := range l.Nodes {
 		if slices.Contains(old, n.Name) {
-			n.StartRelease(lab.Release829dfe29)
+			n.StartRelease(r)
 		} else {
 			n.Start()
 		}
@@ -45,12 +45,17 @@ func failBack(t *testing.T, a *lab.Appliance, work string) {
 }
 
 //test:full
-func TestFailover_WorksWithTheLastReleaseOnEitherSide(t *testing.T) {
+func TestFailover_WorksWithAReleaseOnEitherSide(t *testing.T) {
 	t.Parallel()
+	lab.ForReleasesSince(t, lab.Release829dfe29, failOverWithRelease)
+}
+
+func failOverWithRelease(t *testing.T, r lab.Release) {
+	t.Helper()
 	for _, old := range []string{"nas-a", "nas-b"} {
 		t.Run(old, func(t *testing.T) {
 			t.Parallel()
-			a, b := protectedPair(t, old)
+			a, b := protectedPair(t, r, old)
 			for _, round := range []string{"first", "second"} {
 				lab.StandIn(a, b, "echo "+round+" | tee photos/new photos/raw/new")
 				failBack(t, a, round)
@@ -62,7 +67,12 @@ func TestFailover_WorksWithTheLastReleaseOnEitherSide(t *testing.T) {
 //test:full
 func TestUpgrade_ContinuesAFailover(t *testing.T) {
 	t.Parallel()
-	a, b := protectedPair(t, "nas-a", "nas-b")
+	lab.ForReleasesSince(t, lab.Release829dfe29, upgradeDuringFailover)
+}
+
+func upgradeDuringFailover(t *testing.T, r lab.Release) {
+	t.Helper()
+	a, b := protectedPair(t, r, "nas-a", "nas-b")
 	lab.StandIn(a, b, "echo first | tee photos/new photos/raw/new")
 	a.Upgrade()
 	b.Upgrade()
@@ -72,7 +82,7 @@ func TestUpgrade_ContinuesAFailover(t *testing.T) {
 	lab.StandIn(a, b, "echo second | tee photos/new photos/raw/new")
 	for _, n := range []*lab.Appliance{a, b} {
 		n.Kill(syscall.SIGKILL)
-		n.StartRelease(lab.Release829dfe29)
+		n.StartRelease(r)
 	}
 	a.Eventually(lab.Patience, "the stand-in is back", func() bool { return a.Pings(b) == nil })
 	failBack(t, a, "second")

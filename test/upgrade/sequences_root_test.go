@@ -35,13 +35,13 @@ func compareReleases(t *testing.T, s lab.Script, current string) {
 	upgrades := slices.ContainsFunc(s.Steps, func(step lab.ScriptStep) bool { return step.Verb == "upgrade" })
 	var got map[int]lab.Facts
 	if !upgrades {
-		got = playSequence(t, "current", s, current, current)
+		got = playSequence(t, "current", s, lab.Release{}, current, current)
 	}
 	for _, r := range lab.ReleasesSince(t, s.Since) {
 		old := r.Binary(t)
-		want := playSequence(t, r.Commit, s, old, old)
+		want := playSequence(t, r.Commit, s, r, old, old)
 		if upgrades {
-			got = playSequence(t, r.Commit+"-upgraded", s, old, current)
+			got = playSequence(t, r.Commit+"-upgraded", s, r, old, current)
 		}
 		if want == nil || got == nil { // a subtest has failed, or -run left it out
 			continue
@@ -53,12 +53,12 @@ func compareReleases(t *testing.T, s lab.Script, current string) {
 }
 
 // playSequence plays a script in a subtest. It returns the facts by line, or nil if the script did not reach its end.
-func playSequence(t *testing.T, name string, s lab.Script, binary, upgraded string) (observed map[int]lab.Facts) {
+func playSequence(t *testing.T, name string, s lab.Script, first lab.Release, binary, upgraded string) (observed map[int]lab.Facts) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		p := lab.NewPlayer(t, s, binary)
 		p.Upgraded = upgraded
-		p.Play()
+		p.PlayWithStatus(first)
 		observed = p.Observed
 	})
 	return observed

@@ -193,6 +193,29 @@ func (a *Appliance) StartWith(c daemon.Config) {
 	a.Must("status", "--json")
 }
 
+// The IDs of the groups btrmesh and btrmesh-admin after StartWithGroups.
+const (
+	ReadGroup  = 61001
+	AdminGroup = 61002
+)
+
+// StartWithGroups is like Start, with the groups of the package. Only the daemon sees them, in a mount namespace of its own.
+// All users can reach the socket, and the returned copy of the client.
+func (a *Appliance) StartWithGroups() (client string) {
+	a.T.Helper()
+	groups := filepath.Join(a.Dir, "group")
+	if err := os.WriteFile(groups, fmt.Appendf(nil, "btrmesh:x:%d:\nbtrmesh-admin:x:%d:\n", ReadGroup, AdminGroup), 0o644); err != nil {
+		a.T.Fatal(err)
+	}
+	client = filepath.Join(a.Dir, "btrmesh")
+	MustRun(a.T, "cp", a.Binary, client)
+	MustRun(a.T, "chmod", "755", filepath.Dir(a.Dir), a.Dir, client)
+	config := a.Daemon()
+	config.Wrapper = append(config.Wrapper, "unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/group && exec "$@"`, groups)
+	a.StartWith(config)
+	return client
+}
+
 func (a *Appliance) Socket() string { return daemon.Config{Dir: a.Dir}.Socket() }
 
 // Inside returns a command that runs in the appliance's network namespace.

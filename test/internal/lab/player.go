@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,11 +48,18 @@ func NewPlayer(t *testing.T, s Script, binary string) *Player {
 	return p
 }
 
+// Play performs all steps.
 func (p *Player) Play() {
+	p.T.Helper()
+	p.play(func(ScriptStep) {})
+}
+
+func (p *Player) play(afterStep func(ScriptStep)) {
 	p.T.Helper()
 	for _, step := range p.script.Steps {
 		p.T.Logf("%s:%d: %s %s %s", p.script.Name, step.Line, step.host, step.Verb, step.Text)
 		p.perform(p.Host(step.host), step)
+		afterStep(step)
 	}
 	if p.spawned != nil {
 		p.T.Error("the script does not wait for the command that it spawned")
@@ -70,6 +78,10 @@ func (p *Player) perform(a *Appliance, step ScriptStep) {
 		p.Substitute(shown, strings.TrimSpace(p.launch(a, command).mustSucceed()))
 	case "compare":
 		p.Observed[step.Line] = p.observe(a, step.Text)
+	case "terminal":
+		screen, exit := a.onTerminal(p.command(a, step.Text))
+		p.T.Log(screen)
+		p.Observed[step.Line] = Facts{"exit": {strconv.Itoa(exit)}}
 	case "spawn":
 		p.spawned = p.launch(a, step.Text)
 	case "interrupt":
@@ -101,11 +113,18 @@ func (p *Player) operate(a *Appliance, step ScriptStep) {
 		a.Kill(syscall.SIGTERM)
 		a.Binary = p.Upgraded
 		a.Start()
+	case "groups":
+		a.Kill(syscall.SIGTERM)
+		a.StartWithGroups()
 	case "newdisk":
 		a.ReplaceDisk()
 	case "usbdisk":
 		a.Kill(syscall.SIGTERM)
-		a.Shelf = btrfstest.NewPool(p.T, btrfstest.PoolOptions{Size: PoolSize}).Path()
+		if step.Text == "" {
+			a.Shelf = btrfstest.NewPool(p.T, btrfstest.PoolOptions{Size: PoolSize}).Path()
+		} else {
+			a.Shelf = p.Host(step.Text).Shelf
+		}
 		a.Start()
 	default:
 		p.T.Fatalf("unknown verb %q", step.Verb)
@@ -127,6 +146,11 @@ func (p *Player) repeat(a *Appliance, line string) {
 // launch starts a line of a script in bash.
 func (p *Player) launch(a *Appliance, line string) *shellJob {
 	p.T.Helper()
+	return startShellJob(p.T, p.command(a, line))
+}
+
+func (p *Player) command(a *Appliance, line string) *exec.Cmd {
+	p.T.Helper()
 	var values []string
 	for _, v := range p.values {
 		values = append(values, v.shown, v.actual)
@@ -144,7 +168,7 @@ func (p *Player) launch(a *Appliance, line string) *shellJob {
 		"BTRMESH_SOCKET=" + a.Socket(), "BTRMESH_CONFIG=" + a.Config, "BTRMESH_STATE=" + filepath.Join(a.Dir, "state"),
 		"BTRMESH_TIMEOUT=" + Patience.String(),
 	}
-	return startShellJob(p.T, cmd)
+	return cmd
 }
 
 // shellJob is a command in a process group of its own.

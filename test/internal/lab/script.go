@@ -21,6 +21,7 @@ type ScriptStep struct {
 	Verb       string
 	Text       string
 	Exceptions []Exception
+	status     []statusRule // that begin with this step
 }
 
 // Exception allows the current code to differ from some releases in one step.
@@ -59,12 +60,16 @@ func readScript(t *testing.T, path string) Script {
 	for i, line := range strings.Split(string(text), "\n") {
 		step := stepLine.FindStringSubmatch(line)
 		excepted := exceptionLine.FindStringSubmatch(line)
+		rules := parseStatusRules(line)
 		switch {
 		case line == "" || line[0] == '#':
 		case strings.HasPrefix(line, "since "):
 			s.Since = strings.TrimPrefix(line, "since ")
 		case step != nil:
 			s.Steps = append(s.Steps, ScriptStep{Line: i + 1, host: step[1], Verb: step[2], Text: step[3]})
+		case rules != nil && len(s.Steps) > 0:
+			last := &s.Steps[len(s.Steps)-1]
+			last.status = append(last.status, rules...)
 		case excepted != nil && len(s.Steps) > 0:
 			last := &s.Steps[len(s.Steps)-1]
 			last.Exceptions = append(last.Exceptions, Exception{strings.Split(excepted[1], ","), strings.Fields(excepted[2]), excepted[3]})

@@ -2,7 +2,18 @@
 set -euo pipefail
 
 sudo() { "$@"; }
-btrmesh() { "$PROGRAM" --yes "$@"; }
+btrmesh() { if [ -t 0 ]; then "$PROGRAM" "$@"; else "$PROGRAM" --yes "$@"; fi; }
+
+# as_admin ARGUMENT... runs btrmesh as a member of btrmesh-admin. It needs the step "groups".
+ADMIN=61002
+as_admin() { setpriv --reuid $ADMIN --regid $ADMIN --clear-groups "${BTRMESH_SOCKET%/*}/btrmesh" "$@"; }
+
+# keys_in SHARE moves the state directory of a stopped daemon into a share, under a name that comparisons skip.
+keys_in() { mv "$BTRMESH_STATE" "$POOL/$1/.btrmesh" && ln -s "$POOL/$1/.btrmesh" "$BTRMESH_STATE"; }
+
+# plug DISK makes it appear in the directory "disk", and unplug removes it.
+plug() { mkdir -p disk && mount --bind "$1" disk; }
+unplug() { umount --lazy disk; }
 
 # shares SUBVOLUME... creates subvolumes with the version 1.
 shares() {
@@ -18,6 +29,9 @@ has() { for dir in "${@:2}"; do echo "$dir $1" | diff - "$POOL/$dir/version" || 
 
 # documents DIRECTORY creates so many files that deleting them is a mass change.
 documents() { for n in {1..30}; do echo "$n" >"$POOL/$1/doc$n"; done; }
+
+# rewrite DIRECTORY replaces the content of those files.
+rewrite() { for n in {1..30}; do echo "$EPOCHREALTIME" >"$POOL/$1/doc$n"; done; }
 
 # code and key pick an invite code and a recovery key from their input.
 code() { grep -oE 'b[mgv]1-[[:alnum:]_-]+' | sed -n 1p; }
