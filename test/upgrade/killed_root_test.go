@@ -22,7 +22,8 @@ const migratedShares = 12
 //test:full
 func TestUpgrade_CompletesAfterAKillDuringTheMigration(t *testing.T) {
 	t.Parallel()
-	for _, old := range append(lab.Releases(), lab.Release{Commit: "999400e"}) {
+	// Later releases have share records, and need no migration.
+	for _, old := range []lab.Release{{Commit: "999400e"}, lab.Release07e4518, lab.ReleaseEca60df, lab.Release829dfe29} {
 		t.Run(old.Commit, func(t *testing.T) {
 			t.Parallel()
 			upgradeWithKill(t, old)
