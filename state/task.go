@@ -132,6 +132,10 @@ type Task struct {
 	// earlier releases count them in UTC.
 	LocalDays bool `cbor:"61,keyasint,omitzero"`
 
+	// SettledKeep is the value of KeepTarget that is a default, or that the replica is known to have had. Any other value
+	// is a new choice of the owner, which may shorten the replica's history.
+	SettledKeep string `cbor:"210,keyasint,omitzero"`
+
 	// StandIn is set if a failover started the task, so that its share belongs to another appliance.
 	StandIn bool `cbor:"74,keyasint,omitzero"`
 	// TookOverShare and TookOverSnapshot identify the last promotion of the replica that a failback or

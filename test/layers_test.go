@@ -87,7 +87,7 @@ var layers = map[string][]string{
 	"internal/wording":        {"internal/nesting"},
 	"internal/filetree":       {"btrfs"},
 	"internal/browse": {
-		"btrfs", "btrfs/receive", "certs", "internal/filetree", "internal/nesting", "mesh/control",
+		"btrfs", "btrfs/receive", "certs", "internal/filetree", "internal/nesting", "mesh/control", "state/task",
 		"internal/vault/format", "internal/vault/repo", "internal/vault/tree",
 	},
 	"btrfs/sendstream": {},

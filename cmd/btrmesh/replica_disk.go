@@ -4,10 +4,12 @@ import (
 	"context"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/browse"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 )
 
@@ -35,22 +37,41 @@ func listOrRead[Req, Item any](
 	})
 }
 
-// diskAddress returns the name that selects a replica on a disk.
-func diskAddress(backup *browse.Backup, r receive.Replica) string {
-	hasNamesake := slices.ContainsFunc(backup.Replicas, func(other receive.Replica) bool {
-		return other.Share == r.Share && other.SourceName == r.SourceName && other.Source != r.Source
-	})
-	if hasNamesake {
-		return r.Share + "@" + shortID(r.Source).text
+// namedReplica is a replica on a disk or in a vault.
+type namedReplica struct {
+	receive.Replica
+	shareName string
+	addresses []string // that select it, present one first
+}
+
+func namedReplicas(backup *browse.Backup) (list []namedReplica) {
+	names := browse.ShareNames(backup.Claims)
+	for i, r := range backup.Replicas {
+		source := r.SourceName
+		for n, other := range backup.Replicas {
+			if names[n].Present == names[i].Present && other.SourceName == r.SourceName && other.Source != r.Source {
+				source = shortID(r.Source).text
+			}
+		}
+		list = append(list, namedReplica{Replica: r, shareName: names[i].Present, addresses: names[i].At(source)})
 	}
-	return r.Share + "@" + r.SourceName
+	return list
+}
+
+// findNamed resolves an address, the name of a share, or a unique prefix of an address.
+func findNamed(all []namedReplica, given string) (namedReplica, error) {
+	selects := func(address string) bool { return address == given || strings.HasPrefix(address, given+"@") }
+	if exact := seq.Filter(all, func(r namedReplica) bool { return slices.ContainsFunc(r.addresses, selects) }); len(exact) == 1 {
+		return exact[0], nil
+	}
+	return control.Find("replica", given, all, func(r namedReplica) string { return r.addresses[0] })
 }
 
 func replicasOnDisk(backup *browse.Backup, _ control.Where) (list []control.Replica, _ error) {
-	for _, r := range backup.Replicas {
+	for _, r := range namedReplicas(backup) {
 		newest := r.Snapshots[len(r.Snapshots)-1]
 		shown := control.Replica{
-			Name: r.Share + "@" + r.SourceName, Address: diskAddress(backup, r), Task: newest.Task, Source: r.SourceName, Share: r.Share,
+			Name: r.shareName + "@" + r.SourceName, Address: r.addresses[0], Task: newest.Task, Source: r.SourceName, Share: r.shareName,
 			Pool: backup.Location, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), LastReceivedAt: newest.Received,
 			ShareUUID: newest.ShareUUID, EstimatedBytes: r.Usage(), State: control.StateOK, Reason: newest.Problem,
 		}
@@ -63,7 +84,7 @@ func replicasOnDisk(backup *browse.Backup, _ control.Where) (list []control.Repl
 }
 
 func snapshotsOnDisk(backup *browse.Backup, req control.SnapshotsRequest) (list []control.ReplicaSnapshot, _ error) {
-	r, err := control.Find("replica", req.Replica, backup.Replicas, func(r receive.Replica) string { return diskAddress(backup, r) })
+	r, err := findNamed(namedReplicas(backup), req.Replica)
 	for _, s := range slices.Backward(r.Snapshots) {
 		list = append(list, control.ReplicaSnapshot{
 			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, Problem: s.Problem,

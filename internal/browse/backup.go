@@ -24,6 +24,7 @@ type Backup struct {
 	Kind     BackupKind
 	Location string
 	Replicas []receive.Replica // those in a vault have no Path
+	Claims   []NameClaim       // corresponds to Replicas
 	Gaps     []control.Silence // the parts that could not be listed
 
 	Store func(receive.Replica) Store
@@ -38,12 +39,16 @@ func (b *Backup) Browser(now time.Time) *Browser {
 	if b.Kind == OnDisk {
 		browser.Pools = []string{b.Location}
 	}
-	for _, r := range b.Replicas {
-		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r), Subvolumes: SubvolumesOf(r)}
-		if id, err := certs.ParseID(r.Source); err == nil && b.Kind == OnDisk {
-			share.Addresses = []string{r.Share + "@" + id.Short()}
+	for i, name := range ShareNames(b.Claims) {
+		r := b.Replicas[i]
+		share := Share{
+			Name: name.Present + "@" + r.SourceName, Nickname: name.Present, Aliases: []string{name.Former},
+			Family: r.Source, Path: NestingPath(r, name), Subvolumes: SubvolumesOf(r),
 		}
-		share.Addresses = append(share.Addresses, share.Name)
+		if id, err := certs.ParseID(r.Source); err == nil && b.Kind == OnDisk {
+			share.Addresses = name.At(id.Short())
+		}
+		share.Addresses = append(share.Addresses, name.At(r.SourceName)...)
 		if b.Kind == OnDisk {
 			share.Addresses = append(share.Addresses, path.Join(r.Path, "latest"))
 		}

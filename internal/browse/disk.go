@@ -24,6 +24,7 @@ type Disk struct {
 	Pool     *btrfs.Pool
 	Replicas []receive.Replica
 
+	claims []NameClaim
 	target *receive.Target
 }
 
@@ -47,7 +48,12 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 		reason := fmt.Sprintf("some replicas were not searched: %v", err)
 		control.NoteSilence(ctx, control.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
 	}
-	return &Disk{Pool: pool, Replicas: replicas, target: target}, nil
+	claims, err := readClaims(pool, replicas)
+	if err != nil {
+		reason := fmt.Sprintf("a renamed share may appear under its former name: %v", err)
+		control.NoteSilence(ctx, control.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
+	}
+	return &Disk{Pool: pool, Replicas: replicas, claims: claims, target: target}, nil
 }
 
 // readAlarms returns the snapshots that precede an unacknowledged mass change, by local UUID.
@@ -90,7 +96,7 @@ func (d *Disk) Close() error { return d.Pool.Close() }
 // Backup returns d as a Backup, whose Close closes d.
 func (d *Disk) Backup() *Backup {
 	alarms, alarmsErr := readAlarms(d.Pool)
-	b := &Backup{Kind: OnDisk, Location: d.Pool.Path(), Replicas: d.Replicas, Close: d.Close}
+	b := &Backup{Kind: OnDisk, Location: d.Pool.Path(), Replicas: d.Replicas, Claims: d.claims, Close: d.Close}
 	b.Store = func(r receive.Replica) Store {
 		store := &Local{Open: d.Pool.OpenUUID}
 		for i, record := range d.Records(r) {
@@ -108,7 +114,10 @@ func (d *Disk) Backup() *Backup {
 }
 
 // NestingPath returns the name that determines which other replicas r is nested in.
-func NestingPath(r receive.Replica) string {
+func NestingPath(r receive.Replica, name ShareName) string {
+	if name.Present != r.Share {
+		return name.Present
+	}
 	return cmp.Or(r.Snapshots[len(r.Snapshots)-1].SetPath, r.Share)
 }
 

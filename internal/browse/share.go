@@ -22,8 +22,9 @@ type Share struct {
 	// Addresses are the ways to name it at the start of a path, including directories. The first
 	// is unambiguous.
 	Addresses []string
-	Nickname  string // selects it unless that is the address of another share
-	Dir       string // of the live share; empty if there is none
+	Nickname  string   // selects it unless that is the address of another share
+	Aliases   []string // are like Nickname, which takes precedence
+	Dir       string   // of the live share; empty if there is none
 	// Namesakes has the first addresses of the shares of the same name in other pools.
 	Namesakes []string
 	// Family is equal for shares that can be nested in each other, and Path is the name within it.
@@ -152,11 +153,13 @@ func (b *Browser) placesOf(named Share, rel string) []place {
 func (b *Browser) match(name string) (best []Share, rel string) {
 	bestRank := 0
 	for _, s := range b.Shares {
-		for _, address := range slices.Compact(slices.Sorted(slices.Values(append([]string{s.Nickname}, s.Addresses...)))) {
+		for _, address := range slices.Compact(slices.Sorted(slices.Values(slices.Concat([]string{s.Nickname}, s.Aliases, s.Addresses)))) {
 			rest, contains := filetree.Rel(address, name)
-			rank := 2 * len(address)
+			rank := 3 * len(address)
 			if address == s.Nickname {
 				rank--
+			} else if !slices.Contains(s.Addresses, address) {
+				rank -= 2
 			}
 			switch {
 			case address == "", !contains:

@@ -56,7 +56,7 @@ func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica,
 	}
 	matches := seq.Filter(all, func(r inventory.Replica) bool { return hasAddress(r, given) })
 	if len(matches) == 0 {
-		matches = replicasOfShare(all, given)
+		matches = a.replicasOfShare(all, given)
 	}
 	if len(matches) == 0 {
 		first, err := control.Find("replica", given, all, func(r inventory.Replica) string { return r.Name })

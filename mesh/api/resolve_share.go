@@ -2,6 +2,7 @@ package api
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"btrmesh/internal/browse"
@@ -57,9 +58,15 @@ func (a *API) resolveAnyTask(given string) (state.Task, error) {
 }
 
 // replicasOfShare returns the replicas of the shares with a name, from any source.
-func replicasOfShare(all []inventory.Replica, given string) []inventory.Replica {
+func (a *API) replicasOfShare(all []inventory.Replica, given string) (matches []inventory.Replica) {
 	name := path.Clean(given)
-	return seq.Filter(all, func(r inventory.Replica) bool { return r.Share == name || browse.NestingPath(r.Replica) == name })
+	for i, own := range a.svc.Inventory.Current().ShareNames(all) {
+		r := all[i]
+		if slices.Contains(append(own.At(r.From), own.Present, own.Former, browse.NestingPath(r.Replica, own)), name) {
+			matches = append(matches, r)
+		}
+	}
+	return matches
 }
 
 // isWithin reports whether the share called name is outer or nested in it.

@@ -66,6 +66,10 @@ func (a *API) addTask(
 		return control.TaskChange{}, runs.Preview{}, err
 	}
 	warnings := a.keysWarnings(ctx, ends, added.Task.TargetPool, req.LocalOnly)
+	if added.Shortens != "" {
+		warnings = append(warnings, fmt.Sprintf("the existing copy has kept %s. From now on, it keeps only %s",
+			added.Shortens, added.Task.KeepTarget))
+	}
 	if req.DryRun {
 		would := a.previewTask(added, ends)
 		would.Facts = append(would.Facts, say.Warnings(warnings)...)

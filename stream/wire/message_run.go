@@ -91,6 +91,8 @@ type Have struct {
 
 	Clones bool `cbor:"10,keyasint,omitempty"` // the target understands Begin.CloneSource
 
+	Keep string `cbor:"70,keyasint,omitempty"` // the retention that the replica has had so far; empty if unknown
+
 	// Relatives lists the snapshots in Offer.Relatives that may be Begin.Parent or Begin.CloneSource. It is empty
 	// unless Snapshots is.
 	Relatives []btrfs.UUID `cbor:"60,keyasint,omitempty"`
@@ -221,7 +223,8 @@ func (h Have) Check() error {
 	}
 	return errors.Join(Within("snapshots", len(h.Snapshots), MaxHeld), Within("path", len(h.ReplicaPath), maxPath),
 		Within("ended runs", len(h.Ended), MaxOpen), Within("checkpoints", len(h.Partial), MaxPartial),
-		Within("own snapshots", len(h.Own), MaxOwn), Within("related snapshots", len(h.Relatives), MaxRelatives), h.checkPositions())
+		Within("own snapshots", len(h.Own), MaxOwn), Within("related snapshots", len(h.Relatives), MaxRelatives), h.checkPositions(),
+		checkNames(h.Keep))
 }
 
 func (h Have) checkPositions() error {

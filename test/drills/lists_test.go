@@ -62,6 +62,8 @@ const (
 	vaultSwapped     trouble = "vault-swapped"
 	recoveredInSteps trouble = "recovered-in-steps"
 	targetJoinsLate  trouble = "target-joins-late"
+	targetSetUpAnew  trouble = "target-set-up-anew"
+	nameReused       trouble = "name-reused"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -75,7 +77,7 @@ var (
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
-		targetJoinsLate,
+		targetJoinsLate, targetSetUpAnew, nameReused,
 	}
 )
 
@@ -89,6 +91,11 @@ type impossibility struct {
 
 var impossibilities = []impossibility{
 	{
+		setups:   []setup{relay, rockstor},
+		troubles: []trouble{targetSetUpAnew},
+		reason:   "the script reinstalls neither Rockstor nor the tasks of a relay",
+	},
+	{
 		setups: []setup{quickStart, btrfsDisk, relay, rockstor},
 		twists: []twist{resticUsed},
 		reason: "there is no vault",
@@ -98,7 +105,7 @@ var impossibilities = []impossibility{
 		twists: []twist{earlierFailover},
 		troubles: []trouble{
 			targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-			standInAttacked,
+			standInAttacked, targetSetUpAnew,
 		},
 		reason: "there is no second appliance",
 	},
@@ -150,6 +157,8 @@ var (
 		{quickStart, renamed, sourceLost},
 		{quickStart, earlierFailover, plannedMove},
 		{quickStart, deleted, targetLost},
+		{quickStart, renamed, targetSetUpAnew},
+		{threeTwoOne, plain, nameReused},
 		{threeTwoOne, excluded, failback},
 		{vaultDisk, earlierDrill, filesDeleted},
 		{btrfsDisk, added, sourceDiskDead},

@@ -18,6 +18,8 @@ var troubleScripts = map[trouble]func(*drill){
 	backupDiskDead:   (*drill).loseBackupDisk,
 	sourceLost:       (*drill).loseSource,
 	targetLost:       (*drill).loseTarget,
+	targetSetUpAnew:  (*drill).reinstallTarget,
+	nameReused:       (*drill).reuseName,
 	relayEndLost:     (*drill).loseRelayEnd,
 	failback:         (*drill).failBackAndCleanUp,
 	failoverUndone:   (*drill).undoFailover,

@@ -108,7 +108,8 @@ func (c *shareIndex) shares() (list []browse.Share) {
 		list = append(list, share)
 	}
 	described := map[string]bool{}
-	for _, r := range c.replicas {
+	for i, name := range inv.ShareNames(c.replicas) {
+		r := c.replicas[i]
 		lost := c.Inventory.InodeFlags(r).Warning()
 		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
 		addresses := []string{byID + pool, r.Name + pool}
@@ -117,15 +118,16 @@ func (c *shareIndex) shares() (list []browse.Share) {
 		}
 		list = append(list, browse.Share{
 			Name: r.Name + pool, Addresses: addresses,
-			Family: r.Source + pool, Path: browse.NestingPath(r.Replica), Subvolumes: browse.SubvolumesOf(r.Replica),
+			Family: r.Source + pool, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
 			LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
 			Locations: c.replicaLocations([]replicaRef{refOf(r)}),
 		})
 		if !described[byID] {
 			described[byID] = true
 			list = append(list, browse.Share{
-				Name: r.Name, Addresses: []string{byID, r.Name}, Nickname: r.Share, Locations: c.replicaLocations(c.siblings(r)),
-				Family: r.Source, Path: browse.NestingPath(r.Replica), Subvolumes: browse.SubvolumesOf(r.Replica),
+				Name: r.Name, Addresses: []string{byID, r.Name}, Locations: c.replicaLocations(c.siblings(r)),
+				Nickname: name.Present, Aliases: append(name.At(r.From), name.Former),
+				Family: r.Source, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
 				LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
 			})
 		}

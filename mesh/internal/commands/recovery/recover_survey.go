@@ -157,14 +157,21 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 	}
 	promoted := seq.Filter(s.shelves, func(at *shelf) bool { return at.Copy.State == inventory.Promoted })
 	_, hasReturned := svc.returnedCopy(s)
+	isWanted := slices.ContainsFunc(direct, func(at *shelf) bool { return !at.IsGivenUp() }) || p.isRequested(s)
 	switch {
 	case len(promoted) > 0 && !hasReturned:
 		p.note(Notice{Kind: LeftOutPromoted, Share: s.name, Appliance: svc.Peers.NameOf(promoted[0].Copy.ID.Holder), Successor: svc.Name()})
 		return false
-	case len(promoted) == 0 && !slices.ContainsFunc(direct, func(at *shelf) bool { return !at.Task.IsGivenUp() }):
+	case len(promoted) == 0 && !isWanted:
 		last := direct[0].Copy
 		p.note(Notice{Kind: LeftOutArchived, Share: s.name, Appliance: svc.Peers.NameOf(last.ID.Holder), Names: []string{last.Address}})
 		return false
 	}
 	return true
+}
+
+// isRequested reports whether the owner has named s, and cannot mean another share of that name.
+func (p *recoveryPlan) isRequested(s *lostShare) bool {
+	isNamesake := func(at *shelf) bool { return at.ShareName() == s.name && !slices.Contains(s.shelves, at) }
+	return slices.Contains(p.options.Shares, s.name) && !slices.ContainsFunc(p.finder.shelves, isNamesake)
 }

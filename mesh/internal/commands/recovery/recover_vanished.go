@@ -61,7 +61,7 @@ func (svc *Service) planVanishedIn(ctx context.Context, p *recoveryPlan, v pools
 		}
 		s.pool = v
 		s.outer = p.restorerOf(s)
-		if s.outer == nil && !svc.isWantedBack(p, t, table.Of(t)) {
+		if s.outer == nil && !svc.isWantedBack(p, s, table.Of(t)) {
 			continue
 		}
 		if s.problem == nil {
@@ -94,7 +94,8 @@ func (svc *Service) findVanished(ctx context.Context, pool *pools.Pool, t state.
 
 // isWantedBack reports whether a recovery restores a share that is gone. If not, it notes the reason. A share whose local
 // snapshots remain was deleted rather than lost with its disk, so the owner has to name it.
-func (svc *Service) isWantedBack(p *recoveryPlan, t state.Task, record state.Share) bool {
+func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Share) bool {
+	t := *s.task
 	f := p.ofTasks[t.Pool]
 	siblings := f.siblingsOf(t)
 	for _, at := range f.shelves {
@@ -106,6 +107,7 @@ func (svc *Service) isWantedBack(p *recoveryPlan, t state.Task, record state.Sha
 	hasCopy := len(f.history(t.ShareUUID, siblings)) > 0
 	wasSent := slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() })
 	wasDeleted := len(f.takenOf(t.ShareUUID)) > 0
+	isDeselected := t.Phase == task.Archived && t.Policy != ""
 	switch {
 	case shares.HasMoved(record.Role):
 	case slices.Contains(p.options.Shares, t.Share):
@@ -116,7 +118,11 @@ func (svc *Service) isWantedBack(p *recoveryPlan, t state.Task, record state.Sha
 		return true
 	case t.Enabled:
 		p.note(Notice{Kind: LeftOutDeleted, Share: t.Share})
-	case hasCopy && record.Role != shares.Deleted:
+	case !hasCopy || record.Role == shares.Deleted:
+	case !wasDeleted && !isDeselected && s.problem == nil:
+		s.notices = append(s.notices, Notice{Kind: StaysDisabled, Task: t.Name})
+		return true
+	default:
 		p.note(Notice{Kind: LeftOutStopped, Share: t.Share, Task: t.Name})
 	}
 	return false

@@ -144,7 +144,7 @@ func (r *rehearsing) isNamed(share string) bool {
 
 // wouldRecover reports whether a recovery with these options restores the share of a replica.
 func (r *rehearsing) wouldRecover(s *shelf) bool {
-	return r.isNamed(s.ShareName()) && !s.Task.IsGivenUp() && s.Copy.State != inventory.Promoted
+	return r.isNamed(s.ShareName()) && !s.IsGivenUp() && s.Copy.State != inventory.Promoted
 }
 
 // selectPlaces returns the requested places that have, or should have, copies of the requested shares.

@@ -203,7 +203,7 @@ func (svc *Service) HeldFor(ctx context.Context, source certs.ID, which places.S
 	}
 	for _, r := range replicas.Items {
 		if r.Route() == route {
-			r.Record.Keep = cmp.Or(which.Keep, r.Record.Keep)
+			r.Label.Keep = cmp.Or(which.Keep, r.Label.Keep)
 			return svc.listLocal(ctx, OfReplica(r))
 		}
 	}

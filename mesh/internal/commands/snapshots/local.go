@@ -24,7 +24,7 @@ func (svc *Service) read(ctx context.Context, pool *pools.Pool, s Subject) ([]ca
 }
 
 func (svc *Service) readReplica(ctx context.Context, pool *pools.Pool, r inventory.Replica) ([]catalog.Item, error) {
-	keep, unknown := plan.ParseKeep(r.Record.Keep)
+	keep, unknown := plan.ParseKeep(r.Label.Keep)
 	if unknown != nil { // nothing is deleted until the source sends a policy
 		keep.Last = len(r.Snapshots)
 	}

@@ -51,6 +51,7 @@ type Added struct {
 	First       runs.Preview  // zero unless a dry run, the request or another tool's snapshots called for it
 	ForeignBase bool          // First builds on a snapshot that another tool has replicated
 	Resumed     bool          // Task continues an earlier one, with its name and history
+	Shortens    string        // the longer retention that the replica has had until now, if any
 	Parts       []state.Task  // of a relay; none in a dry run
 	Warnings    []string      // of package btrfs, about the share; none in a dry run
 }
@@ -84,6 +85,8 @@ type newTask struct {
 	resumes  *state.Task             // the earlier task that it takes over, or nil
 	bound    map[string]bool         // the existing tasks that resolve to the same share
 	moved    map[string]shares.Found // the existing tasks that had its subvolume or name, if their share has moved
+
+	foundKeep string // the retention of the replica that it continues, if known
 }
 
 // Add adds a task after checking that the target answers and grants the pool.
@@ -117,7 +120,7 @@ func (svc *Service) add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	if err != nil {
 		return Added{}, err
 	}
-	added := Added{Task: planned.Task, TargetPool: nt.remote}
+	added := Added{Task: planned.Task, TargetPool: nt.remote, Shortens: planned.shortenedKeep()}
 	if !req.LocalOnly && !of.Offline && of.Batch == nil {
 		added.First, added.ForeignBase, err = svc.previewFirstRun(ctx, nt, planned.Task, req.MustPreview || dry)
 	}

@@ -33,9 +33,6 @@ func (svc *Service) nameTask(tx *state.Tx, all []state.Task, nt *newTask) error 
 	}
 	for _, t := range all {
 		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
-		if there && t.Phase == task.Archived && t.ShareUUID == nt.Task.ShareUUID {
-			nt.Task.LocalDays = t.LocalDays // other buckets would prune the history that it continues
-		}
 		if there && nt.mayMeetReplicaOf(t) {
 			taken[t.Replica()] = true
 		}
@@ -64,16 +61,13 @@ func (svc *Service) nameTask(tx *state.Tx, all []state.Task, nt *newTask) error 
 			return slices.ContainsFunc(all, func(t state.Task) bool { return t.Name == name })
 		})
 	}
+	nt.Task.ReplicaName = nt.orphanedKey(all)
 	plain := nt.Task.PoolName + ":" + nt.Task.Share
 	for n := 2; taken[nt.Task.Replica()]; n++ { // on a collision, try POOL:SHARE and then a number
 		nt.Task.ReplicaName = plain
 		plain = fmt.Sprintf("%s:%s-%d", nt.Task.PoolName, nt.Task.Share, n)
 	}
-	for _, r := range nt.replicas {
-		if string(r.ID.Key) == nt.Task.Replica() { // the default must not prune an existing history
-			nt.Task.KeepTarget = cmp.Or(nt.given.Settings.KeepTarget, r.Settings.KeepTarget, nt.Task.KeepTarget)
-		}
-	}
+	nt.continueHistory(all)
 	return setting.Check(&nt.Task.Settings)
 }
 
@@ -86,6 +80,7 @@ func (nt *newTask) takeOver(old state.Task, now time.Time) {
 	t.Created = old.Created
 	t.NextRun = old.NextRun
 	t.Settings = withDefaults(nt.given, old.Settings)
+	t.SettledKeep = old.SettledKeep
 	t.Policy = old.Policy
 	t.LocalDays = old.LocalDays
 	t.RunRequested = now // do not wait for the old task's schedule

@@ -11,7 +11,6 @@ import (
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/event"
-	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -81,12 +80,10 @@ func IsRestoredInPlace(t state.Task, share btrfs.Share, original btrfs.UUID) boo
 }
 
 func (p Placement) adopt(t *state.Task) {
-	existing := t.KeepTarget
 	t.Policy = p.Policy
 	t.Set = p.Set
 	t.Replaces = p.Replaces
-	t.Settings = p.Settings
-	t.KeepTarget = keepBoth(p.Settings.KeepTarget, existing) // a policy must not prune a history that it finds
+	impose(t, p.Settings)
 }
 
 func (svc *Service) revive(ctx context.Context, archived state.Task, p Placement) error {
@@ -120,13 +117,6 @@ func (svc *Service) revive(ctx context.Context, archived state.Task, p Placement
 	event.TaskSwitched(name, true).Publish(svc.Log)
 	svc.WakeUp()
 	return nil
-}
-
-// keepBoth returns retention rules that keep the snapshots of both a and b.
-func keepBoth(a, b string) string {
-	first, _ := plan.ParseKeep(a) // stored settings are valid
-	second, _ := plan.ParseKeep(b)
-	return first.Union(second).String()
 }
 
 // Regroup moves a task to another set; see state.Task.Set.

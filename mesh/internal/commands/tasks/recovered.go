@@ -23,6 +23,7 @@ func StoreRecovered(tx *state.Tx, t *state.Task, id btrfs.UUID, elsewhere bool) 
 	if err := shares.Attach(tx, t, btrfs.Share{UUID: t.ShareUUID, Name: t.Share, Elsewhere: elsewhere}, id, all); err != nil {
 		return err
 	}
+	lifecycle.Propose(t, t.KeepTarget)
 	return tx.PutTask(*t)
 }
 

@@ -125,10 +125,8 @@ func (svc *Service) switchFollower(relayName, name string, command lifecycle.Eve
 				return err
 			}
 		}
-		keep := keepBoth(relay.KeepTarget, t.KeepTarget) // it must not prune a history that it finds
 		t.RelayedWith = relay.Received()
-		t.Settings = relay.Settings
-		t.KeepTarget = keep
+		impose(&t, relay.Settings)
 		return svc.reviseAndStore(tx, t, Revision{Commands: []lifecycle.Event{command}})
 	})
 }

@@ -3,7 +3,6 @@
 package verify
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -351,7 +350,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 			found = append(found, d.String())
 		}
 		if d.What == digest.DamagedThere && !isRelayed && len(fileHints) < maxFileHints {
-			file := control.EscapePath(cmp.Or(r.Record.Called, r.Share) + "/" + d.Path)
+			file := control.EscapePath(r.ShareName() + "/" + d.Path)
 			fileHints = append(fileHints, shell.Command("on %s: sudo btrmesh file restore %s --overwrite", r.From, file))
 		}
 	}

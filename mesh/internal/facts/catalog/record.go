@@ -34,6 +34,7 @@ type record struct {
 	Guard       model.GuardSetting `json:"guard,omitzero"`        // see guardPrefix
 
 	Acknowledged model.Point `json:"acknowledged,omitzero"` // beside Guard; see NoteAcknowledged
+	Label        model.Label `json:"label,omitzero"`        // see model.LabelRecord
 
 	// FolderReversion is apart from Reversion, which an earlier release would resume or undo for the whole share.
 	FolderReversion *model.Reversion `json:"folder_reversion,omitempty"` // see folderPrefix
@@ -60,7 +61,7 @@ const (
 func (r record) isEmpty() bool {
 	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Review != nil || r.Provenance != nil
 	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil || r.FolderReversion != nil
-	describesReplica := r.Guard != model.GuardSetting{} || r.Acknowledged != model.Point{}
+	describesReplica := r.Guard != model.GuardSetting{} || r.Acknowledged != model.Point{} || r.Label != model.Label{}
 	return !describesSnapshot && !describesShare && !describesReplica
 }
 

@@ -26,6 +26,7 @@ type Replica struct {
 	Address string    // the shortest of Addresses that selects only this replica
 	Pool    pools.View
 	Record  state.Replica // facts that are not in the pool; zero if the state has none
+	Label   model.Label
 
 	Entries    []catalog.Entry // corresponds to Snapshots
 	Alarms     []model.Alarm
@@ -37,6 +38,9 @@ type Replica struct {
 
 // Newest returns the snapshot that was committed last.
 func (r Replica) Newest() receive.Received { return r.Snapshots[len(r.Snapshots)-1] }
+
+// ShareName returns the present name of the share, as of the last run.
+func (r Replica) ShareName() string { return cmp.Or(r.Label.Name, r.Newest().SetPath, r.Share) }
 
 // History returns the snapshots, oldest first. It corresponds to Snapshots.
 func (r Replica) History() []model.Snapshot { return catalog.Snapshots(r.Entries) }
@@ -56,7 +60,7 @@ func (r Replica) Route() Route { return Route{r.ID.Source, r.ID.Holder, r.Pool.N
 // Settings returns the settings of the replica's task, as far as runs convey them.
 func (r Replica) Settings() task.Settings {
 	return task.Settings{
-		EverySeconds: int64(r.Record.EverySeconds), KeepTarget: r.Record.Keep, VerifyEverySeconds: int64(r.Record.VerifyEverySeconds),
+		EverySeconds: int64(r.Record.EverySeconds), KeepTarget: r.Label.Keep, VerifyEverySeconds: int64(r.Record.VerifyEverySeconds),
 	}
 }
 
@@ -105,6 +109,10 @@ func (svc *Service) replicaOf(
 	}
 	r.Name = r.Share + "@" + r.From
 	r.Record = recordOf(r.ID)
+	r.Label, _ = records.Label(onDisk, r.Record) // Describer reports the error
+	if r.Label.Keep == "" && view.IsVault() {
+		r.Label = WriterAmong(svc.InheritedTasks(view.Name), r.Route()).Label()
+	}
 	r.Entries = describe(onDisk, r.Record)
 	r.Alarms = alarmsOf(records, r)
 	r.MassChange = firstMassChange(r.Alarms)

@@ -205,7 +205,7 @@ func (svc *Service) describe(r inventory.Replica, report inventory.Report) Repli
 		Bytes: estimateSize(r), Guessed: true, Sender: senderOf(r), Origin: svc.OriginOf(r), Owner: svc.ownerOf(r),
 		Task: inventory.Task{
 			Name: newest.Task, Kind: lifecycle.Replicate, Phase: task.Active, Settings: r.Settings(),
-			ShareName: cmp.Or(r.Record.Called, newest.SetPath, r.Share),
+			ShareName: r.ShareName(),
 		},
 	}
 	described.complete(report)
@@ -225,12 +225,10 @@ func (svc *Service) describe(r inventory.Replica, report inventory.Report) Repli
 
 // complete adds the facts from the last report of the appliance that sent the replica.
 func (r *Replica) complete(report inventory.Report) {
-	for _, t := range report.Tasks {
-		writes := t.Target == r.Copy.ID.Holder && t.TargetPool == r.Copy.PoolName && t.Key == r.Copy.ID.Key
-		if writes && (r.Guessed || t.Phase != task.Archived) {
-			r.Task = t
-			r.Guessed = false
-		}
+	route := inventory.Route{Target: r.Copy.ID.Holder, Pool: r.Copy.PoolName, Key: r.Copy.ID.Key}
+	if writer := inventory.WriterAmong(report.Tasks, route); writer.Name != "" {
+		r.Task = writer
+		r.Guessed = false
 	}
 	r.Siblings = seq.Filter(report.Tasks, func(t inventory.Task) bool {
 		// After a restore, the report and the replica may name different subvolumes of the share.

@@ -57,7 +57,7 @@ func (s *sending) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.have, err = s.to.ask(ctx, open); err != nil {
+	if s.have, err = s.askAndInherit(ctx, open); err != nil {
 		return err
 	}
 	if s.ignoreCheckpoints {

@@ -34,12 +34,16 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	if err := errors.Join(r.findOwn(ctx), r.findForeign(ctx)); err != nil {
 		return wire.Have{}, err
 	}
-	held, err := r.bases()
+	known, err := state.Read(r.svc.Store, func(tx *state.Tx) (state.Replica, error) {
+		known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+		return known, err
+	})
 	if err != nil {
-		return wire.Have{}, err
+		return wire.Have{}, fmt.Errorf("read replica: %w", err)
 	}
+	label, _ := r.svc.Catalog.In(r.pool).Label(r.replica, known) // unreadable records stop retention, but not runs
 	have := wire.Have{
-		Ended: ended, Snapshots: held, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
+		Ended: ended, Snapshots: r.bases(known), Keep: label.Keep, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
 		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Relatives: r.findRelatives(ctx),
 	}
 	for _, own := range r.own {
@@ -53,15 +57,8 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 
 // bases returns the snapshots that a run may build on. Once the replica is repaired, building on a
 // damaged snapshot would bring the damage back.
-func (r *receiving) bases() ([]wire.Held, error) {
+func (r *receiving) bases(known state.Replica) []wire.Held {
 	describe, _ := r.svc.Catalog.In(r.pool).Describer() // unreadable pins stop retention, but not runs
-	known, err := state.Read(r.svc.Store, func(tx *state.Tx) (state.Replica, error) {
-		known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
-		return known, err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read replica: %w", err)
-	}
 	usable := seq.Filter(describe(r.replica, known), catalog.Entry.IsUnmodified)
 	damaged := len(usable) > 0 && !usable[len(usable)-1].IsIntact()
 	var snapshots []receive.Received
@@ -70,7 +67,7 @@ func (r *receiving) bases() ([]wire.Held, error) {
 			snapshots = append(snapshots, e.Received)
 		}
 	}
-	return heldOf(snapshots, damaged), nil
+	return heldOf(snapshots, damaged)
 }
 
 // ended returns the local outcomes of the runs that the offer asks about.

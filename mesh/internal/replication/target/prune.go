@@ -72,7 +72,7 @@ func (r *receiving) pruneParts(ctx context.Context, deleted []catalog.Entry) err
 // pruneNested applies to a replica the policy of its last run. It leaves that to a run in progress, which
 // may build on an older snapshot.
 func (r *receiving) pruneNested(ctx context.Context, nested inventory.Replica) error {
-	keep, unknown := plan.ParseKeep(nested.Record.Keep)
+	keep, unknown := plan.ParseKeep(nested.Label.Keep)
 	r.svc.postponed.Store(nested.ID, true) // first, because the run may end at any moment
 	_, receiving := r.svc.Runs.Get(runs.Key{Side: state.Receive, Peer: nested.ID.Source, Task: nested.Record.Task})
 	if unknown != nil || receiving {

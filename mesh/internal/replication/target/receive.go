@@ -183,6 +183,7 @@ func (r *receiving) confirm(ctx context.Context) error {
 		return &wire.Refusal{Code: wire.NoParent, Text: "the replica does not hold that snapshot as its newest"}
 	}
 	newest, now := r.replica.Snapshots[n-1], r.svc.Now()
+	r.label(newest)
 	var known state.Replica
 	err := r.svc.Store.View(func(tx *state.Tx) (err error) {
 		known, _, err = tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
@@ -323,6 +324,7 @@ func (r *receiving) receive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.label(got)
 	if err := r.pinCopy(got); err != nil { // the snapshot is committed, and stays pinned on the source
 		r.svc.Log.Warn("pin not stored", "task", r.offer.Task, "snapshot", got.Dir, "err", err)
 	}

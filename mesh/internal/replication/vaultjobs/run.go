@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
@@ -29,6 +30,7 @@ type Session struct {
 	vault   *vaultpool.Vault
 	task    state.Task
 	entries []catalog.Entry // of the replica, oldest first
+	keep    string          // as in wire.Have
 }
 
 // Begin opens the vault of a task and lists its replica from the local record.
@@ -53,6 +55,12 @@ func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
 		if s.entries, err = svc.Catalog.In(pool).ReplicaEntries(replica); err != nil {
 			return nil, err
 		}
+		known, err := state.Read(svc.Store, s.record)
+		if err != nil {
+			return nil, fmt.Errorf("read replica: %w", err)
+		}
+		route := inventory.Route{Target: svc.Me, Pool: t.TargetPool, Key: inventory.ReplicaKey(t.Replica())}
+		s.keep = cmp.Or(known.Keep, inventory.WriterAmong(v.State().Inherited.Tasks, route).Settings.KeepTarget)
 	}
 	return s, nil
 }
@@ -60,7 +68,7 @@ func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
 // Have returns the snapshots that the run may build on, as a target reports them. Those that have lost data are among
 // them, because building on one uploads that data again.
 func (s *Session) Have() wire.Have {
-	var have wire.Have
+	have := wire.Have{Keep: s.keep}
 	for _, e := range slices.Backward(s.entries) {
 		if got := e.Received; e.IsUnmodified() && len(have.Snapshots) < wire.MaxHeld {
 			have.Snapshots = append(have.Snapshots, wire.Held{

@@ -97,6 +97,10 @@ func (svc *Service) Setup(pool string) (vaultpool.Setup, error) {
 	if err != nil {
 		return vaultpool.Setup{}, fmt.Errorf("read policies: %w", err)
 	}
+	shareExists := map[string]bool{} // by archived task
+	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
+		shareExists[t.Name] = t.ShareExists
+	}
 	own := vaultpool.Setup{Policies: policies}
 	for _, t := range table.Tasks {
 		isIrrelevant := t.Phase == task.Archived && (t.Target != svc.Me || t.TargetPool != pool)
@@ -108,6 +112,7 @@ func (svc *Service) Setup(pool string) (vaultpool.Setup, error) {
 		entry.CommittedAt = time.Time{}
 		entry.AsOf = time.Time{}
 		entry.Failing = false
+		entry.ShareExists = shareExists[t.Name]
 		own.Tasks = append(own.Tasks, entry)
 	}
 	return own, nil

@@ -1,12 +1,14 @@
 package vaultpool
 
 import (
+	"cmp"
 	"errors"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"
 )
 
@@ -18,6 +20,12 @@ func (v *Visit) Backup() *browse.Backup {
 	history := func(r receive.Replica) []model.Snapshot { return catalog.Snapshots(describe(r, state.Replica{})) }
 
 	b := &browse.Backup{Kind: browse.InVault, Location: string(v.State().Location), Replicas: v.Replicas(), Close: v.Close}
+	tasks := v.State().Inherited.Tasks
+	for _, r := range b.Replicas {
+		writer := inventory.WriterAmong(tasks, inventory.Route{Target: v.set.Me, Pool: v.PoolName(), Key: inventory.ReplicaKey(r.Share)})
+		name := cmp.Or(writer.ShareName, r.Snapshots[len(r.Snapshots)-1].SetPath, r.Share)
+		b.Claims = append(b.Claims, browse.NameClaim{Source: r.Source, Key: r.Share, Name: name, Ended: writer.IsGivenUp()})
+	}
 	b.Store = func(r receive.Replica) browse.Store { return v.Files(history(r)) }
 	b.BeforeMassChange = func(r receive.Replica) (string, error) {
 		if v.Owner == "" {

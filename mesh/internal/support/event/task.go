@@ -26,6 +26,11 @@ func TaskEdited(task string, changes int) Event {
 	return newEvent(slog.LevelInfo, "task.edited", "task edited", "task", task, "changes", changes)
 }
 
+// RetentionInherited returns a task.edited event.
+func RetentionInherited(task, was, is string) Event {
+	return newEvent(slog.LevelInfo, "task.edited", "the task inherits the retention of its replica", "task", task, "was", was, "is", is)
+}
+
 // ShareRenamed returns a task.edited event.
 func ShareRenamed(task, was, is string) Event {
 	return newEvent(slog.LevelInfo, "task.edited", "the share was renamed", "task", task, "was", was, "is", is)

@@ -73,8 +73,8 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 	default:
 		shown.State = control.StateOK
 	}
-	if shown.Reason == "" && r.Record.Called != "" {
-		shown.Reason = "the share was renamed to " + r.Record.Called
+	if shown.Reason == "" && cmp.Or(r.Label.Name, r.Share) != r.Share {
+		shown.Reason = "the share was renamed to " + r.Label.Name
 	}
 	return shown
 }

@@ -1,0 +1,34 @@
+package lifecycle
+
+import (
+	"btrmesh/mesh/plan"
+	"btrmesh/state"
+)
+
+// Inherit makes t continue a history that has been kept by the rules found, which are empty if unknown. Unless the
+// owner has chosen new rules for t, it then keeps at least as much.
+func Inherit(t *state.Task, found string) {
+	switch {
+	case found == "":
+	case t.KeepTarget == t.SettledKeep || t.KeepTarget == found:
+		Propose(t, KeepBoth(t.KeepTarget, found))
+	default:
+		t.SettledKeep = "" // going back to those rules would be another choice
+	}
+}
+
+// Propose gives t rules that the owner has not chosen for its replica, so that Inherit may extend them.
+func Propose(t *state.Task, keep string) {
+	t.KeepTarget = keep
+	t.SettledKeep = keep
+}
+
+// KeepBoth returns retention rules that keep the snapshots of both own and other. Rules that cannot be read add nothing.
+func KeepBoth(own, other string) string {
+	first, _ := plan.ParseKeep(own)
+	second, _ := plan.ParseKeep(other)
+	if both := first.Union(second); both != first {
+		return both.String()
+	}
+	return own
+}
