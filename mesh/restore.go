@@ -15,11 +15,7 @@ import (
 // Restore installs the backup in file into stateDir, which must not hold any state other than a key. It
 // does not open the store; the next daemon start rebuilds the store from the backup.
 func Restore(stateDir, file string) (b state.Backup, err error) {
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return b, fail.UnreadableBackup(file, err)
-	}
-	if b, err = state.ReadBackup(content); err != nil {
+	if b, err = state.ReadBackupFile(file); err != nil {
 		return b, fail.UnreadableBackup(file, err)
 	}
 	if err := os.MkdirAll(stateDir, 0o700); err != nil {

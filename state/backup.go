@@ -1,6 +1,11 @@
 package state
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+)
 
 // Backup returns a consistent copy of all mirrored entries as one file.
 //
@@ -35,6 +40,22 @@ type Backup struct {
 	Identity  []byte    // content of the key file; empty if omitted
 	Holds     Restored
 	file      []byte
+}
+
+// ReadBackupFile calls [ReadBackup] for the file at path. It refuses one above 5 MiB without reading the rest.
+func ReadBackupFile(path string) (Backup, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return Backup{}, err
+	}
+	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if err := errors.Join(err, f.Close()); err != nil {
+		return Backup{}, err
+	}
+	if len(content) > maxFileBytes {
+		return Backup{}, fmt.Errorf("it is larger than the limit of %d MiB for a backup of the state", maxFileBytes>>20)
+	}
+	return ReadBackup(content)
 }
 
 // ReadBackup parses a file created by [Store.Backup].

@@ -173,10 +173,18 @@ func (l leaf) action(c *cli.Context) error {
 		return err
 	}
 	defer stop()
-	if l.from {
-		return s.namedError(s.runWithFrom(l.run))
+	if err := s.warnOnce(slices.Concat(s.idleFlagWarnings(), s.lostValueWarnings())); err != nil {
+		return err
 	}
-	return s.namedError(l.run(s))
+	if l.from {
+		err = s.runWithFrom(l.run)
+	} else {
+		err = l.run(s)
+	}
+	if err != nil {
+		return s.namedError(err)
+	}
+	return s.warnOnce(s.emptyValueWarnings()) // last, because many commands refuse an empty value
 }
 
 // isVariadic reports whether the last argument may be repeated, as in SHARE... or [SHARE...].

@@ -13,6 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
+	"btrmesh/internal/parse"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh"
@@ -97,11 +98,12 @@ func (s *session) openBackup() (*browse.Backup, error) {
 	if s.given(flagFromDisk) {
 		return s.openDisk(s.text(flagFromDisk))
 	}
-	isOnServer := s.given(flagCredentials) && !filepath.IsAbs(s.text(flagFrom))
-	if isOnServer || remoteLocation.MatchString(s.text(flagFrom)) {
-		return s.openVaultBackup(s.text(flagFrom))
+	from := parse.Address(s.text(flagFrom))
+	isOnServer := s.given(flagCredentials) && !filepath.IsAbs(from)
+	if isOnServer || remoteLocation.MatchString(from) {
+		return s.openVaultBackup(from)
 	}
-	dir, err := filepath.Abs(s.text(flagFrom))
+	dir, err := filepath.Abs(from)
 	if err != nil {
 		return nil, err
 	}

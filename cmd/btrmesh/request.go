@@ -24,6 +24,9 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 	if err != nil {
 		return err
 	}
+	if err := s.warnOfResponse(a.Value); err != nil {
+		return err
+	}
 	var text []string
 	p, restore := planOf(a)
 	if p != nil {
@@ -49,6 +52,9 @@ func askConfirmed[Req, Resp any](
 ) error {
 	if !s.dry.DryRun && !s.has(flagYes) {
 		a, err := call(s, r, req(control.Dry{DryRun: true}))
+		if err == nil {
+			err = s.warnOfResponse(a.Value)
+		}
 		if err == nil {
 			err = confirm(a.Value)
 		}

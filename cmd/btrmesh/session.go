@@ -42,6 +42,7 @@ type session struct {
 	names  wording.Glossary // zero unless the output is a terminal
 	now    time.Time        // time of the last response; ages are relative to it
 	backup *browse.Backup   // the place of --from, once it is open
+	warned []string         // see warnOnce
 }
 
 // newSession reads the global flags. The caller must call stop to release the signal handler.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/parse"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
@@ -49,6 +50,7 @@ func vaultCommand() *cli.Command {
 
 // locationOf makes a relative path absolute, because the daemon has another working directory.
 func locationOf(given string) (string, error) {
+	given = parse.Address(given)
 	if strings.HasPrefix(given, "./") || strings.HasPrefix(given, "../") {
 		return filepath.Abs(given)
 	}

@@ -8,9 +8,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs"
@@ -145,18 +143,3 @@ type ReadQuery struct {
 }
 
 var errBadQuery = errors.New("malformed query")
-
-// matcher returns a function that tests a path against a pattern. A pattern with a slash applies
-// to the whole path, and any other to the last element.
-func matcher(pattern string) func(string) bool {
-	pattern = strings.ToLower(pattern)
-	wholePath := strings.Contains(pattern, "/")
-	return func(name string) bool {
-		if !wholePath {
-			name = path.Base(name)
-		}
-		name = strings.ToLower(name)
-		matched, _ := path.Match(pattern, name) // a malformed glob, such as "[draft", is plain text
-		return matched || strings.Contains(name, pattern)
-	}
-}

@@ -1,6 +1,10 @@
 package fail
 
-import "btrmesh/mesh/control"
+import (
+	"fmt"
+
+	"btrmesh/mesh/control"
+)
 
 // FileNotFound reports that none of the searched snapshots has a path.
 func FileNotFound(path, share, name string) *control.Error {
@@ -47,6 +51,13 @@ func PathOutsideShares(path string, known []string) *control.Error {
 // NoSnapshotAt reports that no snapshot fits a name or time, and says which ones exist.
 func NoSnapshotAt(text, known string) *control.Error {
 	return control.Fail(control.CodeSnapshotNotFound, "snapshot", text, "known", known)
+}
+
+// NotATime reports text that is neither the name of a snapshot nor a time.
+func NotATime(text string, cause error) *control.Error {
+	e := NoSnapshotAt(text, cause.Error())
+	e.Msg = fmt.Sprintf("cannot read the time %.80q.", text)
+	return e
 }
 
 // NoSnapshotBefore reports that every snapshot is newer than the time given as text.

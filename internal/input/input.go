@@ -140,7 +140,8 @@ func Count(field, text string) (int64, error) {
 func Keep(field, text string) (string, error) {
 	keep, err := plan.ParseKeep(text)
 	if err != nil {
-		return "", Invalid(field, text, "give a number of at least 1, or any of last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3")
+		return "", Invalid(field, text, "give a number of at least 1, or any of last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3").
+			Fact("a duration such as 30d, 6mo or 1y keeps a thinned history of that length")
 	}
 	return keep.String(), nil
 }

@@ -61,21 +61,34 @@ func Moment(text string, now time.Time) (time.Time, error) {
 
 // Since is like Moment, but returns the start of a day, minute or second. It also takes an age without "ago", such as 2h.
 func Since(text string, now time.Time) (time.Time, error) {
-	if first, _, err := period(text, now); err == nil {
-		return first, nil
+	first, _, err := period(text, now)
+	if errors.Is(err, errMoment) {
+		return ago(Normalize(text), now)
 	}
-	return ago(Normalize(text), now)
+	return first, err
 }
 
 // period returns the first and the last instant that a text denotes.
 func period(text string, now time.Time) (first, last time.Time, err error) {
 	text = Normalize(text)
+	if len(text) > maxInput {
+		return time.Time{}, time.Time{}, errMoment
+	}
 	if text == "just now" {
 		return now.Add(-time.Minute), now, nil
 	}
 	if age, ok := strings.CutSuffix(text, " ago"); ok {
 		t, err := ago(age, now)
 		return t, t, err
+	}
+	if digits, isUnix := strings.CutPrefix(text, "@"); isUnix {
+		if seconds, err := strconv.ParseUint(digits, 10, 33); err == nil {
+			first = time.Unix(int64(seconds), 0)
+			return first, first.Add(time.Second - 1), nil
+		}
+	}
+	if text, err = respell(text, now); err != nil {
+		return time.Time{}, time.Time{}, err
 	}
 	text, now = cutZone(text, now)
 	if first, found := monthOf(text, now); found {
@@ -95,13 +108,17 @@ func period(text string, now time.Time) (first, last time.Time, err error) {
 	if ok && clock == "" {
 		return endOfDay(day.AddDate(0, 0, -1)).Add(1), endOfDay(day), nil
 	}
-	if exact, err := time.Parse(time.TimeOnly, clock); err == nil {
+	for _, layout := range []string{time.TimeOnly, "3:04:05 pm"} {
+		exact, err := time.Parse(layout, clock)
+		if err != nil {
+			continue
+		}
 		first = time.Date(day.Year(), day.Month(), day.Day(), exact.Hour(), exact.Minute(), exact.Second(), 0, now.Location())
 		return first, first.Add(time.Second - 1), nil
 	}
 	minutes, err := Clock(clock)
 	if err != nil || IsBare(clock) {
-		return time.Time{}, time.Time{}, errMoment
+		return time.Time{}, time.Time{}, whyNoMoment(text)
 	}
 	if strings.HasPrefix(clock, "24") {
 		return endOfDay(day), endOfDay(day), nil

@@ -39,10 +39,14 @@ func TestInputs_AcceptOrdinaryInput(t *testing.T) {
 		"bwlimit 0":                    {},
 		"verify-every never":           {},
 		"keep-source 010":              {KeepSource: 10},
-		"keep-source 7 days":           {KeepSourcePolicy: "daily=7"},
-		"keep-target 30d":              {KeepTarget: "daily=30"},
+		"keep-source 7 days":           {KeepSourcePolicy: "last=24,hourly=26,daily=9"},
+		"keep-target 30d":              {KeepTarget: "last=24,hourly=26,daily=32"},
 		"keep-target 24 Yearly=3":      {KeepTarget: "last=24,yearly=3"},
-		"keep-target 48h 4w 6 months":  {KeepTarget: "hourly=48,weekly=4,monthly=6"},
+		"keep-target 48h 4w 6 months":  {KeepTarget: "last=24,hourly=50,daily=14,weekly=8,monthly=8"},
+		"keep-target 1 year":           {KeepTarget: "last=24,hourly=24,daily=14,weekly=8,monthly=14,yearly=1"},
+		"keep-target last=2, 1 day":    {KeepTarget: "last=2,hourly=26,daily=1"},
+		"keep-target 7 daily":          {KeepTarget: "daily=7"},
+		"keep-target yearly=1":         {KeepTarget: "yearly=1"},
 		"keep-target last=24, daily=7": {KeepTarget: "last=24,daily=7"},
 	} {
 		name, text, _ := strings.Cut(line, " ")

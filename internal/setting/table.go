@@ -39,7 +39,7 @@ var All = []Setting{{
 	check: checkKeepTarget, standard: task.Settings{KeepTarget: plan.DefaultKeep().String()},
 	Inputs: []Input{{
 		Name: "keep-target", Read: readKeepTarget, Text: func(s task.Settings) string { return s.KeepTarget },
-		usage: "retention `POLICY` on the target: a count, or counts for last, hourly, daily, weekly, monthly and yearly",
+		usage: "retention `POLICY` on the target: a duration (30d, 1y), a count, or counts for last, hourly, daily, weekly, monthly and yearly",
 		Label: "Restore points in each copy", Help: "Daily 14 keeps the last restore point of each of 14 days.",
 	}},
 }, {

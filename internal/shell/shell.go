@@ -48,11 +48,18 @@ func Quote(word string) string {
 	switch {
 	case word != "" && !strings.ContainsFunc(word, isSpecial):
 		return word
-	case strings.ContainsFunc(word, unicode.IsControl) || !utf8.ValidString(word):
+	case strings.ContainsFunc(word, IsControl) || !utf8.ValidString(word):
 		return escape(word)
 	default:
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
+}
+
+// IsControl reports whether r is a control character, breaks a line, or changes the direction of the text after it.
+func IsControl(r rune) bool {
+	breaksOrOverrides := r >= '\u2028' && r <= '\u202e'
+	isolates := r >= '\u2066' && r <= '\u2069'
+	return unicode.IsControl(r) || breaksOrOverrides || isolates
 }
 
 func isSpecial(r rune) bool {

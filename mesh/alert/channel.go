@@ -55,7 +55,7 @@ func (ch channel) deliver(ctx context.Context, m Message) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	return ch.send(ctx, m)
+	return ch.send(ctx, m.plain())
 }
 
 // outcomes holds the result of a delivery by channel name. A nil error means success.

@@ -126,11 +126,18 @@ func (a *API) AddRecursive(ctx context.Context, req control.AddTask) (control.Po
 	if req.NoVerify {
 		patch.VerifyEverySeconds = new(int64)
 	}
-	return a.AddPolicy(ctx, control.SetPolicy{
+	change, err := a.AddPolicy(ctx, control.SetPolicy{
 		Name:   cmp.Or(req.Name, plan.TaskName(share.Name, to, func(string) bool { return false })),
 		Shares: []string{placement.Literal(pool.Name + ":" + share.Name)},
 		To:     []string{to + ":" + cmp.Or(req.Pool, targetPool)}, Set: patch, Dry: req.Dry,
 	})
+	if err != nil {
+		return control.PolicyChange{}, err
+	}
+	if req.Pool != "" && targetPool != "" && req.Pool != targetPool {
+		change.Caveats = append(change.Caveats, "two target pools were given, and only "+req.Pool+" is used")
+	}
+	return change, nil
 }
 
 // RemovePolicy removes a policy. Its replicas stay.

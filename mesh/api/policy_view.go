@@ -61,7 +61,7 @@ func (a *API) showPolicy(p policy.Status) control.Policy {
 func (a *API) showPolicyChange(c policy.Change, dryRun *control.Plan) control.PolicyChange {
 	shown := control.PolicyChange{
 		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Accepted: a.sortedNames(c.Accepted), Placed: a.showPlaced(c.Placed),
-		Archived: c.Archived, Prunes: a.showPruning(c.Prunes), Plan: dryRun,
+		Archived: c.Archived, Prunes: a.showPruning(c.Prunes), Plan: dryRun, Caveats: unmetWarnings(c),
 	}
 	if dryRun != nil {
 		dryRun.Facts = new(say.Style).PolicyChange(shown)

@@ -120,7 +120,7 @@ func (a *API) selectorOf(given string) (recovery.Selector, error) {
 	}
 	before, err := parse.Moment(given, a.Now().In(a.Zone()))
 	if err != nil {
-		return recovery.Selector{}, fail.NoSnapshotAt(given, err.Error())
+		return recovery.Selector{}, fail.NotATime(given, err)
 	}
 	return recovery.Selector{Text: given, Before: before}, nil
 }

@@ -145,12 +145,16 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if err != nil {
 		return st, err
 	}
+	noHistory, err := a.singleSnapshotNotes(st.Send)
+	if err != nil {
+		return st, err
+	}
 	if tested.TestedAt.After(st.Verdict.RestoreTestedAt) {
 		st.Verdict.RestoreTestedAt = tested.TestedAt
 	}
 	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
-		a.frozenNotes(ctx), unusedVaultNotes(st))
+		a.frozenNotes(ctx), unusedVaultNotes(st), noHistory)
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {

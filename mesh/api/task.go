@@ -74,6 +74,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	}
 	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
 	change.Prunes = a.showPruning(edited.Prunes)
+	change.Caveats = unmetByTask(t, patch.Apply(control.TaskSettings{}))
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
 		change.Plan.Facts = a.editFacts(edited)

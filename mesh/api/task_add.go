@@ -66,17 +66,19 @@ func (a *API) addTask(
 		return control.TaskChange{}, runs.Preview{}, err
 	}
 	warnings := a.keysWarnings(ctx, ends, added.Task.TargetPool, req.LocalOnly)
+	caveats := unmetByTask(added.Task, req.TaskSettings)
 	if added.Shortens != "" {
-		warnings = append(warnings, fmt.Sprintf("the existing copy has kept %s. From now on, it keeps only %s",
+		caveats = append(caveats, fmt.Sprintf("the existing copy has kept %s. From now on, it keeps only %s",
 			added.Shortens, added.Task.KeepTarget))
 	}
 	if req.DryRun {
 		would := a.previewTask(added, ends)
 		would.Facts = append(would.Facts, say.Warnings(warnings)...)
-		return control.TaskChange{Plan: would, Warnings: warnings}, added.First, nil
+		return control.TaskChange{Plan: would, Warnings: warnings, Caveats: caveats}, added.First, nil
 	}
 	change := control.TaskChange{
 		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: append(warnings, added.Warnings...), Resumed: added.Resumed,
+		Caveats: caveats,
 	}
 	for _, part := range added.Parts {
 		change.Nested = append(change.Nested, a.svc.View.Task(part))

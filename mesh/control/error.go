@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"btrmesh/internal/shell"
 )
 
 // Error is a user-facing error. Msg says what failed, Facts add one detail per line, and Hints are commands
@@ -189,7 +191,7 @@ func AsError(err error) *Error {
 // lines.
 func Plain(s string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || (r >= 0x7f && r < 0xa0) {
+		if shell.IsControl(r) {
 			return ' '
 		}
 		return r

@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"btrmesh/internal/shell"
 )
 
 const escapeLength = len(`\xff`)
@@ -17,7 +18,7 @@ func EscapePath(raw string) string {
 	for raw != "" {
 		r, size := utf8.DecodeRuneInString(raw)
 		_, ambiguous := leadingEscape(raw)
-		if ambiguous || unicode.IsControl(r) || r == utf8.RuneError && size == 1 {
+		if ambiguous || shell.IsControl(r) || r == utf8.RuneError && size == 1 {
 			for i := range size {
 				fmt.Fprintf(&b, `\x%02x`, raw[i])
 			}

@@ -81,6 +81,9 @@ type PolicyChange struct {
 	Archived  []string    `json:"archived,omitempty"` // names of tasks
 	Prunes    *Pruning    `json:"prunes,omitempty"`   // over all its tasks
 	Plan      *Plan       `json:"plan,omitempty"`
+
+	// Caveats say where the request does something else than its author may expect. They need no confirmation.
+	Caveats []string `json:"caveats,omitempty"`
 }
 
 // Placement is a new copy of a share.

@@ -182,6 +182,8 @@ type TaskChange struct {
 	Prunes *Pruning `json:"prunes,omitempty"`
 	// Warnings list parts of the share that the replica will not reproduce exactly.
 	Warnings []string `json:"warnings,omitempty"`
+
+	Caveats []string `json:"caveats,omitempty"` // as in PolicyChange
 }
 
 // Handover is the progress of a handover. Run is the latest of the runs that precede it, during which the

@@ -152,6 +152,7 @@ func CleanAddresses(given []string) []string {
 // FullAddress parses HOST or HOST:PORT and adds the default port if needed. Brackets are optional
 // around an IPv6 address without a port.
 func FullAddress(given string) (string, error) {
+	given = strings.TrimSpace(given)
 	host, port, err := net.SplitHostPort(given)
 	if err != nil {
 		host, port = given, strconv.Itoa(DefaultPort)

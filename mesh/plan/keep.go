@@ -35,7 +35,8 @@ type Keep struct {
 func DefaultKeep() Keep { return Keep{Last: 24, Hourly: 24, Daily: 14, Weekly: 8, Monthly: 6} }
 
 // ParseKeep reads a list of rules such as "last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3",
-// in any order. "24" is short for last=24, and "30d" or "30 days" for daily=30. Counts are 1 to 9999.
+// in any order. "24" is short for last=24. A duration such as "30d" or "1 year" stands for rules that keep
+// a thinned history of at least that length. Counts are 1 to 9999.
 func ParseKeep(text string) (Keep, error) {
 	var k Keep
 	rest := parse.Normalize(text)
@@ -43,6 +44,7 @@ func ParseKeep(text string) (Keep, error) {
 		return k, errors.New("parse keep: empty; give a number or last=24,daily=7")
 	}
 	rules := k.rules()
+	var durations []int // indexes of rules
 	for rest != "" {
 		m := keepRule.FindStringSubmatch(rest)
 		if m == nil {
@@ -61,8 +63,11 @@ func ParseKeep(text string) (Keep, error) {
 		default:
 			*rules[i].count = n
 		}
+		if unit := m[4]; unit != "" && unit != rules[i].name {
+			durations = append(durations, i)
+		}
 	}
-	return k, nil
+	return k.expand(durations), nil
 }
 
 // keepRule matches "daily=7" or "7 days" and the separator after it.

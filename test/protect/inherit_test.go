@@ -60,7 +60,7 @@ func TestRetention_IsInheritedFromATargetThatWasOffline(t *testing.T) {
 		a.Update(func(tx *state.Tx) error { return tx.DeleteTask("docs-nas-b") })
 		b.Halt()
 		time.Sleep(time.Minute)
-		a.WantApplied(control.Apply{TOML: "[[task]]\nshare = 'docs'\nto = 'nas-b'\npool = 'tank'\nevery = '1h'\n"}, 1)
+		a.WantApplied(control.Apply{TOML: "[[task]]\nname = 'new'\nshare = 'docs'\nto = 'nas-b'\npool = 'tank'\nevery = '1h'\n"}, 1)
 		b.Start()
 		time.Sleep(10 * time.Minute)
 		wantAllDrafts(a, b, "docs")
@@ -127,8 +127,8 @@ func TestAddTask_WarnsIfItShortensAHistory(t *testing.T) {
 		added, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos", To: b.Name, TaskSettings: settings})
 		a.Check(err)
 		a.WantSynced()
-		if got := a.Shown(added.Task.Name).KeepTarget; got != "last=2" || !strings.Contains(fmt.Sprint(added.Warnings), "has kept last=24") {
-			a.T.Errorf("the task keeps %s, with the warnings %q", got, added.Warnings)
+		if got := a.Shown(added.Task.Name).KeepTarget; got != "last=2" || !strings.Contains(fmt.Sprint(added.Caveats), "has kept last=24") {
+			a.T.Errorf("the task keeps %s, with the warnings %q", got, added.Caveats)
 		}
 	})
 }

@@ -34,13 +34,17 @@ func settingName(text string) string {
 }
 
 func parseSections(text string) (map[string]section, error) {
-	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	const excelPrefix = "sep="
+	first, rest, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	separator := strings.IndexAny(first, ",;\t")
 	switch {
 	case strings.HasPrefix(first, "{"):
 		sections := map[string]section{}
 		return sections, parseJSON([]byte(text), "", sections)
-	case strings.Contains(first, ",") && !strings.ContainsAny(first, "=#;[:"):
-		return parseCSV(text)
+	case separator > 0 && !strings.ContainsAny(first, "=#[:"): // a leading semicolon starts a comment
+		return parseCSV(text, rune(first[separator]))
+	case separator == len(excelPrefix) && strings.HasPrefix(first, excelPrefix):
+		return parseCSV(rest, rune(first[separator]))
 	}
 	return parseLines(text)
 }
@@ -69,8 +73,10 @@ func parseJSON(text []byte, path string, sections map[string]section) error {
 	return nil
 }
 
-func parseCSV(text string) (map[string]section, error) {
-	rows, err := csv.NewReader(strings.NewReader(strings.TrimSpace(text))).ReadAll()
+func parseCSV(text string, separator rune) (map[string]section, error) {
+	reader := csv.NewReader(strings.NewReader(strings.Trim(text, " \r\n"))) // a tab may delimit an empty field
+	reader.Comma = separator
+	rows, err := reader.ReadAll()
 	if err != nil || len(rows) != 2 {
 		return nil, errors.New("a credentials file in CSV must have one row of headings and one row of values")
 	}

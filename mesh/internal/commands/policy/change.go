@@ -27,6 +27,7 @@ type Change struct {
 	Placed    []Placed
 	Archived  []string       // names of tasks
 	Prunes    *tasks.Pruning // over all its tasks; nil unless retention is reduced
+	Unmet     Unmet
 }
 
 func (r records) indexOf(policy string) int {
@@ -57,7 +58,7 @@ func (svc *Service) add(ctx context.Context, r records, req Request, dry bool) (
 	if err != nil {
 		return Change{}, err
 	}
-	return svc.finish(ctx, r, change.Policy, change, dry), nil
+	return svc.finishRequest(ctx, r, req, change, dry)
 }
 
 // storeNew adds a policy to r and, unless dry is set, to the store. It does not reconcile.
@@ -96,7 +97,7 @@ func (svc *Service) edit(ctx context.Context, r records, req Request, dry bool) 
 	if err != nil {
 		return Change{}, err
 	}
-	return svc.finish(ctx, r, change.Policy, change, dry), nil
+	return svc.finishRequest(ctx, r, req, change, dry)
 }
 
 // storeEdit changes a policy and its tasks in r and, unless dry is set, in the store. It does not reconcile.

@@ -84,6 +84,9 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	if err != nil {
 		return Protected{}, err
 	}
+	result.Unmet.OtherPolicies = w.passedOver(chosen.Name)
+	isRequested := func(pattern string) bool { return slices.Contains(cleanPatterns(req.Exclude), pattern) }
+	result.Unmet.Folders = seq.Filter(result.Unmet.Folders, isRequested)
 	result.OtherTasks = r.tasksThatDiffer(result.Status, req)
 	return result, nil
 }

@@ -101,7 +101,11 @@ func Choose[T any](given string, all []T, describe func(T) (name string, taken t
 
 // IsName reports whether text has the form of a snapshot name or its beginning. A name never selects an
 // earlier snapshot.
-func IsName(text string) bool { return strings.Trim(text, "0123456789TZ.tz") == "" }
+func IsName(text string) bool {
+	dot := strings.IndexByte(text, '.')
+	isDottedDate := dot >= 0 && dot < len("20060102")
+	return strings.Trim(text, "0123456789TZ.tz") == "" && !isDottedDate
+}
 
 // choose calls Choose for a list that is ordered newest first.
 func (svc *Service) choose(given string, list []Snapshot) (Snapshot, error) {

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"btrmesh/certs"
+	"btrmesh/internal/parse"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/rest"
@@ -52,6 +53,7 @@ func ParseLocation(text string) (Location, error) {
 // ParseAddress is like ParseLocation, but also takes the address of a bucket as its provider shows it. The credentials,
 // which may be empty, can supply the endpoint.
 func ParseAddress(text, credentials string) (Location, error) {
+	text = parse.Address(text)
 	if len(text) > maxLocationBytes || !s3.IsAddress(text) {
 		return ParseLocation(text)
 	}

@@ -1,0 +1,19 @@
+package alert
+
+import "btrmesh/mesh/control"
+
+// plain returns m without control characters, with which the name of a share could forge a line or drive a terminal.
+func (m Message) plain() Message {
+	m.Subject = control.Plain(m.Subject)
+	m.Text = control.Plain(m.Text)
+	m.Hints = plainLines(m.Hints)
+	m.Shares = plainLines(m.Shares)
+	return m
+}
+
+func plainLines(lines []string) (plain []string) {
+	for _, line := range lines {
+		plain = append(plain, control.Plain(line))
+	}
+	return plain
+}

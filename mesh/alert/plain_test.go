@@ -1,0 +1,21 @@
+package alert
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestDeliver_RemovesControlCharacters(t *testing.T) {
+	const name = "a\x1b[2J\nb\u202ec"
+	var sent string
+	ch := channel{check: func() error { return nil }, send: func(_ context.Context, m Message) error {
+		sent = fmt.Sprint(m)
+		return nil
+	}}
+	err := ch.deliver(t.Context(), Message{Subject: name, Text: name, Hints: []string{name}, Shares: []string{name}})
+	if err != nil || strings.Count(sent, "a [2J b c") != 4 {
+		t.Errorf("sent %q: %v", sent, err)
+	}
+}

@@ -1,0 +1,46 @@
+package api
+
+import (
+	"fmt"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/internal/commands/policy"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// unmetWarnings describes c.Unmet.
+func unmetWarnings(c policy.Change) (warnings []string) {
+	for _, pattern := range c.Unmet.Folders {
+		warnings = append(warnings, fmt.Sprintf("%q is no share or subvolume. Folders and files cannot be excluded, and are still copied", pattern))
+	}
+	for _, other := range c.Unmet.OtherPolicies {
+		warning := fmt.Sprintf("this applies to policy %s, and leaves policy %s as it is", c.Name, other.Name)
+		if len(other.Shares) == 0 { // protect would extend any other to all shares
+			warning += shell.Command(". To change that one, use --policy %s", other.Name)
+		}
+		warnings = append(warnings, warning)
+	}
+	if len(c.Unmet.OwnTasks) > 0 {
+		warnings = append(warnings, "these tasks keep their own settings until you edit them: "+btrfs.Some(c.Unmet.OwnTasks))
+	}
+	if c.Unmet.ReplaceAfter {
+		warnings = append(warnings, "--replace-after has no effect, because the policy names its places")
+	}
+	if c.Unmet.DeltaOff {
+		warnings = append(warnings, noDeltaInVault)
+	}
+	return warnings
+}
+
+const noDeltaInVault = "--delta has no effect on a vault, which always stores only the changed data"
+
+// unmetByTask returns warnings about the requested settings that t cannot use.
+func unmetByTask(t state.Task, requested task.Settings) []string {
+	if requested.Delta == task.DeltaOff && model.IsVault(t.TargetPool) {
+		return []string{noDeltaInVault}
+	}
+	return nil
+}

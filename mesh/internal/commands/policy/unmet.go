@@ -1,0 +1,87 @@
+package policy
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Unmet lists the parts of a request that do less than the owner may expect.
+type Unmet struct {
+	Folders       []string       // exclusions that name no subvolume, so that files at those paths are still copied
+	OtherPolicies []state.Policy // that the request could have meant, and would have changed
+	OwnTasks      []string       // of the policy, which keep other values than the requested ones
+	ReplaceAfter  bool           // it was requested for a policy that names its targets
+	DeltaOff      bool           // it was requested for a policy that has only vaults
+}
+
+// finishRequest is like finish, and also compares the result with the request.
+func (svc *Service) finishRequest(ctx context.Context, r records, req Request, change Change, dry bool) (Change, error) {
+	change = svc.finish(ctx, r, change.Policy, change, dry)
+	if !dry && len(change.Placed) > 0 {
+		var err error
+		if r.tasks, err = state.Read(svc.Store, (*state.Tx).Tasks); err != nil {
+			return Change{}, fmt.Errorf("read tasks: %w", err)
+		}
+	}
+	for _, t := range r.tasksOf(change.Name) {
+		if wouldChange(req.Set, t.Settings) {
+			change.Unmet.OwnTasks = append(change.Unmet.OwnTasks, t.Name)
+		}
+	}
+	if len(req.Exclude) > 0 {
+		o := svc.observe(ctx, r)
+		all := slices.Concat(o.Shares, o.ReadOnly)
+		change.Unmet.Folders = seq.Filter(cleanPatterns(req.Exclude), func(pattern string) bool { return mayBeFolder(pattern, all) })
+	}
+	replaces := req.ReplaceAfterSeconds != nil && change.ReplaceAfter > 0 && change.ReplaceAfter != defaultReplaceAfter // forms send the default
+	change.Unmet.ReplaceAfter = replaces && len(change.Targets) > 0
+	change.Unmet.DeltaOff = req.Set.Apply(task.Settings{}).Delta == task.DeltaOff && placement.NamesOnlyVaults(change.Policy)
+	return change, nil
+}
+
+// wouldChange reports whether a valid patch differs from stored settings.
+func wouldChange(patch task.Patch, stored task.Settings) bool {
+	wanted := patch.Apply(stored)
+	return setting.Check(&wanted) == nil && len(setting.Changed(stored, wanted)) > 0
+}
+
+// mayBeFolder reports whether a pattern matches no share, or only those beneath a folder of another share.
+func mayBeFolder(pattern string, all []placement.Share) bool {
+	matches := func(pool, name string) bool { return model.MatchesShare([]string{pattern}, pool, name) }
+	return !slices.ContainsFunc(all, func(s placement.Share) bool {
+		isAround := func(outer placement.Share) bool {
+			return outer.PoolName == s.PoolName && strings.HasPrefix(s.Name, outer.Name+"/")
+		}
+		if !matches(s.PoolName, s.Name) {
+			return false
+		}
+		return !matches(s.PoolName, path.Dir(s.Name)) || !slices.ContainsFunc(all, isAround)
+	})
+}
+
+// passedOver returns the other policies that a request without a policy or a target would have changed too.
+func (w wish) passedOver(chosen string) (others []state.Policy) {
+	if w.Name != "" || len(w.Targets) > 0 {
+		return nil
+	}
+	for _, p := range w.policies {
+		copiesExcluded := slices.ContainsFunc(w.present.Goals, func(g placement.Goal) bool {
+			return g.Policy == p.Name && model.MatchesShare(cleanPatterns(w.Exclude), g.Share.PoolName, g.Share.Name)
+		})
+		lacksSettings := (w.isForAll() || w.isCoveredBy(p)) && wouldChange(w.Set, p.Settings)
+		if p.Name != chosen && !p.Disabled && (copiesExcluded || lacksSettings) {
+			others = append(others, p)
+		}
+	}
+	return others
+}

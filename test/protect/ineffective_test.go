@@ -1,0 +1,58 @@
+package protect
+
+import (
+	"strings"
+	"testing"
+
+	"btrmesh/internal/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+func TestProtect_NamesIneffectiveParts(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		want := func(text string, req control.SetPolicy) {
+			a.T.Helper()
+			req.DryRun = true
+			got := strings.Join(a.MustProtect(req).Caveats, "\n")
+			if !strings.Contains(got, text) || (got == "") != (text == "") {
+				a.T.Errorf("the warnings are %q, want %q", got, text)
+			}
+		}
+		a.Write("docs", map[string]string{"private/diary": "secret", "apps/config": "1"})
+		a.NewShare("docs/apps/cache", nil)
+		for _, folder := range []string{"docs/private", "docs/apps", "*.tmp"} {
+			want("cannot be excluded", control.SetPolicy{Exclude: []string{folder}})
+		}
+		want("", control.SetPolicy{Exclude: []string{"docs/apps/cache", "tank:ph*", "photos/raw/"}})
+
+		a.Set("docs-nas-b", `{"every_seconds":900}`)
+		want("docs-nas-b", control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(300))}})
+
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		want("--policy usb", control.SetPolicy{Exclude: []string{"docs"}})
+		want("--policy usb", control.SetPolicy{Set: task.Patch{KeepTarget: new("1 year")}})
+		want("", control.SetPolicy{Name: "usb", Exclude: []string{"docs"}, Set: task.Patch{KeepTarget: new("1 year")}})
+		want("--replace-after", control.SetPolicy{Name: "usb", ReplaceAfterSeconds: new(int64(3600))})
+	})
+}
+
+func TestStatus_NotesRulesThatKeepOneSnapshot(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		want := func(hint string, count int) {
+			a.T.Helper()
+			if hints := a.HintsWith(hint); len(hints) != count || a.Overview().Exit() != control.ExitOK {
+				a.T.Errorf("the hints are %q, want %d in a healthy status", hints, count)
+			}
+		}
+		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("yearly=1")}})
+		want("policy edit everything --keep-target 1y", 1)
+		want("task edit", 0)
+		a.Set("docs-nas-b", `{"keep_target":"5y"}`)
+		want("policy edit", 0)
+		want("task edit photos-nas-b --keep-target 1y", 1)
+		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("1y")}})
+		want("--keep-target", 0)
+	})
+}
