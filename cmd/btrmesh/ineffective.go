@@ -50,7 +50,7 @@ var idleFlags = []struct {
 	{"recover", codelessMode, []namedFlag{flagAt}},
 	{"replica list", modeWith(flagFromDisk), []namedFlag{flagOn}},
 	{"replica restore", backupMode, []namedFlag{flagPool}},
-	{"replica restore", modeWith(flagTest), []namedFlag{flagAs, flagPool, flagSkipDamaged, flagNoLimit}},
+	{"replica restore", modeWith(flagTest), []namedFlag{flagAs, flagPool, flagSkipDamaged, flagNoLimit, flagDryRun}},
 	{"replica verify", modeWith(flagCancel), []namedFlag{flagDeep, flagNoNested}},
 	{"snapshot create", unpinnedMode, []namedFlag{flagFor}},
 	{"status", modeWith(flagCheck), []namedFlag{flagVerbose}},

@@ -37,6 +37,9 @@ func TestRecover_AfterADeadDiskRestoresSharesWhoseTasksHadStopped(t *testing.T) 
 					a.WantFile("docs", "letter", "good")
 					a.WantFile("photos/raw", "two", "good")
 				}
+				_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: "docs-nas-b"})
+				a.Check(err)
+				a.WantSynced("docs")
 			})
 		})
 	}

@@ -85,6 +85,11 @@ func recoveredSettings(s task.Settings) task.Settings {
 // storeTasks stores the unfinished tasks of s, disabled.
 func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
+		if s.task != nil && s.task.Phase == task.Archived { // see leftOnFormerDisk
+			if _, err := tasks.MovePool(tx, pool.Name, pool.UUID); err != nil {
+				return err
+			}
+		}
 		for i := range s.tasks {
 			t := &s.tasks[i].Task
 			if !t.Recovering {

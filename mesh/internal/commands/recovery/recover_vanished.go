@@ -18,7 +18,9 @@ import (
 // planVanished adds the shares whose tasks have survived them, as after the death of a data disk.
 func (svc *Service) planVanished(ctx context.Context, p *recoveryPlan, table shares.Table) error {
 	for _, v := range svc.Pools.List() {
-		tasks := seq.Filter(table.Tasks, func(t state.Task) bool { return t.Pool == v.UUID && lifecycle.KindOf(t).OfShare() })
+		tasks := seq.Filter(slices.Concat(table.Tasks, svc.leftOnFormerDisk(table.Tasks, v)), func(t state.Task) bool {
+			return t.Pool == v.UUID && lifecycle.KindOf(t).OfShare()
+		})
 		if _, isReplaced := svc.replacementOf(ctx, v); len(tasks) == 0 || (!v.IsOpen() && !isReplaced) { // it is one of the gaps
 			continue
 		}
@@ -32,6 +34,20 @@ func (svc *Service) planVanished(ctx context.Context, p *recoveryPlan, table sha
 		}
 	}
 	return nil
+}
+
+// leftOnFormerDisk returns the archived tasks of the disk whose name v has taken, moved to v. A pool that has only such
+// tasks changes its disk without an adoption.
+func (svc *Service) leftOnFormerDisk(all []state.Task, v pools.View) (moved []state.Task) {
+	present := svc.Pools.List()
+	for _, t := range all {
+		hasPool := slices.ContainsFunc(present, func(other pools.View) bool { return other.UUID == t.Pool })
+		if t.Phase == task.Archived && t.PoolName == v.Name && !hasPool {
+			t.Pool = v.UUID
+			moved = append(moved, t)
+		}
+	}
+	return moved
 }
 
 // planVanishedIn is planVanished for one pool. tasks has one for each share, outer ones first.

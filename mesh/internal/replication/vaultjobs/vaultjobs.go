@@ -99,7 +99,7 @@ func (svc *Service) Setup(pool string) (vaultpool.Setup, error) {
 	}
 	shareExists := map[string]bool{} // by archived task
 	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
-		shareExists[t.Name] = t.ShareExists
+		shareExists[t.Name] = t.ShareExists && svc.Pools.Of(t.Pool, t.PoolName).There.Used // a purge gives the pool up
 	}
 	own := vaultpool.Setup{Policies: policies}
 	for _, t := range table.Tasks {
