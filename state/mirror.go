@@ -180,6 +180,7 @@ func (t Task) withoutProgress() Task {
 	t.Failures, t.Stalled, t.NextTry, t.Busy = 0, 0, time.Time{}, ""
 	t.RunRequested, t.FullRequested, t.CommittedAt = time.Time{}, false, time.Time{}
 	t.FullByRestore = false
+	t.FailedRun = 0
 	t.NextRun = (t.NextRun/runNumberStep + 1) * runNumberStep
 	return t
 }

@@ -111,6 +111,8 @@ type Task struct {
 	Replaces certs.ID `cbor:"55,keyasint,omitzero"`
 	// FailingSince is when the first of the consecutive Failures ended.
 	FailingSince time.Time `cbor:"56,keyasint,omitzero"`
+	// FailedRun is the number of the run whose failure stands until one succeeds, or zero.
+	FailedRun uint64 `cbor:"264,keyasint,omitzero"`
 
 	// ReturnsIncrement allows a restore to build on a snapshot that its source still has.
 	ReturnsIncrement bool `cbor:"57,keyasint,omitzero"`

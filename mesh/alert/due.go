@@ -78,19 +78,32 @@ func decide(open []state.AlertDelivery, causes []control.Cause, now moment) []ch
 	return changes
 }
 
-// reportsOf returns the open alerts about c, its own first. Earlier releases raised one for each warning; those
-// stay open until that warning ends, so that programs get a resolution for each.
+// reportsOf returns the open alerts about c, its own first. Those of earlier releases stay open until their problem
+// ends, so that programs get a resolution for each.
 func reportsOf(c control.Cause, open map[control.CauseID]state.AlertDelivery) []state.AlertDelivery {
 	var reports []state.AlertDelivery
-	if d, found := open[c.ID]; found {
-		reports = append(reports, d)
-	}
-	for _, w := range c.Warnings {
-		if d, found := open[w.ID()]; found && w.ID() != c.ID {
+	for _, id := range identitiesOf(c) {
+		if d, found := open[id]; found {
 			reports = append(reports, d)
 		}
 	}
 	return reports
+}
+
+// identitiesOf returns the identity of c, and those under which earlier releases stored its alerts: one that names
+// members, and one for each warning.
+func identitiesOf(c control.Cause) []control.CauseID {
+	ids := []control.CauseID{c.ID}
+	isListed := map[control.CauseID]bool{c.ID: true}
+	for _, w := range c.Warnings {
+		for _, id := range []control.CauseID{w.CauseID(), w.ID()} {
+			if !isListed[id] {
+				isListed[id] = true
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
 }
 
 // allows reports whether an alert about c is due, if its news has been known since the given time.

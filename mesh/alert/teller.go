@@ -100,9 +100,8 @@ func (t *Teller) sendAlerts(ctx context.Context, c settings, causes []control.Ca
 	ledger.record(changes, c.channelNames())
 	snoozed := map[control.CauseID]bool{}
 	for _, cause := range causes {
-		snoozed[cause.ID] = isSnoozed(cause)
-		for _, w := range cause.Warnings {
-			snoozed[w.ID()] = isSnoozed(cause)
+		for _, id := range identitiesOf(cause) {
+			snoozed[id] = isSnoozed(cause)
 		}
 	}
 	isHeld := func(m Message) bool { return allSnoozed || snoozed[m.id] || quiet && !m.hasHighPriority() }

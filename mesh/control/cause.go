@@ -43,6 +43,7 @@ type CauseID struct{ Code, Subject string }
 // Scope relates a condition to its cause. With the zero Scope, the condition is a cause of its own.
 type Scope struct {
 	Cause      CauseID  // zero if the condition is itself the cause
+	Alert      CauseID  // like Cause, with the IDs of members for their names; may be zero
 	Shares     []string // that it affects
 	Appliances []string // that it is about; empty for this appliance
 

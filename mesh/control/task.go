@@ -65,6 +65,9 @@ type Task struct {
 	Relay          bool       `json:"relay,omitempty"`           // it forwards a replica
 	Guard          string     `json:"guard,omitempty"`           // of its share, as in SetGuard; empty if its places decide
 
+	// Failure lasts until a run succeeds, while State also follows retries, queues and unplugged disks.
+	Failure *TaskFailure `json:"failure,omitempty"`
+
 	// These describe Reason, so that the web UI need not parse it.
 	QueuePosition   int  `json:"-"` // from 1, if the task waits for other runs to end
 	ReasonHasNextAt bool `json:"-"` // Reason says when the task runs next
@@ -75,6 +78,15 @@ type Task struct {
 	ReplicaPath string      `json:"replica_path,omitempty"` // on the target
 	Warnings    []Condition `json:"warnings,omitempty"`     // parts of the share that are not replicated
 	Streams     *Streams    `json:"streams,omitempty"`      // of the current run, or else the last one
+}
+
+// TaskFailure is a failed run that no successful one has followed.
+type TaskFailure struct {
+	Run    uint64   `json:"run"`
+	State  State    `json:"state"` // failed, refused or late
+	Reason string   `json:"reason"`
+	Code   string   `json:"code,omitempty"`
+	Hints  []string `json:"hints,omitempty"`
 }
 
 // MeshTask is a task as reported by another appliance.

@@ -44,7 +44,11 @@ func Places(st control.Status) []Place {
 		of := subvolume{st.Node.Appliance, t.Pool, t.Share}
 		known := states[Destination(t)][of]
 		// The copy of a relay is listed under the original share.
-		if t.Enabled && !t.LocalOnly && !t.Relay && (known == "" || known == control.StateOK) {
+		switch {
+		case !t.Enabled || t.LocalOnly || t.Relay:
+		case t.Failure != nil && t.State == control.StateAway:
+			note(Destination(t), of, t.Failure.State)
+		case known == "" || known == control.StateOK:
 			note(Destination(t), of, t.State)
 		}
 	}

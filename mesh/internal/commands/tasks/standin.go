@@ -154,5 +154,6 @@ func retarget(t *state.Task, target certs.ID) {
 	t.CommittedAt = time.Time{}
 	t.FreshAt = time.Time{}
 	t.Failures = 0
+	t.FailedRun = 0
 	t.NextTry = time.Time{}
 }

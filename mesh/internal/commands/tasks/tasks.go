@@ -134,6 +134,7 @@ func (svc *Service) command(tx *state.Tx, t *state.Task, event lifecycle.Event) 
 		return false, control.Usage("%s is a replica; only a share can be handed over.", t.Share)
 	case changed:
 		t.Failures = 0
+		t.FailedRun = 0
 		t.NextTry = time.Time{}
 		t.FullRequested = t.FullRequested && t.Enabled
 	}

@@ -37,6 +37,11 @@ func (s *sending) become(next state.RunState, change func(*state.Tx, *state.Run)
 				return err
 			}
 		}
+		if next == state.Sending {
+			if err := s.endRefusal(tx); err != nil {
+				return err
+			}
+		}
 		if err := change(tx, rec); err != nil || !next.Final() || !s.isRestore() || s.task.Enabled {
 			return err
 		}
@@ -147,6 +152,7 @@ func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.
 		}
 		t.Failures, t.NextTry, t.Stalled, t.BacklogProblem = 0, time.Time{}, 0, ""
 		t.DeltaFailed = false
+		t.FailedRun = 0
 		lifecycle.Record(t, lifecycle.Committed, t.CommittedAt)
 	})
 }
@@ -214,6 +220,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	rec := s.run.Record()
 	resumes := stalled(s.task.Stalled, rec, err)
 	deltaFailed := mayBeDeltaFailure(rec, err) || s.mayBeBaseFailure(ctx, err)
+	wasAccepted := rec.State != state.Planned
 	isOver := s.isRestoreFinished(err)
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[contact.ArgReverseTask] != "" {
 		isOver = true
@@ -227,6 +234,9 @@ func (s *sending) finish(ctx context.Context, err error) error {
 				t.FullRequested = false // retrying it would block incremental runs
 			}
 			s.svc.reschedule(t, next)
+			if next == state.Failed {
+				t.FailedRun = standingFailure(t.FailedRun, *rec, wasAccepted)
+			}
 			s.failBacklog(t, next == state.Failed && mayDependOnContent(err, resumes))
 			rec.Skipped = t.SkipBacklog
 			if runs.Refused(err, wire.ReplicaPromoted) {

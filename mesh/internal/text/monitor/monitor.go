@@ -181,10 +181,11 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	if err != nil {
 		return r, fmt.Errorf("read appliance: %w", err)
 	}
+	tasks := withStandingFailures(r.Tasks)
 	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv), svc.twinWarnings(inv))
-	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), r.Tasks, safe)
+	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, safe)
 	scopeAppliances(list)
-	svc.scopeTasks(list, r.Tasks)
+	svc.scopeTasks(list, tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
 	overdue := svc.overdueDisks(r.Disks, svc.Now())
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
@@ -192,7 +193,8 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv),
 		svc.withheldForKeys(me), failedRecoveryTests(r.RecoveryTests))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
-	svc.publish(r.Conditions, r.Tasks)
+	svc.identify(r.Conditions)
+	svc.publish(r.Conditions, tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())
 
 	for _, t := range inv.Tasks() {

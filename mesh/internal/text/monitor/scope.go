@@ -133,13 +133,19 @@ func (svc *Service) taskScope(t control.Task, entry inventory.Task) control.Scop
 	return scope
 }
 
-// lacksSpaceOnSource reports whether the last run of t found no room for its snapshot.
+// lacksSpaceOnSource reports whether the failed run of t found no room for its snapshot.
 func (svc *Service) lacksSpaceOnSource(t control.Task) bool {
 	if t.Code != control.CodeNoSpace && t.Code != control.CodeQuotaExceeded {
 		return false
 	}
+	var number uint64
+	if t.Failure != nil {
+		number = t.Failure.Run
+	} else {
+		number = t.Last.Number
+	}
 	last, err := state.Read(svc.Store, func(tx *state.Tx) (state.Run, error) {
-		run, _, err := tx.Run(state.Send, certs.ID{}, t.Name, t.Last.Number)
+		run, _, err := tx.Run(state.Send, certs.ID{}, t.Name, number)
 		return run, err
 	})
 	if err != nil {

@@ -137,12 +137,16 @@ func silences(s control.Snooze, w control.Condition, self string) bool {
 	return true
 }
 
-// Problems returns the causes of the last check, and whether all alerts are snoozed.
+// Problems returns the causes of the last check under the identities of their alerts, and whether all alerts are snoozed.
 func (svc *Service) Problems() (causes []control.Cause, allSnoozed bool) {
 	snoozes, err := svc.Snoozes()
 	if err != nil {
 		svc.Log.Error("alerts are sent despite any snooze", "err", err)
 	}
 	isForAll := func(s control.Snooze) bool { return s.Appliance == "" && s.Share == "" }
-	return svc.Causes(svc.Conditions(), snoozes), slices.ContainsFunc(snoozes, isForAll)
+	causes = svc.Causes(svc.Conditions(), snoozes)
+	for i, c := range causes {
+		causes[i].ID = cmp.Or(c.Warnings[0].Scope.Alert, c.ID)
+	}
+	return causes, slices.ContainsFunc(snoozes, isForAll)
 }

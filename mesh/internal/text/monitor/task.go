@@ -15,6 +15,28 @@ import (
 	"btrmesh/mesh/internal/text/view"
 )
 
+// withStandingFailures returns the tasks as they are judged: a failure takes the place of the present activity.
+// Only a newer refusal takes precedence.
+func withStandingFailures(tasks []control.Task) []control.Task {
+	tasks = slices.Clone(tasks)
+	for i := range tasks {
+		t := &tasks[i]
+		if t.Failure == nil || t.State == control.StateRefused {
+			continue
+		}
+		if t.Code != t.Failure.Code { // otherwise its hints are for that failure, and know the state of the share
+			t.Hints = t.Failure.Hints
+		}
+		if t.State == control.StateAway {
+			t.Hints = slices.Concat([]string{"first plug in " + t.Target + ":" + t.TargetPool}, t.Hints)
+		}
+		t.State = t.Failure.State
+		t.Code = t.Failure.Code
+		t.Reason = t.Failure.Reason
+	}
+	return tasks
+}
+
 // withTasks adds the late, failed and refused tasks to list. A task whose cause is already
 // listed is mentioned in that condition.
 func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UUID]bool) []control.Condition {

@@ -136,6 +136,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.NextAt = step.Until
 	}
 	shown.State, shown.Reason = TaskState(t, running, lag, known, last, step)
+	shown.Failure = svc.failureOf(t, lag, known)
 	if shown.State == control.StateFailed && last.Code == "" {
 		shown.Hints = []string{shell.Command("sudo btrmesh task run %s --wait", t.Name)}
 	}
@@ -166,6 +167,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
 		shown.Hints = svc.removedTargetHints(t)
+		shown.Failure = nil
 	}
 	if reasonIsStep := shown.Reason != "" && shown.Reason == step.Reason; reasonIsStep {
 		shown.QueuePosition = step.Position
