@@ -55,6 +55,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		return err
 	}
 
+	a.svc.VaultJobs.RetryOutages(ctx, enabled...)
 	if slices.ContainsFunc(enabled, state.Task.MayBeAway) { // a disk may just have been swapped
 		a.Engine.Pools.Decide()
 		a.svc.VaultJobs.ProbeDirectories(ctx)

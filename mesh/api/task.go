@@ -181,6 +181,7 @@ func (a *API) RunTask(ctx context.Context, req control.RunTask) (control.RunStar
 	if err != nil {
 		return control.RunStarted{}, err
 	}
+	a.svc.VaultJobs.RetryOutages(ctx, t)
 	requests, err := a.svc.Tasks.Run(ctx, t, req.Full)
 	if err != nil {
 		return control.RunStarted{}, err

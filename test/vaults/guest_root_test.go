@@ -126,7 +126,11 @@ func TestOutsiders_SeeNoNamesAndNoContents(t *testing.T) {
 // startRclone serves an empty directory in restic's REST protocol on loopback, and returns its address.
 func startRclone(t *testing.T, options ...string) string {
 	t.Helper()
-	dir := t.TempDir()
+	return startRcloneIn(t, t.TempDir(), options...)
+}
+
+func startRcloneIn(t *testing.T, dir string, options ...string) string {
+	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,8 @@ package vaultjobs
 
 import (
 	"context"
+	"slices"
+	"sync"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
@@ -18,6 +20,17 @@ func (svc *Service) Question(t state.Task) {
 			svc.changeCare(v, func(c *care) { c.hasTriedCheck = false })
 		}
 	}
+}
+
+// RetryOutages asks the vaults of tasks again if they cannot be used, because the scheduler starts no run into those.
+func (svc *Service) RetryOutages(ctx context.Context, tasks ...state.Task) {
+	var all sync.WaitGroup
+	for _, v := range svc.Vaults.All() {
+		if slices.ContainsFunc(tasks, func(t state.Task) bool { return svc.writesTo(t, v) }) {
+			all.Go(func() { v.RetryOutage(ctx) })
+		}
+	}
+	all.Wait()
 }
 
 // Outage returns why the vault of t cannot be used. It returns nil if t has no vault, or if no probe has answered the

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/mesh/pools"
@@ -43,6 +44,26 @@ func (v *Vault) Outage() error {
 		return nil
 	}
 	return fail.PoolAbsent(v.describe(status.Problem))
+}
+
+// RetryOutage probes a vault that cannot be used. It waits for the result if the storage begins to answer promptly,
+// and otherwise leaves the probe to finish in the background.
+func (v *Vault) RetryOutage(ctx context.Context) {
+	const maxWait = 15 * time.Second
+	if v.Status().Problem == nil {
+		return
+	}
+	probe := v.startProbe(ctx)
+	for _, wait := range []time.Duration{stall.Brief, maxWait} {
+		select {
+		case <-probe.done:
+		case <-ctx.Done():
+		case <-time.After(wait):
+		}
+		if isSilent := !v.Status().AskedAt.IsZero(); isSilent {
+			return
+		}
+	}
 }
 
 // QuestionAll questions and probes every vault. It leaves slow probes to finish in the background.
