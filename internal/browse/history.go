@@ -39,6 +39,8 @@ type Browser struct {
 	Save func(ctx context.Context, path string) (string, error)
 	// SaveUnsent is like Save, but starts no run, after which a target would prune snapshots that are yet to be read.
 	SaveUnsent func(ctx context.Context, path string) (string, error)
+	// CheckSaved fails unless the snapshots that Save and SaveUnsent take have the entry at an absolute path. It may be nil.
+	CheckSaved func(path string) error
 	// Hold keeps retention from deleting the local snapshots that are listed afterwards. It may be nil.
 	Hold func()
 	// SaveResult takes another snapshot after a restore, so that the one from Save is not the newest. It must

@@ -3,12 +3,14 @@ package browse
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path"
 	"slices"
 	"strings"
 
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
 
@@ -24,6 +26,9 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 	}
 	err := ErrNotSaved
 	if save != nil {
+		err = r.checkSaved()
+	}
+	if err == nil {
 		r.status.SavedSnapshot, err = save(ctx, control.UnescapePath(r.dest.name))
 	}
 	if err == nil || ctx.Err() != nil {
@@ -36,6 +41,28 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 	}
 	return control.Errorf(control.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
 		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
+}
+
+// checkSaved proves that a snapshot will have the destination, and each directory that a part overwrites.
+// A restore enters no other subvolume or mount.
+func (r *restoring) checkSaved() error {
+	if r.browser.CheckSaved == nil {
+		return nil
+	}
+	root := control.UnescapePath(r.dest.name)
+	if err := r.browser.CheckSaved(root); err != nil || r.status.MissingOnly {
+		return err
+	}
+	for _, p := range r.parts {
+		if p.State != nesting.Found {
+			continue
+		}
+		rel, _ := filetree.Rel(r.history.path, p.Path)
+		if err := r.browser.CheckSaved(path.Join(root, rel)); err != nil {
+			return fmt.Errorf("%s: %w", control.EscapePath(rel), err)
+		}
+	}
+	return nil
 }
 
 // saveBeforeOverwrite keeps the state of the destination. An undoable restore then replaces no file with later writes.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
 )
 
 // ErrUnsaved means that replacing a file would lose writes that no snapshot has.
@@ -20,6 +22,38 @@ func FileTime() (time.Time, error) {
 		return time.Time{}, os.NewSyscallError("clock_gettime", err)
 	}
 	return time.Unix(now.Unix()), nil
+}
+
+// IsInSubvolume reports whether the directory base is the given subvolume, and a path below it leads into no mount or
+// nested subvolume. A snapshot then has that path. If the path is missing, its nearest parent decides.
+func IsInSubvolume(base string, subvolume btrfs.UUID, path string) (bool, error) {
+	top, err := OpenDir(base, ".")
+	if err != nil {
+		return false, err
+	}
+	defer release(top)
+	dest, err := OpenDestination(top, path)
+	if err != nil {
+		return false, err
+	}
+	defer dest.Close()
+	info, err := btrfs.Info(top)
+	if errors.Is(err, btrfs.ErrNotBtrfs) || errors.Is(err, btrfs.ErrNotSubvolume) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	outer, err := node{top, "."}.stat()
+	if err != nil {
+		return false, err
+	}
+	inner, err := node{dest.node.dir, "."}.stat()
+	if err != nil {
+		return false, err
+	}
+	isNested := inner.Dev != outer.Dev // each subvolume has its own device number
+	return info.UUID == subvolume && !dest.OtherMount && !isNested, nil
 }
 
 // CheckClosed returns ErrUnsaved if the destination is a regular file that is open for writing.

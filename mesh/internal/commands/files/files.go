@@ -86,6 +86,7 @@ func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error)
 	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Sandbox: sandbox()}
 	b.Save = func(ctx context.Context, name string) (string, error) { return c.save(ctx, name, undoTime) }
 	b.SaveUnsent = c.saveUnsent
+	b.CheckSaved = c.checkSaved
 	b.Hold = func() { c.holds = true }
 	b.SaveResult = func(ctx context.Context, name string) error {
 		_, err := c.save(ctx, name, repairTime)

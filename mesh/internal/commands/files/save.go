@@ -3,6 +3,7 @@ package files
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -37,7 +38,7 @@ func (c *shareIndex) save(ctx context.Context, name string, keep time.Duration) 
 	for _, s := range append(below, outer) {
 		tasks := seq.Filter(s.tasks, func(t state.Task) bool { return t.Phase != task.Archived })
 		if len(tasks) == 0 && s != outer {
-			continue // without snapshots, nothing is restored into it
+			continue // checkSaved fails if anything is restored into it
 		}
 		if len(tasks) == 0 {
 			return "", browse.ErrNotSaved
@@ -49,6 +50,22 @@ func (c *shareIndex) save(ctx context.Context, name string, keep time.Duration) 
 		}
 	}
 	return snapshot, nil
+}
+
+var errOtherVolume = errors.New("it is on a mount or subvolume that the snapshots of its share do not include")
+
+// checkSaved implements browse.Browser.CheckSaved. The path alone proves nothing, because it may lead across a mount.
+func (c *shareIndex) checkSaved(name string) error {
+	share, _ := c.sharesAt(name)
+	if share == nil || !slices.ContainsFunc(share.tasks, func(t state.Task) bool { return t.Phase != task.Archived }) {
+		return browse.ErrNotSaved
+	}
+	rel, _ := filetree.Rel(share.Path, name)
+	isInside, err := filetree.IsInSubvolume(share.Path, share.UUID, rel)
+	if err == nil && !isInside {
+		return errOtherVolume
+	}
+	return err
 }
 
 // sharesAt returns the innermost share that contains an absolute path, or nil, and the shares below that path.
