@@ -73,6 +73,7 @@ var layers = map[string][]string{
 	"internal/setting":        {"mesh/control", "mesh/plan", "state/task"},
 	"internal/parse":          {},
 	"internal/inodes":         {},
+	"internal/mounts":         {},
 	"internal/mkfs":           {},
 	"internal/caller":         {},
 	"internal/jitter":         {},
@@ -146,7 +147,7 @@ var fixtures = []string{"internal/meshtest", "test/internal/lab"}
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
-	inFolder("facts", "lifecycle", "shares", "catalog", "inventory", "health", "placement", "traffic"),
+	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "health", "placement", "traffic"),
 	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
 	inFolder("commands", "recovery", "verify", "files", "space"),
@@ -163,7 +164,7 @@ func inFolder(folder string, names ...string) []string {
 
 var foundation = []string{
 	"btrfs", "btrfs/digest", "btrfs/receive", "btrfs/sendstream", "certs", "state", "state/task",
-	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree", "internal/nesting",
+	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree", "internal/mounts", "internal/nesting",
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
 	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway",

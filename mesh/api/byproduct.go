@@ -51,9 +51,9 @@ func (a *API) hasStrandedWarning(old btrfs.UUID) bool {
 	})
 }
 
-// deleteHint returns the command that deletes a by-product, or nothing if it is not mounted or has a replicated share inside.
+// deleteHint returns the command that deletes a by-product, or nothing if it is not mounted or has data in use inside.
 func (a *API) deleteHint(s control.Share) []string {
-	if s.Path == "" || a.enclosesReplicated(s.Pool, s.Name) {
+	if s.Path == "" || a.enclosesReplicated(s.Pool, s.Name) || a.hasUncoveredFiles(s) {
 		return nil
 	}
 	paths := []string{s.Path}

@@ -281,6 +281,7 @@ func (a *API) doShareWork(
 	sendStatus := func(status operation.Status, result recovery.Changes) error {
 		shown := describeShareOperation(status, result)
 		if !status.EndedAt.IsZero() {
+			shown.Warnings = append(shown.Warnings, a.coverageWarnings(ctx, hidesResult(shown.Shares))...)
 			complete(&shown, result)
 		}
 		if dry.DryRun {

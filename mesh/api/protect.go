@@ -54,6 +54,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 			shown.UnconfirmedVaults = append(shown.UnconfirmedVaults, v.Name())
 		}
 	}
+	shown.Uncopied = a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs))
 	switch {
 	case done.Created:
 		shown.Plan = req.Would("add policy %s", done.Name)

@@ -233,6 +233,9 @@ func (a *API) TestRecovery(ctx context.Context, req control.Recover, send func(c
 	return o.Follow(ctx, func(status operation.Status, result recovery.Rehearsal) error {
 		shown := control.RecoveryTest{Operation: describeOperation(status)}
 		setWarnings(&shown.Operation, result.Notices)
+		if !status.EndedAt.IsZero() {
+			appendWarnings(&shown.Operation, a.coverageWarnings(ctx, isUnaccepted))
+		}
 		for _, p := range result.Places {
 			shown.Places = append(shown.Places, control.TestedPlace{
 				Place: p.Place, Restore: describePlan(p.Plan), Warnings: describeNotices(p.Notices), Failures: p.Failures,

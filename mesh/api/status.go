@@ -169,7 +169,11 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		}
 		st.Warnings = append(st.Warnings, seq.Filter(p.Warnings, isNew)...)
 	}
-	monitor.WorstFirst(st.Warnings)
+	uncopied, err := a.uncopiedNotes(st)
+	if err != nil {
+		return st, err
+	}
+	st.Warnings = monitor.WorstFirst(append(st.Warnings, uncopied...))
 	return st, nil
 }
 

@@ -60,7 +60,8 @@ type Scope struct {
 	Urgent   bool // see Cause
 	Expected bool // see Cause
 
-	Dismissible bool // the owner can dismiss it like a notice
+	Dismissible bool   // the owner can dismiss it like a notice
+	Evidence    string // a dismissal lasts until this changes or, if it is empty, until the text does
 }
 
 // ID returns the identity that c has as a cause.

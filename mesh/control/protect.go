@@ -20,6 +20,8 @@ type Protected struct {
 	Created bool `json:"created,omitempty"` // the policy is new
 	// OtherTasks lists the tasks that supply copies but keep their own settings, because the policy does not own them.
 	OtherTasks []string `json:"other_tasks,omitempty"`
+	// Uncopied describes, in sentences, the data on the appliance that no task can copy.
+	Uncopied []string `json:"uncopied,omitempty"`
 	// UnconfirmedVaults lists the targets that do not count until their keys have been entered.
 	UnconfirmedVaults []string `json:"unconfirmed_vaults,omitempty"`
 	// Vaults lists the vaults on the disks in To that are new or unconfirmed. Except in a dry run, each has its sheet.

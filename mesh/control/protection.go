@@ -17,7 +17,8 @@ type Protection struct {
 	Reason       string     `json:"reason,omitempty"` // a sentence
 	IntactCopies int64      `json:"intact_copies"`
 	Copies       []Copy     `json:"copies"`
-	Omits        []string   `json:"omits,omitempty"` // nested subvolumes that no copy contains, at most 100
+	Omits        []string   `json:"omits,omitempty"`     // nested subvolumes that no copy contains, at most 100
+	Uncovered    []string   `json:"uncovered,omitempty"` // paths at which clients see files that no copy contains, at most 100
 
 	WantedCopies  int64 `json:"wanted_copies,omitempty"` // by a policy
 	CurrentCopies int64 `json:"current_copies"`          // confirmed, current and on distinct appliances

@@ -37,12 +37,21 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	if len(p.OtherTasks) > 0 {
 		facts = append(facts, control.Fact{Name: "warning", Text: "these tasks keep their own settings: " + firstNames(p.OtherTasks)})
 	}
+	facts = append(facts, Uncopied(p)...)
 	for _, vault := range p.UnconfirmedVaults {
 		if slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Vault.Name == vault }) { // its sheet follows
 			continue
 		}
 		text := shell.Command("the vault counts once you have entered its key: sudo btrmesh vault confirm %s", vault)
 		facts = append(facts, control.Fact{Name: "warning", Text: text})
+	}
+	return facts
+}
+
+// Uncopied lists the data that a policy cannot copy.
+func Uncopied(p control.Protected) (facts []control.Fact) {
+	for _, text := range p.Uncopied {
+		facts = append(facts, control.Fact{Name: "note", Text: text})
 	}
 	return facts
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // protectShare creates or extends a policy for some shares, or for all.
@@ -52,6 +53,7 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 				return nil, err
 			}
 			facts := slices.Concat([]control.Fact{{Name: "policy", Text: change.Policy.Name}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
+			facts = append(facts, say.Uncopied(change)...)
 			if len(change.OtherTasks) > 0 {
 				facts = append(facts, control.Fact{Name: "unchanged", Text: someNames(change.OtherTasks) + ", which no policy manages"})
 			}

@@ -25,8 +25,8 @@ const copyUnconfirmed = "unconfirmed"
 // problemWords names the states of shares whose codes are not plain words.
 var problemWords = map[string]string{
 	"pending": "First copy", "incomplete": "Partly copied", "displaced": "Replaced", "diverged": "Changed after failover",
-	"undecided": "Needs your decision",
-	"split":     "Live in two places", "source_offline": "Pool unavailable", "source_damaged": "Damaged files",
+	"undecided": "Needs your decision", "uncovered": "Files without a copy",
+	"split": "Live in two places", "source_offline": "Pool unavailable", "source_damaged": "Damaged files",
 	"orphaned": "Appliance lost", "restoring": "Partly restored", "offline": "Copy offline",
 }
 

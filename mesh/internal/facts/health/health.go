@@ -31,6 +31,7 @@ const (
 	Late          Status = "late"           // every intact copy is too old
 	Offline       Status = "offline"        // the current copies cannot be confirmed
 	Incomplete    Status = "incomplete"     // the copies omit nested subvolumes
+	Uncovered     Status = "uncovered"      // clients see files that are not in the share, as through a mount
 	TooFewCopies  Status = "too_few_copies" // a policy wants more current copies
 	MassChange    Status = "mass_change"    // the copies are current, but may have replicated an attack or accident
 	NewerWork     Status = "newer_work"     // a restore left out work that only a snapshot still has
@@ -63,6 +64,7 @@ type Protection struct {
 	Severity       Severity
 	Copies         []Copy
 	Omits          []string
+	Uncovered      []string         // see inventory.Task
 	Tasks          []inventory.Task // that are meant to protect it
 	PromotedFrom   *inventory.Copy  // the replica that it was made from, if any
 	Rivals         []inventory.Copy // other promotions of the same share
@@ -146,6 +148,7 @@ func Assess(inv *inventory.Inventory, now time.Time) []Protection {
 		}
 		for _, t := range p.Tasks {
 			p.Omits = t.Omits
+			p.Uncovered = t.Uncovered
 		}
 		_, sourceIsMember := inv.Member(p.Share.Appliance)
 		switch {
@@ -266,6 +269,8 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 		return NewerWork, Degraded
 	case severity == OK && len(p.Omits) > 0:
 		return Incomplete, Degraded
+	case severity == OK && len(p.Uncovered) > 0:
+		return Uncovered, Degraded
 	case status == Safe && p.CurrentCopies() < p.Goal.Wanted, status == Away && p.Goal.IsShort():
 		return TooFewCopies, Degraded
 	default:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/state"
 )
 
@@ -30,6 +31,8 @@ type Report struct {
 	Policies  []state.Policy `json:"policies,omitempty"` // for the appliance that may replace this one
 	Skipped   []btrfs.UUID   `json:"skipped,omitempty"`  // see Intent
 	Paused    []btrfs.UUID   `json:"paused,omitempty"`   // shares whose tasks are all disabled
+
+	Findings []coverage.Finding `json:"-"` // known only on the appliance itself
 }
 
 // Goal is the number of copies that the policies of the reporting appliance want of a share.

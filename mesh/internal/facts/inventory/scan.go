@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/contact"
@@ -66,15 +67,24 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	}
 	svc.markFirstCopies(report.Tasks, tasks)
 	inspected := map[btrfs.UUID]bool{}
+	machine := coverage.NewMachine()
 	svc.Pools.Each(ctx, func(p *pools.Pool) error {
 		svc.inspectShares(ctx, p, table, &report)
 		if err := svc.addAlarms(ctx, p, tasks, &report); err != nil {
 			svc.Log.Warn("local snapshots not read", "pool", p.Name, "err", err)
 			return err
 		}
+		if err := svc.observeMounts(ctx, p, report, &machine); err != nil {
+			svc.Log.Warn("mounts not compared with shares", "pool", p.Name, "err", err)
+			return err
+		}
 		inspected[p.UUID] = true
 		return nil
 	})
+	if report.Findings, err = svc.compare(machine, report); err != nil {
+		return Report{}, err
+	}
+	report.markUncovered()
 	for i, t := range tasks {
 		if !inspected[t.Pool] {
 			report.Tasks[i].Drift = Unreadable

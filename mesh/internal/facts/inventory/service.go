@@ -68,16 +68,18 @@ type Service struct {
 	changed     chan struct{} // see Changed
 	fetched     chan struct{} // signals an addition to unwatched
 
-	requests singleflight.Group
-	saving   chan struct{} // semaphore that orders the writes of reports
-	mu       sync.Mutex
-	reports  map[certs.ID]Report
-	expired  time.Time                    // reports requested before this time are not reused
-	outgoing map[certs.ID][]encodedReport // long reports that members are reading page by page
-	changes  map[string]changeCheck       // by task
-	intent   Intent
-	scanned  *scanned // see lastScan
-	work     Work
+	requests  singleflight.Group
+	saving    chan struct{} // semaphore that orders the writes of reports
+	mu        sync.Mutex
+	reports   map[certs.ID]Report
+	expired   time.Time                    // reports requested before this time are not reused
+	outgoing  map[certs.ID][]encodedReport // long reports that members are reading page by page
+	changes   map[string]changeCheck       // by task
+	replaced  map[btrfs.UUID]unsavedCheck
+	usedDisks map[btrfs.FileSystem]bool // see hasFiles
+	intent    Intent
+	scanned   *scanned // see lastScan
+	work      Work
 
 	fetchedAt map[certs.ID]stamp // when each report was requested; stored reports have none
 	watches   map[certs.ID]*watch
@@ -115,6 +117,7 @@ func New(d Deps) *Service {
 		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
 		saving: make(chan struct{}, 1), changed: make(chan struct{}, 1), fetched: make(chan struct{}, 1),
 		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{}, unsaved: map[certs.ID]bool{}, fetchedAt: map[certs.ID]stamp{},
+		replaced: map[btrfs.UUID]unsavedCheck{}, usedDisks: map[btrfs.FileSystem]bool{},
 	}
 }
 

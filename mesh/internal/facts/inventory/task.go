@@ -70,6 +70,7 @@ type Task struct {
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share
 	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share
+	Uncovered   []string `json:"uncovered,omitempty"`    // paths at which clients see files that are not in the share
 	Remnant     string   `json:"remnant,omitempty"`      // if the share is gone, the newest local snapshot
 	AbsorbedBy  string   `json:"absorbed_by,omitempty"`  // if it is gone, the enclosing share that has ordinary files at its path
 

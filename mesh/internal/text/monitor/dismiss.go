@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"slices"
 
 	"btrmesh/internal/seq"
@@ -20,9 +21,11 @@ func dismissible(me state.Appliance, warning control.Condition) control.Conditio
 }
 
 func isDismissed(me state.Appliance, c control.Condition) bool {
-	return c.Level == control.Note && slices.ContainsFunc(me.Dismissed, func(d state.Alert) bool {
-		return d.Code == c.Code && d.Subject == c.Subject && d.Text == c.Text
-	})
+	return c.Level == control.Note && slices.Contains(me.Dismissed, dismissalOf(c))
+}
+
+func dismissalOf(c control.Condition) state.Alert {
+	return state.Alert{Code: c.Code, Subject: c.Subject, Text: cmp.Or(c.Scope.Evidence, c.Text)}
 }
 
 // WithoutDismissed returns the conditions that the operator has not dismissed.
@@ -51,6 +54,7 @@ func (svc *Service) Dismiss(current []control.Notice, req control.DismissNotice)
 	if len(selected) == 0 {
 		return nil, control.Usage("there is no such notice. Warnings cannot be dismissed.").Hint("btrmesh notice list")
 	}
+	defer svc.View.Inventory.Expire() // a dismissal can make a share safe
 	return selected, svc.Store.Update(func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) {
 			for i, n := range selected {
@@ -58,7 +62,7 @@ func (svc *Service) Dismiss(current []control.Notice, req control.DismissNotice)
 				isSame := func(d state.Alert) bool { return d.Code == n.Code && d.Subject == n.Subject }
 				me.Dismissed = slices.DeleteFunc(me.Dismissed, isSame)
 				if !req.Undo {
-					me.Dismissed = append(me.Dismissed, state.Alert{Code: n.Code, Subject: n.Subject, Text: n.Text})
+					me.Dismissed = append(me.Dismissed, dismissalOf(n.Condition))
 				}
 			}
 		})

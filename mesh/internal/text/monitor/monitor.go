@@ -191,7 +191,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv),
-		svc.withheldForKeys(me), failedRecoveryTests(r.RecoveryTests))
+		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), failedRecoveryTests(r.RecoveryTests))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.identify(r.Conditions)
 	svc.publish(r.Conditions, tasks)

@@ -40,6 +40,9 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 	return list
 }
 
+// CodeFolders is the code of the note from Folders.
+const CodeFolders = "pool.folders"
+
 // Folders returns a note about the plain directories at the top of a pool, which cannot be
 // replicated. It omits those that hold one of the directories in vaults.
 func Folders(pool, path string, vaults []string) []control.Condition {
@@ -52,6 +55,6 @@ func Folders(pool, path string, vaults []string) []control.Condition {
 	first := filepath.Join(path, names[0])
 	share := shell.Command("sudo mv -T %s %[1]s.old && sudo btrfs subvolume create %[1]s && "+
 		"sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
-	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share},
+	return []control.Condition{view.Condition(CodeFolders, pool, control.Note, []string{share},
 		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
 }

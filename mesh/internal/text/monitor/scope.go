@@ -171,6 +171,7 @@ var shareSummaries = map[health.Status]string{
 	health.Late:          "have no current copy",
 	health.Offline:       "have their copies on a disk that is offline",
 	health.Incomplete:    "are only partly replicated",
+	health.Uncovered:     "have copies that lack files which clients see",
 	health.TooFewCopies:  "have fewer current copies than their policy asks for",
 	health.Displaced:     "were displaced by subvolumes that have no copy",
 	health.Diverged:      "have changes that were never replicated to the appliance that took over",

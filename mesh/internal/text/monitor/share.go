@@ -167,6 +167,9 @@ func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p he
 		isOnSource := p.Share.Appliance == svc.Me && c.Subject == p.PoolName+":"+p.Name
 		return c.Code == code && (isOnSource || slices.ContainsFunc(p.Copies, isAboutCopy))
 	}
+	if p.Status == health.Uncovered {
+		return isFindingOf(c, inv, p)
+	}
 	if c.Level == control.Note || !slices.Contains(symptoms, p.Status) {
 		return false
 	}

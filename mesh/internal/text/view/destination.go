@@ -12,9 +12,6 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-// diskParents are the directories below which an owner or a NAS system mounts further disks.
-var diskParents = []string{"/mnt", "/mnt2", "/media", "/run/media", "/srv"}
-
 // Destinations lists the vaults, pools and disks that could take copies and get none, in that order. sources names
 // the pools that have shares.
 func (svc *Service) Destinations(sources []string) []control.Destination {
@@ -53,6 +50,6 @@ func destinations(places []pools.View, disks []btrfs.FileSystem, hasShares bool,
 
 // isSpareDisk reports whether d looks like a disk that the owner has mounted, and needs a vault to take copies.
 func isSpareDisk(d btrfs.FileSystem) bool {
-	isOwners := slices.ContainsFunc(diskParents, func(parent string) bool { return nesting.Contains(parent, d.Path) })
+	isOwners := slices.ContainsFunc(inventory.DiskParents, func(parent string) bool { return nesting.Contains(parent, d.Path) })
 	return isOwners && strings.HasPrefix(d.Device, "/dev/") && d.Type != "btrfs" && !d.IsSystem && !d.ReadOnly
 }

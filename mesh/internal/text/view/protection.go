@@ -96,7 +96,7 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 	shown := control.Protection{
 		Appliance: svc.Peers.NameOf(p.Share.Appliance), Pool: p.PoolName, Share: p.Name, ShareUUID: p.Share.Subvolume,
 		State: string(p.Status), Level: Level(p.Severity), Reason: svc.ShareCondition(p).Text,
-		IntactCopies: int64(p.IntactCopies()), Copies: []control.Copy{}, Omits: p.Omits,
+		IntactCopies: int64(p.IntactCopies()), Copies: []control.Copy{}, Omits: p.Omits, Uncovered: p.Uncovered,
 		WantedCopies: int64(p.Goal.Wanted), CurrentCopies: int64(p.CurrentCopies()),
 	}
 	for _, c := range p.Copies {
@@ -215,6 +215,8 @@ func (svc *Service) shareProblem(p health.Protection) string {
 				" lacks the nested subvolumes " + btrfs.Some(best.Missing)
 		}
 		return "is only partly replicated: no task copies the nested subvolumes " + btrfs.Some(p.Omits)
+	case health.Uncovered:
+		return "is replicated, but its copies lack the files at " + control.Plain(btrfs.Some(p.Uncovered))
 	case health.NewerWork:
 		return "was restored to a state that lacks newer work"
 	case health.MassChange:

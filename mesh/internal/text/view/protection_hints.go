@@ -58,6 +58,8 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	switch p.Status {
 	case health.Incomplete:
 		return on(source, svc.completeHint(p, addTask))
+	case health.Uncovered:
+		return on(source, "btrmesh status")
 	case health.Restoring:
 		return on(source, shell.Command("sudo btrmesh rollback %s --resume", p.PoolName+":"+p.Name))
 	case health.Displaced:

@@ -1,0 +1,150 @@
+// Package coverage finds the places where clients see other files than those in the snapshots of a share.
+// Its functions are pure.
+package coverage
+
+import (
+	"path"
+	"slices"
+	"strconv"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/mounts"
+	"btrmesh/state"
+)
+
+// Kind says how the files in use differ from a share.
+type Kind string
+
+// The kinds of finding.
+const (
+	MountInside     Kind = "mount_inside"     // files without a copy are mounted in the share
+	ReplacedMounted Kind = "replaced_mounted" // a mount shows the subvolume that the share has replaced
+	DeletedMounted  Kind = "deleted_mounted"  // a mount shows a deleted subvolume instead of the share
+	ReplicaMounted  Kind = "replica_mounted"  // the share's mount point shows a replica
+	ReplacedChanged Kind = "replaced_changed" // files were saved in the subvolume that the share has replaced
+)
+
+// Code returns the code of the warning about k.
+func (k Kind) Code() string { return "share." + string(k) }
+
+// Share is a local share or part.
+type Share struct {
+	btrfs.Share
+	PoolName string
+	At       mounts.Location
+	Former   []btrfs.UUID // see state.Share
+
+	IsCopied  bool // a task copies it
+	IsLeftOut bool // the owner has decided that it needs no copy
+}
+
+// Address returns the name of s with that of its pool.
+func (s Share) Address() string { return s.PoolName + ":" + s.Name }
+
+// Finding is one difference between a share and the files in use.
+type Finding struct {
+	Kind   Kind
+	Share  Share
+	Mount  mounts.Mount // zero for ReplacedChanged
+	Folder string       // for MountInside, the path of the mount point in Share
+	Other  Share        // that has the files in use; zero if they are in no writable share
+
+	Accepted bool // the owner has dismissed its warning
+}
+
+// Path returns where the files are.
+func (f Finding) Path() string {
+	switch {
+	case f.Kind != ReplacedChanged:
+		return f.Mount.Path
+	case f.Other.Path != "":
+		return f.Other.Path
+	}
+	return f.Other.Address()
+}
+
+// Dismissal returns the record that accepts f. It outlasts a restart, but does not cover the next swap of the share.
+func (f Finding) Dismissal() state.Alert {
+	d := state.Alert{Code: f.Kind.Code()}
+	switch f.Kind {
+	case MountInside:
+		d.Subject = path.Join(f.Share.Address(), f.Folder)
+		d.Text = f.Folder
+	case ReplacedChanged:
+		d.Subject = f.Other.Address()
+		d.Text = f.Other.UUID.String()
+	default:
+		d.Subject = f.Mount.Path
+		d.Text = strconv.FormatUint(f.Mount.Subvolume, 10)
+	}
+	return d
+}
+
+// Machine is the state of an appliance's mounts and shares.
+type Machine struct {
+	Mounts     mounts.Table
+	Subvolumes map[string]Subvolume // by mount point, for the mounts of pools
+	Shares     []Share
+	Places     []mounts.Location   // the pools and vault directories to which its tasks copy
+	Changed    map[btrfs.UUID]bool // the replaced subvolumes in which files have been saved since
+}
+
+// NewMachine returns a machine without mounts or shares.
+func NewMachine() Machine {
+	return Machine{Subvolumes: map[string]Subvolume{}, Changed: map[btrfs.UUID]bool{}}
+}
+
+// Subvolume is the subvolume that a mount shows.
+type Subvolume struct {
+	UUID    btrfs.UUID
+	Deleted bool
+}
+
+// Compare compares the mounts and the replaced subvolumes of m with its shares.
+func Compare(m Machine) (found []Finding) {
+	for _, mount := range m.Mounts {
+		f, differs := m.staleMount(mount)
+		if !differs {
+			f, differs = m.mountInside(mount)
+		}
+		// A mount propagates to every mount of the share.
+		if differs && !slices.ContainsFunc(found, func(other Finding) bool { return other.Dismissal() == f.Dismissal() }) {
+			found = append(found, f)
+		}
+	}
+	for _, old := range m.Shares {
+		if !m.Changed[old.UUID] || slices.ContainsFunc(found, func(f Finding) bool { return f.Other.UUID == old.UUID }) {
+			continue
+		}
+		if successor, isReplaced := m.Successor(old); isReplaced {
+			found = append(found, Finding{Kind: ReplacedChanged, Share: successor, Other: old})
+		}
+	}
+	return found
+}
+
+// Successor returns the copied share that has replaced old, unless old has become a share in its own right.
+func (m Machine) Successor(old Share) (Share, bool) {
+	if old.IsCopied || old.IsLeftOut {
+		return Share{}, false
+	}
+	return m.find(func(s Share) bool { return s.IsCopied && slices.Contains(s.Former, old.UUID) })
+}
+
+func (m Machine) find(matches func(Share) bool) (Share, bool) {
+	i := slices.IndexFunc(m.Shares, matches)
+	if i < 0 {
+		return Share{}, false
+	}
+	return m.Shares[i], true
+}
+
+// shareAt returns the innermost share that contains a directory, or the zero Share.
+func (m Machine) shareAt(dir mounts.Location) (found Share) {
+	for _, s := range m.Shares {
+		if s.At.Contains(dir) && len(s.At.Path) > len(found.At.Path) {
+			found = s
+		}
+	}
+	return found
+}

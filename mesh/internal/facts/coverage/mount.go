@@ -1,0 +1,82 @@
+package coverage
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/mounts"
+)
+
+// staleMount reports whether a mount that is meant to show a share shows something else.
+func (m Machine) staleMount(mount mounts.Mount) (Finding, bool) {
+	shown, isOfPool := m.Subvolumes[mount.Path]
+	if !isOfPool {
+		return Finding{}, false
+	}
+	name := path.Base(mount.Path)
+	isNamedAfter := func(s Share) bool { return s.At.Top() == mount.Shows.Top() && path.Base(s.Name) == name }
+	keepsItsName := path.Base(mount.Shows.Path) == name && mount.Folder == "."
+	f := Finding{Mount: mount}
+	var found bool
+	switch {
+	case IsPrivate(mount.Shows):
+		// Rockstor mounts the first subvolume whose path ends in the share's name.
+		f.Kind = ReplicaMounted
+		f.Share, found = m.find(func(s Share) bool { return keepsItsName && isNamedAfter(s) && !s.Mounted })
+	case shown.Deleted:
+		f.Kind = DeletedMounted
+		f.Share, found = m.find(func(s Share) bool { return s.IsCopied && slices.Contains(s.Former, shown.UUID) })
+		if !found {
+			f.Share, found = m.find(func(s Share) bool { return s.IsCopied && s.At == mount.Shows })
+		}
+	case !keepsItsName || slices.ContainsFunc(m.Shares, func(s Share) bool { return s.IsCopied && isNamedAfter(s) }):
+		// A mount of photos-old under that name is deliberate, and Rockstor makes one at every start.
+		f.Kind = ReplacedMounted
+		f.Other, _ = m.find(func(s Share) bool { return s.UUID == shown.UUID })
+		f.Other.UUID = shown.UUID // a read-only one is not among the shares
+		f.Share, found = m.Successor(f.Other)
+	}
+	return f, found
+}
+
+// mountInside reports whether a mount puts files without a copy into a copied share.
+func (m Machine) mountInside(mount mounts.Mount) (Finding, bool) {
+	share := m.shareAt(mount.On)
+	if !share.IsCopied || m.isRoot(share) || !hasOwnersFiles(mount, share) || m.showsCopies(mount) {
+		return Finding{}, false
+	}
+	other := m.shareAt(mount.Shows)
+	if other.IsCopied || other.IsLeftOut {
+		return Finding{}, false
+	}
+	folder, _ := share.At.Rel(mount.On)
+	return Finding{Kind: MountInside, Share: share, Mount: mount, Folder: folder, Other: other}, true
+}
+
+// isRoot reports whether s is the root file system, in which every other is mounted.
+func (m Machine) isRoot(s Share) bool { return m.Mounts.Locate("/") == s.At }
+
+// derivedTypes are the file systems that store no files of their own.
+var derivedTypes = strings.Fields(`binfmt_misc bpf cgroup cgroup2 configfs debugfs devpts devtmpfs efivarfs fusectl hugetlbfs mqueue
+	nfsd nsfs overlay proc pstore rpc_pipefs securityfs selinuxfs squashfs sysfs tracefs
+	fuse.fuse-overlayfs fuse.gvfsd-fuse fuse.lxcfs fuse.portal`)
+
+// hasOwnersFiles reports whether a mount in a share is more than the machinery of the system or of a container.
+func hasOwnersFiles(mount mounts.Mount, in Share) bool {
+	isScratch := mount.Type == "tmpfs" && (in.System || mount.Source == "shm")
+	return !isScratch && !slices.Contains(derivedTypes, mount.Type) && !model.IsTransient(mount.Shows.Path)
+}
+
+// showsCopies reports whether a mount is a backup disk, or puts snapshots on display.
+func (m Machine) showsCopies(mount mounts.Mount) bool {
+	isSnapshot := IsPrivate(mount.Shows) || strings.Contains(mount.Shows.Path+"/", ".snapshots/") || path.Base(mount.Path) == ".snapshots"
+	return isSnapshot || slices.ContainsFunc(m.Places, mount.Shows.Contains)
+}
+
+// IsPrivate reports whether a directory belongs to the snapshots and replicas of a pool.
+func IsPrivate(dir mounts.Location) bool {
+	return strings.Contains(dir.Path+"/", "/"+btrfs.DirName+"/")
+}

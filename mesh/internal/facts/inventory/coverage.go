@@ -1,0 +1,197 @@
+package inventory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/mounts"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/stall"
+	"btrmesh/mesh/internal/facts/coverage"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Findings compares the mounts with the shares now, without the cost of a whole report. The planned shares, given as
+// POOL:NAME, count as copied.
+func (svc *Service) Findings(ctx context.Context, planned []string) ([]coverage.Finding, error) {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return nil, fmt.Errorf("read shares: %w", err)
+	}
+	report := Report{Skipped: svc.currentIntent().Skipped}
+	for _, t := range table.Tasks {
+		report.Tasks = append(report.Tasks, svc.Task(t).Of(table.Of(t)))
+	}
+	m := coverage.NewMachine()
+	// Status reports the pools that cannot be read.
+	svc.Pools.Each(stall.Hurry(ctx), func(p *pools.Pool) error { return svc.observeMounts(ctx, p, report, &m) })
+	for i, s := range m.Shares {
+		m.Shares[i].IsCopied = s.IsCopied || slices.Contains(planned, s.Address())
+	}
+	return svc.compare(m, report)
+}
+
+// observeMounts adds the shares and mounts of one pool to m.
+func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report Report, m *coverage.Machine) error {
+	dir, err := pool.RealPath()
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if m.Mounts == nil {
+		if m.Mounts, err = mounts.Read(); err != nil {
+			return err
+		}
+	}
+	at := m.Mounts.Locate(dir)
+	ofPool := seq.Filter(m.Mounts, func(mount mounts.Mount) bool { return mount.Shows.Top() == at.Top() && mount.Path != dir })
+	isSource := slices.ContainsFunc(report.Tasks, func(t Task) bool { return t.Pool == pool.UUID })
+	hasMountPoints := slices.ContainsFunc(m.Mounts, func(mount mounts.Mount) bool { return mount.On.Top() == at.Top() })
+	if !isSource && !hasMountPoints && len(ofPool) == 0 { // a backup disk needs no listing
+		return nil
+	}
+	for _, mount := range ofPool {
+		uuid, isDeleted, err := pool.Identify(mount.Subvolume)
+		if err != nil {
+			return err
+		}
+		m.Subvolumes[mount.Path] = coverage.Subvolume{UUID: uuid, Deleted: isDeleted}
+	}
+	listed, err := pool.Shares.Shares(ctx)
+	if err != nil && len(listed) == 0 { // the task of a single unreadable share reports it
+		return err
+	}
+	inPool := coverage.Machine{Shares: describeShares(listed, pool.Name, at, report)}
+	m.Shares = append(m.Shares, inPool.Shares...)
+	for _, old := range inPool.Shares {
+		successor, isReplaced := inPool.Successor(old)
+		if !isReplaced {
+			continue
+		}
+		m.Changed[old.UUID], err = svc.hasUnsavedFiles(ctx, pool, old.Share, successor.UUID)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// describeShares adds the facts from the tasks and policies in report to the shares of the pool at a location.
+func describeShares(listed []btrfs.Share, poolName string, at mounts.Location, report Report) (all []coverage.Share) {
+	copying := map[btrfs.UUID]Task{}
+	for _, t := range report.Tasks {
+		if t.Kind == lifecycle.Replicate && t.Phase.Runs() {
+			copying[t.Share.Subvolume] = t
+		}
+	}
+	for _, share := range listed {
+		t, isCopied := copying[share.UUID]
+		s := coverage.Share{Share: share, PoolName: poolName, At: at.Join(share.Name), Former: t.Former, IsCopied: isCopied}
+		if share.Elsewhere {
+			s.At = at.Top().Join(share.Name)
+		}
+		s.IsLeftOut = !isCopied && report.isLeftOut(share.UUID)
+		all = append(all, s)
+	}
+	return all
+}
+
+// isLeftOut reports whether the owner has disabled the task of a subvolume or has excluded it. Policies also skip a
+// replaced subvolume, but without being asked.
+func (r Report) isLeftOut(subvolume btrfs.UUID) bool {
+	isDisabled := func(t Task) bool { return t.Share.Subvolume == subvolume && t.Phase == task.Disabled }
+	hasReplaced := func(t Task) bool { return slices.Contains(t.Former, subvolume) }
+	isExcluded := slices.Contains(r.Skipped, subvolume) && !slices.ContainsFunc(r.Tasks, hasReplaced)
+	return isExcluded || slices.ContainsFunc(r.Tasks, isDisabled)
+}
+
+// unsavedCheck caches a result of hasUnsavedFiles.
+type unsavedCheck struct {
+	generation uint64
+	hasFiles   bool
+}
+
+// hasUnsavedFiles reports whether a replaced subvolume has files that are newer than its successor and its own snapshots.
+func (svc *Service) hasUnsavedFiles(ctx context.Context, pool *pools.Pool, old btrfs.Share, successor btrfs.UUID) (bool, error) {
+	generation, err := pool.Generation(ctx, old)
+	if err != nil {
+		return false, err
+	}
+	svc.mu.Lock()
+	check := svc.replaced[old.UUID]
+	svc.mu.Unlock()
+	if check.generation == generation {
+		return check.hasFiles, nil
+	}
+	newest, err := pool.Subvolume(successor)
+	if err != nil {
+		return false, err
+	}
+	snapshots, err := pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, s := range slices.Backward(snapshots) {
+		if s.ShareUUID == old.UUID && s.OTransID > newest.OTransID {
+			if newest, err = pool.Subvolume(s.UUID); err != nil {
+				return false, err
+			}
+		}
+	}
+	hasFiles, err := pool.HasNewerFiles(ctx, old, newest)
+	if err != nil {
+		return false, err
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.replaced[old.UUID] = unsavedCheck{generation, hasFiles}
+	return hasFiles, nil
+}
+
+// compare returns the findings for an observed machine.
+func (svc *Service) compare(m coverage.Machine, report Report) ([]coverage.Finding, error) {
+	for _, place := range svc.Pools.Places() {
+		isWriter := func(t Task) bool { return t.Target == svc.Me && t.TargetPool == place.Name }
+		if path.IsAbs(place.Path) && slices.ContainsFunc(report.Tasks, isWriter) {
+			m.Places = append(m.Places, m.Mounts.Locate(place.Path))
+		}
+	}
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		return nil, fmt.Errorf("read appliance: %w", err)
+	}
+	found := coverage.Compare(m)
+	for i, f := range found {
+		found[i].Accepted = slices.Contains(me.Dismissed, f.Dismissal())
+	}
+	return found, nil
+}
+
+// markUncovered passes the findings on to the tasks of their shares, which other members see too.
+func (r *Report) markUncovered() {
+	for _, f := range r.Findings {
+		for i, t := range r.Tasks {
+			if t.Share.Subvolume != f.Share.UUID {
+				continue
+			}
+			if f.Kind == coverage.ReplacedMounted && t.Drift == Displaced && t.DisplacedBy == f.Other.Name { // the reverse has happened
+				r.Tasks[i].Drift = ""
+				r.Tasks[i].DisplacedBy = ""
+			}
+			if !f.Accepted && len(t.Uncovered) < maxOmits {
+				r.Tasks[i].Uncovered = append(r.Tasks[i].Uncovered, f.Path())
+			}
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package inventory
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/mounts"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/stall"
+	"btrmesh/mesh/internal/facts/coverage"
+	"btrmesh/mesh/pools"
+)
+
+// DiskParents are the directories below which an owner or a NAS system mounts further disks.
+var DiskParents = []string{"/mnt", "/mnt2", "/media", "/run/media", "/srv"}
+
+// systemMounts may be file systems of their own, but hold no data of the owner.
+var systemMounts = []string{"/boot", "/efi", "/nix", "/opt", "/swap", "/tmp", "/usr", "/var"}
+
+// Uncopied lists the data on an appliance that is in no share, as sorted absolute paths.
+type Uncopied struct {
+	Files    []string // at the top of a pool
+	Folders  []string // likewise
+	ReadOnly []string // subvolumes there that are not snapshots
+	Disks    []string // the mount points of file systems that are not pools
+}
+
+// Uncopied looks for data that policies cannot copy. It does not read a disk that hangs, or one that only takes copies.
+// stores are further directories that hold copies.
+func (svc *Service) Uncopied(stores []string) (Uncopied, error) {
+	disks, err := svc.Pools.Disks()
+	if err != nil {
+		return Uncopied{}, err
+	}
+	own := svc.ReportOf(svc.Me)
+	holdsCopies := func(dir string) bool {
+		return slices.ContainsFunc(stores, func(store string) bool { return isWithin(dir, store) })
+	}
+	var found Uncopied
+	all := svc.Pools.List()
+	for _, v := range all {
+		isSource := slices.ContainsFunc(own.Tasks, func(t Task) bool { return t.Pool == v.UUID })
+		isTarget := slices.ContainsFunc(own.Tasks, func(t Task) bool { return t.Target == svc.Me && t.TargetPool == v.Name })
+		isForOtherUse := isTarget || diskOf(disks, v.Path).IsSystem || slices.Contains(stores, v.Path)
+		if !v.Usable(false) || v.Path == "/" || (isForOtherUse && !isSource) {
+			continue
+		}
+		top, _ := stall.Try(svc.Pools.Mounts.At(v.Path), func() Uncopied { return uncopiedIn(v.Path, own.Tasks) })
+		found.Files = append(found.Files, top.Files...)
+		found.Folders = append(found.Folders, slices.DeleteFunc(top.Folders, holdsCopies)...)
+		found.ReadOnly = append(found.ReadOnly, top.ReadOnly...)
+	}
+	isKnown := map[string]bool{} // by device
+	for _, v := range all {
+		isKnown[diskOf(disks, v.Path).Device] = true
+	}
+	for _, d := range disks {
+		isInShare := slices.ContainsFunc(own.Findings, func(f coverage.Finding) bool { return f.Mount.Path == d.Path })
+		isKnown[d.Device] = isKnown[d.Device] || isInShare || holdsCopies(d.Path)
+	}
+	for _, d := range disks {
+		if !isKnown[d.Device] && isDataDisk(d, all) && svc.hasFiles(d) {
+			isKnown[d.Device] = true
+			found.Disks = append(found.Disks, d.Path)
+		}
+	}
+	slices.Sort(found.Disks)
+	return found, nil
+}
+
+func isWithin(dir, name string) bool {
+	return mounts.Location{Path: dir}.Contains(mounts.Location{Path: name})
+}
+
+// diskOf returns the file system that contains a path.
+func diskOf(disks []btrfs.FileSystem, name string) (found btrfs.FileSystem) {
+	for _, d := range disks {
+		if isWithin(d.Path, name) && len(d.Path) > len(found.Path) {
+			found = d
+		}
+	}
+	return found
+}
+
+// isDataDisk reports whether d is a local disk that is mounted where the owner keeps data.
+func isDataDisk(d btrfs.FileSystem, all []pools.View) bool {
+	isLocal := strings.HasPrefix(d.Device, "/dev/") || d.Type == "zfs"
+	if !isLocal || d.IsSystem || slices.Contains(systemMounts, d.Path) {
+		return false
+	}
+	isNear := func(v pools.View) bool {
+		return path.Dir(v.Path) == path.Dir(d.Path) || (v.Path != "/" && isWithin(v.Path, d.Path))
+	}
+	return slices.ContainsFunc(all, isNear) || slices.ContainsFunc(DiskParents, func(dir string) bool { return isWithin(dir, d.Path) })
+}
+
+// hasFiles reports whether a disk has been seen with files. It is then not read again, so that it can sleep.
+func (svc *Service) hasFiles(d btrfs.FileSystem) bool {
+	svc.mu.Lock()
+	wasSeen := svc.usedDisks[d]
+	svc.mu.Unlock()
+	if wasSeen {
+		return true
+	}
+	isUsed, _ := stall.Try(svc.Pools.Mounts.At(d.Path), func() bool {
+		_, err := os.Lstat(path.Join(d.Path, btrfs.DirName)) // the pool of another daemon
+		return errors.Is(err, fs.ErrNotExist) && len(visibleEntries(d.Path)) > 0
+	})
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.usedDisks[d] = isUsed
+	return isUsed
+}
+
+// uncopiedIn reads the top directory of a pool.
+func uncopiedIn(pool string, tasks []Task) (found Uncopied) {
+	for _, name := range btrfs.Folders(pool) {
+		found.Folders = append(found.Folders, path.Join(pool, name))
+	}
+	for _, e := range visibleEntries(pool) {
+		name := path.Join(pool, e.Name())
+		switch {
+		case e.Type().IsRegular():
+			found.Files = append(found.Files, name)
+		case e.IsDir() && isReadOnlyOriginal(name, tasks):
+			found.ReadOnly = append(found.ReadOnly, name)
+		}
+	}
+	return found
+}
+
+// isReadOnlyOriginal reports whether a directory is a read-only subvolume that is neither a copy nor has a task.
+func isReadOnlyOriginal(name string, tasks []Task) bool {
+	dir, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	s, err := btrfs.Info(dir)
+	if err != nil || !s.ReadOnly || !s.ParentUUID.IsZero() || !s.ReceivedUUID.IsZero() {
+		return false
+	}
+	return !slices.ContainsFunc(tasks, func(t Task) bool { return t.Share.Subvolume == s.UUID || slices.Contains(t.Former, s.UUID) })
+}
+
+// systemEntries are created at the top of a disk without the owner.
+var systemEntries = []string{"lost+found", "System Volume Information", "$RECYCLE.BIN", "aquota.user", "aquota.group", "swapfile"}
+
+// visibleEntries returns the sorted entries that the owner has made in a directory, as far as it can be read. It updates
+// no access time.
+func visibleEntries(name string) []fs.DirEntry {
+	dir, err := os.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOATIME, 0)
+	if err != nil {
+		return nil
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	entries, _ := dir.ReadDir(-1)
+	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	return seq.Filter(entries, func(e fs.DirEntry) bool {
+		return !strings.HasPrefix(e.Name(), ".") && !slices.Contains(systemEntries, e.Name())
+	})
+}

@@ -1,0 +1,36 @@
+package pools
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"btrmesh/btrfs"
+)
+
+// RealPath returns the path of the pool without symbolic links. It returns [errors.ErrUnsupported] for a pool that is
+// not in the mount table, such as a vault.
+func (p *Pool) RealPath() (string, error) {
+	if _, ok := p.direct().Shares.(*btrfs.Pool); !ok {
+		return "", errors.ErrUnsupported
+	}
+	return Read(p, func() (string, error) { return filepath.EvalSymlinks(p.Path) })
+}
+
+// Identify calls [btrfs.Pool.Identify].
+func (p *Pool) Identify(id uint64) (uuid btrfs.UUID, isDeleted bool, err error) {
+	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	if !ok {
+		return btrfs.UUID{}, false, errors.ErrUnsupported
+	}
+	return readPair(p, func() (btrfs.UUID, bool, error) { return disk.Identify(id) })
+}
+
+// HasNewerFiles calls [btrfs.Pool.HasNewerFiles].
+func (p *Pool) HasNewerFiles(ctx context.Context, share btrfs.Share, than btrfs.Subvolume) (bool, error) {
+	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	if !ok {
+		return false, errors.ErrUnsupported
+	}
+	return Read(p, func() (bool, error) { return disk.HasNewerFiles(ctx, share, than) })
+}

@@ -1,0 +1,196 @@
+//go:build root
+
+package monitor
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+// bind mounts a directory until the test ends.
+func bind(t *testing.T, dir, at string) {
+	t.Helper()
+	if err := os.MkdirAll(at, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	lab.MustRun(t, "mount", "--bind", dir, at)
+	t.Cleanup(func() { _ = syscall.Unmount(at, syscall.MNT_DETACH) }) // the test may have unmounted it
+}
+
+// paste runs a hint.
+func paste(a *lab.Appliance, hint string) {
+	a.T.Helper()
+	command, _, _ := strings.Cut(strings.ReplaceAll(hint, "sudo ", ""), "  #")
+	if args, isOwn := strings.CutPrefix(command, "btrmesh "); isOwn {
+		a.Must(strings.Fields(args)...)
+		return
+	}
+	lab.MustRun(a.T, "sh", "-c", command)
+}
+
+func wantMention(a *lab.Appliance, text string, command ...string) {
+	a.T.Helper()
+	if stdout, stderr, _ := a.Run(command...); !strings.Contains(stdout+stderr, text) {
+		a.T.Errorf("%q does not mention %q:\n%s%s", command, text, stdout, stderr)
+	}
+}
+
+func TestMountInsideShare_WithholdsSafeUntilAccepted(t *testing.T) {
+	t.Parallel()
+	a, b, share := lab.TwoPaired(t)
+	a.InPool("mkdir photos/archive; echo old > photos/archive/film")
+	disk := lab.MountExt4(t, "16M")
+	bind(t, disk, share+"/archive")
+	const warning = "photos/archive is a mount inside photos"
+	wantMention(a, warning, "protect", "--dry-run")
+	wantMention(a, warning, "protect")
+	a.Must("sync")
+	lab.WantShares("uncovered", a, b)
+	wantMention(a, warning, "status", "photos")
+	wantMention(a, warning, "doctor")
+	wantMention(a, warning, "recover", "--test")
+
+	paste(a, a.AwaitWarning("share.mount_inside").Hints[1])
+	a.Must("status", "--check")
+	lab.WantShares("safe", a, b)
+	wantMention(a, warning, "rollback", "photos", "--to", "latest", "--yes")
+	a.Must("notice", "dismiss", "share.mount_inside", "--undo")
+	lab.WantShares("uncovered", a, b)
+	lab.MustRun(t, "umount", share+"/archive")
+	lab.WantShares("safe", a, b)
+}
+
+func TestMountInsideShare_EndsWhenItsShareIsProtected(t *testing.T) {
+	t.Parallel()
+	a, b, share := lab.TwoPaired(t)
+	bind(t, a.Share("films"), share+"/films")
+	a.Must("protect", "photos")
+	a.Must("sync")
+	paste(a, a.AwaitWarning("share.mount_inside").Hints[0])
+	lab.WantShares("safe safe", a, b)
+}
+
+func TestOverwrite_RefusesFilesThatNoSnapshotWouldHave(t *testing.T) {
+	t.Parallel()
+	a, _, share := lab.TwoPaired(t)
+	a.InPool(`cd photos; mkdir video bound elsewhere; btrfs subvolume create covered; btrfs subvolume create excluded
+		for dir in video bound covered excluded; do echo old > $dir/cut; done`)
+	a.Must("protect")
+	a.Must("sync")
+	old := lab.Items[control.Snapshot](a, "snapshot", "list", "photos")[0].Name
+	wantRefusal := func(dir string, paths ...string) {
+		t.Helper()
+		a.InPool("printf edit > photos/" + dir + "/cut")
+		for _, path := range paths {
+			_, stderr, exit := a.Run("restore", filepath.Join(share, path), "--at", old, "--overwrite", "--yes")
+			if got := lab.ReadText(t, filepath.Join(share, dir, "cut")); exit == 0 || got != "edit" || !strings.Contains(stderr, "cannot save") {
+				t.Errorf("the restore of %s exited with %d, and left %q in %s: %s", path, exit, got, dir, stderr)
+			}
+		}
+	}
+	disk := lab.MountExt4(t, "16M")
+	for dir, shown := range map[string]string{"video": disk, "bound": share + "/elsewhere", "covered": disk} {
+		bind(t, shown, filepath.Join(share, dir))
+		wantRefusal(dir, dir+"/cut", dir)
+		lab.MustRun(t, "umount", filepath.Join(share, dir))
+	}
+	a.Must("protect", "--exclude", "photos/excluded", "--yes")
+	wantRefusal("excluded", "excluded/cut", ".")
+}
+
+func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
+	t.Parallel()
+	a, b, share := lab.TwoPaired(t)
+	export := filepath.Join(a.Dir, "export")
+	a.InPool("echo one > photos/one")
+	bind(t, share, export)
+	a.Must("protect")
+	a.Must("sync")
+	a.Must("task", "restore", "photos", "--as", "photos-restored")
+	a.InPool("mv photos photos-old; mv photos-restored photos")
+	a.Must("sync")
+	offersDeletion := func() bool { return strings.Contains(a.Must("status", "--json"), "subvolume delete") }
+
+	stale := a.AwaitWarning("share.replaced_mounted")
+	lab.WantShares("uncovered", a, b)
+	if offersDeletion() {
+		t.Error("status offers to delete a mounted share")
+	}
+	paste(a, stale.Hints[0])
+	a.InPool("cat photos-old/one; printf two > " + export + "/two")
+	a.WantInPool("photos/two", "two")
+	bind(t, share+"-old", filepath.Join(a.Dir, "photos-old"))
+	lab.WantShares("safe", a, b)
+
+	a.InPool("echo late >> photos-old/one")
+	changed := a.AwaitWarning("share.replaced_changed")
+	lab.WantShares("uncovered", a, b)
+	if offersDeletion() {
+		t.Error("status offers to delete the only copy of a file")
+	}
+	paste(a, changed.Hints[1])
+	lab.WantShares("safe safe", a, b)
+	lab.WantSame(t, share+"-old", b.Newest("nas-a", "photos-old"))
+}
+
+func TestFailover_ReportsTheMountOfAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	a, b, _ := lab.TwoPaired(t)
+	a.InPool("printf one > photos/one")
+	a.Must("protect")
+	a.Must("sync")
+	export := filepath.Join(b.Dir, "export")
+	bind(t, b.Share("photos"), export)
+	b.InPool("btrfs subvolume delete photos")
+
+	a.Must("pool", "allow", "tank", "nas-b")
+	a.Must("handover", "--all", "--to", "nas-b", "--yes")
+	wantMention(b, "still shows a deleted subvolume", "failover", "--all", "--from", "nas-a", "--yes")
+	paste(b, b.AwaitWarning("share.deleted_mounted").Hints[0])
+	if got := lab.ReadText(t, export+"/one"); got != "one" {
+		t.Errorf("clients read %q", got)
+	}
+	lab.WantShares("safe", b)
+}
+
+func TestReplicaMountedForAShare_IsReported(t *testing.T) {
+	t.Parallel()
+	a, b, _ := lab.TwoPaired(t)
+	replicateDaily(a, b)
+	export := filepath.Join(b.Dir, "data")
+	bind(t, b.Newest("nas-a", "photos"), export)
+	lab.WantShares("safe", b)
+	b.Share("data")
+	paste(b, b.AwaitWarning("share.replica_mounted").Hints[0])
+	b.InPool("printf own > " + export + "/file")
+	b.WantInPool("data/file", "own")
+	b.Must("status", "--check")
+}
+
+func TestUncopiedData_GetsOneNote(t *testing.T) {
+	t.Parallel()
+	a, _, share := lab.TwoPaired(t)
+	pool := filepath.Dir(share)
+	bind(t, lab.MountExt4(t, "16M"), pool+"/used")
+	bind(t, lab.MountExt4(t, "16M"), pool+"/empty")
+	a.InPool(`echo x > taxes.ods; echo x > used/film; btrfs subvolume snapshot -r photos photos.1
+		btrfs subvolume create 2019; btrfs property set -ts 2019 ro true`)
+	want := strings.ReplaceAll("the disk POOL/used; the read-only subvolume POOL/2019; the file POOL/taxes.ods", "POOL", pool)
+	wantMention(a, want, "protect")
+	a.Must("sync")
+	lab.WantShares("safe", a)
+	wantMention(a, want, "status")
+
+	a.Must("notice", "dismiss", "data.uncopied")
+	status, _ := a.Overview()
+	if slices.ContainsFunc(status.Value.Warnings, func(c control.Condition) bool { return c.Code == "data.uncopied" }) {
+		t.Error("the dismissed note is still shown")
+	}
+}
