@@ -64,6 +64,8 @@ const (
 	targetJoinsLate  trouble = "target-joins-late"
 	targetSetUpAnew  trouble = "target-set-up-anew"
 	nameReused       trouble = "name-reused"
+	mountsDiffer     trouble = "mounts-differ"
+	placeFull        trouble = "place-full"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -77,7 +79,7 @@ var (
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
-		targetJoinsLate, targetSetUpAnew, nameReused,
+		targetJoinsLate, targetSetUpAnew, nameReused, mountsDiffer, placeFull,
 	}
 )
 
@@ -171,5 +173,7 @@ var (
 		{rockstor, plain, plannedMove},
 		{threeTwoOne, flattened, sourceDiskDead},
 		{quickStart, excluded, standInAttacked},
+		{rockstor, plain, mountsDiffer},
+		{rotatingDisks, plain, placeFull},
 	}
 )

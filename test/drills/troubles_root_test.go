@@ -36,6 +36,8 @@ var troubleScripts = map[trouble]func(*drill){
 	vaultSwapped:     (*drill).swapVault,
 	recoveredInSteps: (*drill).recoverInSteps,
 	targetJoinsLate:  (*drill).recoverBeforePairing,
+	mountsDiffer:     (*drill).useMounts,
+	placeFull:        (*drill).fillPlace,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

@@ -1,0 +1,59 @@
+//go:build root
+
+package drills
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"syscall"
+)
+
+// fillPlace fills the disk of a place, which then goes away. The warning must stay until a copy has succeeded.
+func (d *drill) fillPlace() {
+	d.bringBack()
+	p := d.places[slices.IndexFunc(d.places, (*place).isAvailable)]
+	d.sync()
+	filler := p.disk.dir + "/.filler"
+	d.fill(filler)
+	large := d.live.path(d.shares()[0] + "/large")
+	d.system("dd", "if=/dev/urandom", "of="+large, "bs=1M", "count=4")
+	d.work()
+	d.sync()
+	warns := func() bool {
+		return slices.ContainsFunc(d.live.status().Warnings, func(c cause) bool { return c.Code == "task.no_space" })
+	}
+	if !eventually(*patience, warns) {
+		d.fail(hintsLeadHome, "no warning says that %s is full", p)
+	}
+
+	if p.isUSB() {
+		p.disk.unplug()
+	} else {
+		p.host.shutDown()
+	}
+	d.absent = p
+	d.live.run("sync")
+	if !warns() {
+		d.fail(safeIsTrue, "the warning that %s is full has ended without a copy", p)
+	}
+	p.disk.read(func(dir string) {
+		d.must(os.Remove(dir + "/.filler"))
+		d.system("btrfs", "filesystem", "sync", dir)
+	})
+	d.must(os.Remove(large)) // the final checks know only the files of the clients
+}
+
+// fill creates a file that takes all the free space of its disk.
+func (l *lab) fill(path string) {
+	const step = 1 << 20
+	file, err := os.Create(path)
+	l.must(err)
+	for size := int64(0); err == nil; size += step {
+		err = syscall.Fallocate(int(file.Fd()), 0, size, step)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		l.must(err)
+	}
+	l.must(file.Close())
+}
