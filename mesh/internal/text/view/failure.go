@@ -21,6 +21,9 @@ func (svc *Service) failureOf(t state.Task, lag time.Duration, isLagKnown bool) 
 	if err != nil {
 		svc.Log.Error("failed run not read", "task", t.Name, "err", err)
 	}
+	if failed.Code == control.CodePoolAbsent && t.MayBeAway() { // its disk was unplugged before a probe had noticed
+		return nil
+	}
 	failure := &control.TaskFailure{Run: t.FailedRun, Code: failed.Code}
 	atRest := state.Task{Settings: t.Settings, Enabled: true, Failures: 1}
 	failure.State, failure.Reason = TaskState(atRest, false, lag, isLagKnown, &failed, plan.Step{})
