@@ -15,7 +15,7 @@ type Fork struct {
 	Sequence uint64     `json:"sequence"`
 	// DeclinedFrom is the first sequence whose work the owner chose to leave, or 0 if none is known.
 	DeclinedFrom uint64 `json:"declined_from,omitempty"`
-	// Origin identifies the restored snapshot if that has no sequence.
+	// Origin identifies the restored snapshot if no sequence does.
 	Origin btrfs.UUID `json:"origin,omitzero"`
 }
 
@@ -95,12 +95,16 @@ func (f Forks) Declines(s Snapshot) bool {
 // oldest first. Otherwise it is nil, and any newer snapshot that turns up is kept and reported.
 func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
 	start := Fork{Share: from.Share, Sequence: from.Provenance.Sequence}
-	if start.Sequence == 0 {
+	switch {
+	case start.Sequence == 0:
 		start.Origin = from.Origin
+	case from.Provenance.Edited: // its original has the same sequence and more files
+		start.Origin = from.Origin
+		start.Sequence--
 	}
 	forks := from.Provenance.Forks.with(start)
 	undecided := map[btrfs.UUID]bool{} // they have an alarm of their own
-	for _, i := range AbandonedTips(declined) {
+	for _, i := range replacedTips(declined) {
 		undecided[declined[i].Share] = true
 	}
 	for _, s := range declined {
@@ -119,53 +123,4 @@ type Restoration struct {
 	Forks    Forks      `json:"forks,omitempty"`
 	Promoted bool       `json:"promoted,omitempty"` // the share was made to be the live one
 	InPlace  bool       `json:"in_place,omitempty"` // a rollback made it as a part of a live share
-}
-
-// AbandonedTips returns the indexes of the snapshots that end an abandoned branch: they have work that
-// the history after them lacks. history is one lineage, oldest first. A subvolume that follows without
-// forks was rolled back by hand or comes from an older release, and abandons nothing.
-func AbandonedTips(history []Snapshot) []int {
-	var tips []int
-	hasTip := map[btrfs.UUID]bool{}
-	hasIntactTip := map[btrfs.UUID]bool{}
-	var later []Forks // of the subvolumes after the current one, the nearest last
-	for i, s := range slices.Backward(history) {
-		if next := i + 1; next < len(history) && history[next].Share != s.Share {
-			later = append(later, history[next].Provenance.Forks)
-		}
-		// A damaged tip does not replace the intact snapshot before it.
-		isTip := s.IsUnmodified() && (!hasTip[s.Share] || (s.IsIntact() && !hasIntactTip[s.Share]))
-		if !isTip {
-			continue
-		}
-		hasTip[s.Share] = true
-		hasIntactTip[s.Share] = s.IsIntact()
-		followedByRestore := len(later) > 0 && len(later[len(later)-1]) > 0
-		superseded := slices.ContainsFunc(later, func(forks Forks) bool { return forks.compare(s.Position()).Covers() })
-		if followedByRestore && !superseded {
-			tips = append(tips, i)
-		}
-	}
-	slices.Reverse(tips)
-	return tips
-}
-
-// SideTips returns the indexes of the snapshots that end a branch which the history has left without a restore, as when an
-// appliance takes its vault back from another. Each may have work that the last snapshot lacks. history is as for AbandonedTips.
-func SideTips(history []Snapshot) []int {
-	var tips []int
-	abandoned := AbandonedTips(history)
-	hasTip := map[btrfs.UUID]bool{}
-	for i, s := range slices.Backward(history) {
-		if hasTip[s.Share] || !s.IsUnmodified() {
-			continue
-		}
-		hasTip[s.Share] = true
-		isCovered := slices.ContainsFunc(history[i+1:], func(later Snapshot) bool { return Compare(later.Position(), s.Position()).Covers() })
-		order := Compare(history[len(history)-1].Position(), s.Position())
-		if (order == Diverged || order == Older) && !isCovered && !slices.Contains(abandoned, i) {
-			tips = append(tips, i)
-		}
-	}
-	return tips
 }

@@ -15,6 +15,7 @@ type Position struct {
 	Sequence  uint64     `json:"sequence,omitempty"` // as in Provenance
 	Exact     bool       `json:"exact,omitempty"`    // Sequence counts every write
 	Forks     Forks      `json:"forks,omitempty"`
+	Epochs    Epochs     `json:"epochs,omitempty"`
 	// Transaction is the one in which the source took the snapshot. Only the source knows it.
 	Transaction uint64 `json:"transaction,omitempty"`
 }
@@ -22,7 +23,9 @@ type Position struct {
 // Position returns the position of s.
 func (s Snapshot) Position() Position {
 	p := s.Provenance
-	return Position{Origin: s.Origin, Subvolume: s.Share, Sequence: p.Sequence, Exact: p.Version > 0 && !p.Inexact, Forks: p.Forks}
+	return Position{
+		Origin: s.Origin, Subvolume: s.Share, Sequence: p.Sequence, Exact: p.Version > 0 && !p.Inexact, Forks: p.Forks, Epochs: p.Epochs,
+	}
 }
 
 // Order is the relation of one state to another.
@@ -60,6 +63,8 @@ func Compare(a, b Position) Order {
 func compareCommits(a, b Position) Order {
 	isNumbered := a.Sequence != 0 && b.Sequence != 0
 	switch {
+	case isNumbered && haveDiverged(a, b):
+		return Diverged
 	case isNumbered && a.Exact && b.Exact:
 		return orderOf(a.Sequence, b.Sequence)
 	case a.Transaction != 0 && b.Transaction != 0:

@@ -57,7 +57,7 @@ type AlarmKind string
 // The kinds of alarm. The values appear in reports and in JSON.
 const (
 	MassChange      AlarmKind = "mass_change"      // many files were deleted or rewritten after the snapshot
-	AbandonedBranch AlarmKind = "abandoned_branch" // the share was restored to a state without the snapshot's work
+	AbandonedBranch AlarmKind = "abandoned_branch" // the share continues without the snapshot's work
 )
 
 // Alarm is a snapshot that is kept and reported until the owner acknowledges it. The snapshot

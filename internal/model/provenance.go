@@ -32,6 +32,10 @@ type Provenance struct {
 	Inexact bool `json:"inexact,omitempty"`
 	// Forks records the restores that led to the subvolume.
 	Forks Forks `json:"forks,omitempty"`
+	// Epochs identifies the copy of the disk on which Sequence counts.
+	Epochs Epochs `json:"epochs,omitempty"`
+	// Repeats is the state that the subvolume was restored from, if no file has changed since.
+	Repeats Point `json:"repeats,omitzero"`
 	// Rollback is the last one that was made in place.
 	Rollback Rollback `json:"rollback,omitzero"`
 	// Unfinished means that the subvolume was being reverted, so its tree may mix two states. Such a snapshot is

@@ -97,7 +97,8 @@ func (all *tips) add(place string, history []model.Snapshot, isSettled bool) {
 	abandoned := model.AbandonedTips(history)
 	hasTip := map[btrfs.UUID]bool{}
 	for i, s := range slices.Backward(history) {
-		if hasTip[s.Share] || !s.IsUnmodified() || s.Provenance.Unfinished {
+		isContinued := hasTip[s.Share] && !slices.Contains(abandoned, i)
+		if isContinued || !s.IsUnmodified() || s.Provenance.Unfinished {
 			continue
 		}
 		hasTip[s.Share] = true

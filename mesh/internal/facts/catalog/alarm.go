@@ -13,6 +13,9 @@ import (
 // acknowledgedPinDuration is how long the pin of a mass change lasts at least after its acknowledgement.
 const acknowledgedPinDuration = 7 * 24 * time.Hour
 
+// maxSettledTips limits the size of a record. Dropping a tip can only repeat its alarm.
+const maxSettledTips = 8
+
 // Acknowledged returns the pin of a mass change as Acknowledge would leave it.
 func (p *Pool) Acknowledged(pin model.Pin) model.Pin {
 	now := p.catalog.Clock().Now
@@ -37,6 +40,10 @@ func (p *Pool) Acknowledge(s model.Snapshot, kind model.AlarmKind) error {
 			settled.Sequence = max(settled.Sequence, r.Settled.Sequence)
 		}
 		r.Settled = &settled
+		tip := s.Position()
+		tip.Forks = nil // they relate it only to other subvolumes
+		earlier := r.SettledTips[max(len(r.SettledTips)-maxSettledTips+1, 0):]
+		r.SettledTips = append(slices.Clone(earlier), tip)
 	})
 }
 

@@ -72,15 +72,15 @@ func (r reading) forksOf(share btrfs.UUID, history []Entry) model.Forks {
 
 // markAbandoned sets Abandoned in the entries of a replica.
 func (r reading) markAbandoned(entries []Entry) {
-	hasForks := slices.ContainsFunc(entries, func(e Entry) bool { return len(e.Provenance.Forks) > 0 })
-	if !hasForks {
+	if len(entries) < 2 {
 		return
 	}
 	// An earlier, unrelated share is kept whole.
 	newest := entries[len(entries)-1]
 	var branch []*Entry
 	for i, e := range entries {
-		if isSameHistory(e, newest) {
+		isOtherLineageOfShare := len(e.Provenance.Epochs) > 0 && e.ShareID() == newest.ShareID()
+		if isSameHistory(e, newest) || isOtherLineageOfShare {
 			branch = append(branch, &entries[i])
 		}
 	}
@@ -116,12 +116,24 @@ func (r reading) undecidedTips(branch []*Entry) []*Entry {
 	}
 	var tips []*Entry
 	for _, i := range model.AbandonedTips(history) {
-		settled := r.stored[settledPrefix+history[i].Share.String()].Settled
-		if settled == nil || history[i].Provenance.Sequence > settled.Sequence {
+		if !r.stored.isSettled(history[i]) {
 			tips = append(tips, branch[i])
 		}
 	}
 	return tips
+}
+
+// isSettled reports whether the owner has given up the branch that s belongs to.
+func (all records) isSettled(s model.Snapshot) bool {
+	r := all[settledPrefix+s.Share.String()]
+	if r.Settled == nil || s.Provenance.Sequence > r.Settled.Sequence {
+		return false
+	}
+	includesIt := func(tip model.Position) bool {
+		order := model.Compare(tip, s.Position())
+		return order != model.Diverged && order != model.Older
+	}
+	return len(r.SettledTips) == 0 || slices.ContainsFunc(r.SettledTips, includesIt)
 }
 
 // isSameHistory reports whether two snapshots of a replica belong to one share.

@@ -17,6 +17,10 @@ func (p *Pool) Record(ctx context.Context, snap btrfs.Snapshot, provenance model
 	}
 	provenance.Version = model.ProvenanceVersion
 	provenance.Sequence = sequence
+	provenance.Repeats, err = p.repeatedState(ctx, snap, sequence)
+	if err != nil { // the snapshot then counts as new work
+		p.catalog.Log.Warn("restored share not compared with its origin", "snapshot", snap.Name, "err", err)
+	}
 	encoded, err := provenance.Encode()
 	if err != nil {
 		return err
@@ -26,6 +30,45 @@ func (p *Pool) Record(ctx context.Context, snap btrfs.Snapshot, provenance model
 		return err
 	}
 	return p.changeRecord(snap.UUID.String(), false, func(r *record) { r.Provenance = &fitted })
+}
+
+// repeatedState returns model.Provenance.Repeats for a new snapshot. It compares only the first one of a fetched share.
+func (p *Pool) repeatedState(ctx context.Context, snap btrfs.Snapshot, sequence uint64) (model.Point, error) {
+	r, err := p.readWithoutPins()
+	if err != nil {
+		return model.Point{}, err
+	}
+	if _, isRestored := r.stored.restorationOf(snap.ShareUUID); !isRestored {
+		return model.Point{}, nil
+	}
+	share, err := p.disk.Subvolume(snap.ShareUUID)
+	if err != nil {
+		return model.Point{}, err
+	}
+	all, err := p.disk.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return model.Point{}, err
+	}
+	var previous, origin Entry
+	for _, other := range all {
+		switch {
+		case other.ShareUUID == snap.ShareUUID && other.UUID != snap.UUID:
+			previous = r.sourceEntry(other)
+		case other.UUID == share.ParentUUID, other.ShareUUID == share.ParentUUID:
+			origin = r.sourceEntry(other)
+		}
+	}
+	if previous.Provenance.Sequence == sequence {
+		return previous.Provenance.Repeats, nil
+	}
+	if !previous.Local.IsZero() || !origin.isCopy() {
+		return model.Point{}, nil
+	}
+	changes, err := p.disk.CountChanges(ctx, btrfs.CountRequest{Before: origin.Local, After: snap.UUID})
+	if err != nil || changes != (btrfs.Changes{}) {
+		return model.Point{}, err
+	}
+	return origin.Point(), nil
 }
 
 // ProvenanceOf returns the provenance of a source snapshot. Its Version is zero if none was recorded.

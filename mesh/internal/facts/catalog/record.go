@@ -33,6 +33,9 @@ type record struct {
 	Reversion   *model.Reversion   `json:"reversion,omitempty"`   // see reversionPrefix
 	Guard       model.GuardSetting `json:"guard,omitzero"`        // see guardPrefix
 
+	Timeline    timeline         `json:"timeline,omitzero"`      // see timelinePrefix
+	SettledTips []model.Position `json:"settled_tips,omitempty"` // beside Settled, whose sequence is ambiguous on a cloned disk
+
 	Acknowledged model.Point `json:"acknowledged,omitzero"` // beside Guard; see NoteAcknowledged
 	Label        model.Label `json:"label,omitzero"`        // see model.LabelRecord
 
@@ -55,6 +58,7 @@ const (
 	settledPrefix   = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
 	reversionPrefix = "reverted-" // the last reversion of this share, finished or not
 	folderPrefix    = "folder-"   // the same for one folder of a share; see storeReversion
+	timelinePrefix  = "timeline-" // the epochs of this subvolume
 	guardPrefix     = "guard-"    // the guard setting of a replica; see guardRecordName
 )
 
@@ -62,7 +66,7 @@ func (r record) isEmpty() bool {
 	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Review != nil || r.Provenance != nil
 	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil || r.FolderReversion != nil
 	describesReplica := r.Guard != model.GuardSetting{} || r.Acknowledged != model.Point{} || r.Label != model.Label{}
-	return !describesSnapshot && !describesShare && !describesReplica
+	return !describesSnapshot && !describesShare && !describesReplica && len(r.Timeline.Epochs) == 0
 }
 
 // records holds the records of a pool by name. It is immutable.
@@ -78,12 +82,17 @@ type cache struct {
 	records atomic.Pointer[records]
 	nesting atomic.Pointer[knownNesting]
 
-	mu       sync.Mutex
-	received map[btrfs.UUID]receivedFacts // by local UUID
+	mu        sync.Mutex
+	received  map[btrfs.UUID]receivedFacts // by local UUID
+	epoch     uint32                       // see model.Epoch
+	strangers map[btrfs.UUID]bool          // see NoteStranger
 }
 
 func newCache(mountID uint64) *cache {
-	return &cache{mountID: mountID, writer: make(chan struct{}, 1), received: map[btrfs.UUID]receivedFacts{}}
+	return &cache{
+		mountID: mountID, writer: make(chan struct{}, 1), received: map[btrfs.UUID]receivedFacts{},
+		epoch: newEpochID(), strangers: map[btrfs.UUID]bool{},
+	}
 }
 
 // takeTurn waits until no other goroutine loads or changes the records of the pool.
@@ -197,13 +206,16 @@ func (p *Pool) forget(snapshot btrfs.UUID) error {
 	return p.changeRecord(snapshot.String(), false, func(r *record) { *r = record{} })
 }
 
-// sweepRecords removes the records of the snapshots that a crash, a user or an older release deleted.
+// sweepRecords removes the records of the snapshots and shares that a crash, a user or an older release deleted.
 func (p *Pool) sweepRecords() error {
 	all, err := p.records()
 	if err != nil {
 		return err
 	}
 	for name := range all {
+		if err := p.sweepTimeline(name); err != nil {
+			return err
+		}
 		snapshot, notASnapshot := btrfs.ParseUUID(name)
 		if notASnapshot != nil {
 			continue

@@ -90,7 +90,8 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 			rules[i] = append(rules[i], "guard baseline")
 		}
 	}
-	for _, i := range model.SideTips(Snapshots(entries)) {
+	history := Snapshots(entries)
+	for _, i := range append(model.SideTips(history), model.Witnesses(history)...) {
 		rules[i] = append(rules[i], "other branch")
 	}
 	return newRetentionPlan(entries, rules, candidates, protections)

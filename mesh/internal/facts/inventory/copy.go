@@ -33,9 +33,10 @@ type Copy struct {
 	Sequence uint64     `json:"sequence,omitzero"` // of that snapshot, as in model.Provenance
 
 	// Earlier releases omit these facts about that snapshot. See Inventory.Position.
-	SnapshotName string      `json:"snapshot_name,omitempty"`
-	Exact        bool        `json:"exact,omitempty"`
-	Forks        model.Forks `json:"forks,omitempty"`
+	SnapshotName string       `json:"snapshot_name,omitempty"`
+	Exact        bool         `json:"exact,omitempty"`
+	Forks        model.Forks  `json:"forks,omitempty"`
+	Epochs       model.Epochs `json:"epochs,omitempty"`
 
 	TakenAt    time.Time `json:"taken_at,omitzero"`
 	AsOf       time.Time `json:"as_of,omitzero"` // when the sender last had nothing newer
@@ -77,6 +78,7 @@ func (c *Copy) setNewest(s model.Snapshot) {
 	c.Sequence = position.Sequence
 	c.Exact = position.Exact
 	c.Forks = position.Forks
+	c.Epochs = position.Epochs.Recent()
 	c.setParts(s.Provenance)
 }
 

@@ -20,7 +20,7 @@ import (
 // Limits of one report.
 const (
 	maxEntries       = 16 << 10       // pools, tasks or copies
-	maxNestedEntries = 8 * maxEntries // parts, alarms and forks of all tasks and copies
+	maxNestedEntries = 8 * maxEntries // parts, alarms, forks and epochs of all tasks and copies
 	maxReportBytes   = 32 << 20       // as JSON; a task and a copy take about 1.3 kB together
 	pageBytes        = 48 << 10
 	maxOutgoing      = 4 // concurrent reads by one member
@@ -55,8 +55,8 @@ func decode(data []byte) (Report, error) {
 	}
 	var inner struct {
 		Tasks, Copies []struct {
-			Parts, Alarms, Forks []struct{}
-			Base                 struct{ Forks []struct{} } `json:"base_position"`
+			Parts, Alarms, Forks, Epochs []struct{}
+			Base                         struct{ Forks, Epochs []struct{} } `json:"base_position"`
 		}
 	}
 	if err := json.Unmarshal(text, &inner); err != nil {
@@ -65,6 +65,7 @@ func decode(data []byte) (Report, error) {
 	nested := 0
 	for _, entry := range slices.Concat(inner.Tasks, inner.Copies) {
 		nested += len(entry.Parts) + len(entry.Alarms) + len(entry.Forks) + len(entry.Base.Forks)
+		nested += len(entry.Epochs) + len(entry.Base.Epochs)
 	}
 	if nested > maxNestedEntries {
 		return Report{}, errTooLarge

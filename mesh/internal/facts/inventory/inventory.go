@@ -180,7 +180,7 @@ func (inv *Inventory) Position(c Copy) model.Position {
 	if c.Snapshot.IsZero() && c.Share != t.Share.Subvolume {
 		return model.Position{Subvolume: c.Share}
 	}
-	return model.Position{Origin: origin, Subvolume: c.Share, Sequence: c.Sequence, Exact: c.Exact, Forks: c.Forks}
+	return model.Position{Origin: origin, Subvolume: c.Share, Sequence: c.Sequence, Exact: c.Exact, Forks: c.Forks, Epochs: c.Epochs}
 }
 
 // Covers reports whether c is proven to hold the state p or a newer one.

@@ -115,7 +115,9 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 	for n, i := range indexes {
 		report.Tasks[i].Alarms = model.Alarms(catalog.Snapshots(histories[n]))
 		if base := slices.IndexFunc(histories[n], func(e catalog.Entry) bool { return e.Origin == tasks[i].Base }); base >= 0 {
-			report.Tasks[i].BasePosition = histories[n][base].Position()
+			position := histories[n][base].Position()
+			position.Epochs = position.Epochs.Recent()
+			report.Tasks[i].BasePosition = position
 		}
 		report.Tasks[i].Acknowledged = model.AcknowledgedChanges(catalog.Snapshots(histories[n]))
 	}

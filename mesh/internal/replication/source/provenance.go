@@ -37,7 +37,7 @@ func (svc *Service) provenanceOf(
 	ctx context.Context, pool *pools.Pool, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob,
 ) (model.Provenance, error) {
 	share := job.Share
-	forks, err := svc.Catalog.In(pool).Forks(ctx, t)
+	forks, err := svc.forksOf(ctx, pool, t)
 	if err != nil {
 		return model.Provenance{}, err
 	}
@@ -56,6 +56,10 @@ func (svc *Service) provenanceOf(
 		return model.Provenance{}, err
 	}
 	provenance := model.Provenance{ID: record.ID, Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
+	provenance.Epochs, err = svc.Catalog.In(pool).ExtendTimeline(ctx, job.Snapshot)
+	if err != nil {
+		return model.Provenance{}, err
+	}
 	taken := originsByShare(together)
 	for _, part := range parts {
 		part.Snapshot = taken[part.Share]

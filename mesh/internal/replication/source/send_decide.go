@@ -24,6 +24,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if err := s.holdBegunRestore(ctx); err != nil {
 		return plan.Decision{}, err
 	}
+	s.noteUnknownNewest()
 	now := plan.Situation{Generation: s.changed, There: held(s.have), Stalled: int(s.task.Stalled), Full: s.task.FullRequested}
 	outdated, err := s.isRecordOutdated(ctx)
 	if err != nil {
@@ -85,6 +86,18 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	}
 	s.hasParent = now.HasParent()
 	return s.to.adapt(plan.Next(now)), nil
+}
+
+// noteUnknownNewest tells the catalog if the target's newest snapshot is not among the local ones. The record of the next
+// snapshot then shows whether the share descends from it.
+func (s *sending) noteUnknownNewest() {
+	if len(s.have.Snapshots) == 0 || s.isForwarding() {
+		return
+	}
+	newest := s.have.Snapshots[0].UUID
+	if !slices.ContainsFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.Origin == newest }) {
+		s.svc.Catalog.In(s.pool).NoteStranger(newest)
+	}
 }
 
 // relevantSnapshots lists the source snapshots that the run may use. If neither the target nor the task has any,
