@@ -43,6 +43,11 @@ func (s Snapshot) IsIntact() bool { return s.Condition == Intact }
 // snapshot can be the parent of a run, and its readable files can be restored.
 func (s Snapshot) IsUnmodified() bool { return s.Condition != Unknown && s.Condition != Modified }
 
+// MayOmitFilesOf reports whether a file that other has and s lacks may have been edited out of s, rather than deleted.
+func (s Snapshot) MayOmitFilesOf(other Snapshot) bool {
+	return s.Provenance.Edited && !other.Provenance.Edited
+}
+
 // Pin returns the pin of the given kind.
 func (s Snapshot) Pin(kind PinKind) (Pin, bool) {
 	i := slices.IndexFunc(s.Pins, func(p Pin) bool { return p.Kind == kind })

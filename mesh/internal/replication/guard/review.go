@@ -188,10 +188,14 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	for _, e := range entries {
 		byLocal[e.Local] = e.Snapshot
 	}
+	baselines = seq.Filter(baselines, func(b baseline) bool { return !byLocal[snap.UUID].MayOmitFilesOf(byLocal[b.snapshot]) })
+	if len(baselines) == 0 {
+		return nil
+	}
 	pins := decide(r.threshold, baselines, countAlarms(entries), r.Now())
 	if slices.ContainsFunc(pins, func(pin newPin) bool { return pin.Alarm }) {
 		position := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == snap.UUID })
-		recovered, err := r.isRecovery(ctx, entries[:position+1])
+		recovered, err := r.isRecovery(ctx, entries[:position+1], pins)
 		if err != nil {
 			return err
 		}

@@ -14,8 +14,8 @@ import (
 const maxGuardPins = 4 * model.MaxAlarms
 
 // isRecovery reports whether the last snapshot of entries brings back the files of a snapshot that the guard
-// has pinned. The source must declare a rollback or a restore, and a comparison must confirm it.
-func (r review) isRecovery(ctx context.Context, entries []catalog.Entry) (bool, error) {
+// has pinned, or is about to raise an alarm for. The source must declare a rollback or a restore, and a comparison must confirm it.
+func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned []newPin) (bool, error) {
 	snap := entries[len(entries)-1]
 	earlier := entries[:len(entries)-1]
 	pinned := seq.Filter(earlier, func(e catalog.Entry) bool {
@@ -26,7 +26,10 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry) (bool, 
 		return false, nil
 	}
 	received := btrfs.Share{Name: snap.Name, ID: snap.Received.ID, UUID: snap.Local}
-	for _, e := range pinned {
+	alarmed := seq.Filter(earlier, func(e catalog.Entry) bool {
+		return slices.ContainsFunc(planned, func(pin newPin) bool { return pin.Alarm && pin.Snapshot == e.Local })
+	})
+	for _, e := range slices.Concat(pinned, alarmed) {
 		then, err := r.tallyOf(ctx, e.Received)
 		if err != nil {
 			return false, err
