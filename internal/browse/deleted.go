@@ -25,7 +25,9 @@ func (h *history) isPresent(name string) bool {
 // content.
 func (h *history) deleted(ctx context.Context, snapshots []*snapshot, r filetree.Range, limit int) ([]sighting, error) {
 	q := SearchQuery{Range: r, Limit: maxMatches}
-	past, present := h.cursor(q, snapshots...), h.cursor(q, h.present())
+	past := h.cursor(q, snapshots...)
+	newest := h.present()
+	present := h.cursor(q, newest)
 	var found []sighting
 	last := r.After
 	for len(found) < limit {
@@ -33,7 +35,8 @@ func (h *history) deleted(ctx context.Context, snapshots []*snapshot, r filetree
 		if before == nil && now == nil {
 			return found, err
 		}
-		if now == nil && (last == "" || !nesting.Contains(last, before.Entry.Path)) {
+		isDeleted := now == nil && h.provesAbsence(ctx, newest, before.snapshot)
+		if isDeleted && (last == "" || !nesting.Contains(last, before.Entry.Path)) {
 			found = append(found, *before)
 			last = before.Entry.Path
 		}

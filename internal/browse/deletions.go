@@ -40,7 +40,7 @@ func (h *history) readSince(req control.RestoreFile) (time.Time, error) {
 func (h *history) supersededAt(s *snapshot) time.Time {
 	position, _ := slices.BinarySearchFunc(h.snapshots, s, newestFirst)
 	for _, next := range slices.Backward(h.snapshots[:position]) {
-		if !next.isUnfinished() && !h.isRejected(next) {
+		if !next.isUnfinished() && !h.isRejected(next) && !next.record.MayOmitFilesOf(s.record) {
 			return next.taken
 		}
 	}

@@ -38,7 +38,7 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 		preferCommonHolder(from, to)
 		below := filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}
 		q := SearchQuery{Range: below, Limit: maxMatches}
-		diff.Changes, err = h.changes(ctx, h.cursor(q, from), h.cursor(q, to), limit+1)
+		diff.Changes, err = h.changes(ctx, q, from, to, limit+1)
 		if len(diff.Changes) > limit {
 			diff.Changes, diff.Next = diff.Changes[:limit], diff.Changes[limit-1].Path
 		}
@@ -81,15 +81,19 @@ func preferCommonHolder(a, b *snapshot) {
 	}
 }
 
-func (h *history) changes(ctx context.Context, from, to *cursor, limit int) ([]control.FileChange, error) {
+func (h *history) changes(ctx context.Context, q SearchQuery, from, to *snapshot, limit int) ([]control.FileChange, error) {
+	inFrom := h.cursor(q, from)
+	inTo := h.cursor(q, to)
 	changes := []control.FileChange{}
 	add := func(kind control.FileChangeKind, s *sighting) {
 		changes = append(changes, control.FileChange{Change: kind, File: describeFile(s.Entry)})
 	}
 	for len(changes) < limit {
-		switch before, after, err := nextPair(ctx, from, to); {
+		switch before, after, err := nextPair(ctx, inFrom, inTo); {
 		case before == nil && after == nil:
 			return changes, err
+		case before == nil && !h.provesAbsence(ctx, from, to):
+		case after == nil && !h.provesAbsence(ctx, to, from):
 		case before == nil:
 			add(control.FileAdded, after)
 		case after == nil:

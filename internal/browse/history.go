@@ -117,6 +117,8 @@ type snapshot struct {
 	record  model.Snapshot
 	age     int       // its position in the history, in which the newest has the lowest
 	holders []*holder // cheapest first
+
+	isEditNoted bool // see provesAbsence
 }
 
 // isUnfinished reports whether s may mix two states of the share. Only its name selects it.

@@ -49,8 +49,8 @@ func (h *history) lossBetween(ctx context.Context, older, newer *snapshot) (_ mo
 			continue
 		}
 		loss.Files++
-		isLost := after == nil
-		if !isLost {
+		isLost := !newer.record.MayOmitFilesOf(older.record)
+		if after != nil {
 			if isLost, err = h.differ(ctx, *before, *after); err != nil {
 				return model.Loss{}, false, err
 			}

@@ -10,7 +10,8 @@ import (
 // markSince sets Since in the entries of a directory, which correspond to the first sightings. If the present state
 // cannot be read, it leaves them unset, and that location counts as not searched.
 func (h *history) markSince(ctx context.Context, entries []control.FileEntry, found []sighting, children filetree.Range) {
-	present := h.cursor(SearchQuery{Range: children, Limit: maxMatches}, h.present())
+	newest := h.present()
+	present := h.cursor(SearchQuery{Range: children, Limit: maxMatches}, newest)
 	for i := range entries {
 		then := found[i]
 		now, err := present.seek(ctx, then.Entry.Path)
@@ -20,6 +21,7 @@ func (h *history) markSince(ctx context.Context, entries []control.FileEntry, fo
 		isPart := h.byOrigin[then.snapshot.origin] != then.snapshot
 		switch {
 		case now == nil && isPart && h.isPresent(then.Entry.Path):
+		case now == nil && !h.provesAbsence(ctx, newest, then.snapshot):
 		case now == nil:
 			entries[i].Since = control.FileDeleted
 		case now.Entry.IsDir() && then.Entry.IsDir():

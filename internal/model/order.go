@@ -94,7 +94,7 @@ func (m *merger) place(a, b Snapshot) int {
 	}
 	proven := cmp.Or(demote((*pile).buries), demote((*pile).outdates), Compare(a.Position(), b.Position()).Sign())
 	if proven != 0 || a.Share == b.Share {
-		return cmp.Or(proven, a.Taken.Compare(b.Taken))
+		return cmp.Or(proven, a.Taken.Compare(b.Taken), seq.TrueFirst(a.Provenance.Edited, b.Provenance.Edited))
 	}
 	isLive := func(s Snapshot) bool { return s.Share == m.live && !m.live.IsZero() }
 	return cmp.Or(seq.TrueFirst(isLive(b), isLive(a)), demote((*pile).showsIdle), demote((*pile).hasLeft), a.Taken.Compare(b.Taken))
