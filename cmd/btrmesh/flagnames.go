@@ -12,6 +12,7 @@ import (
 const (
 	flagAll            boolFlag = "all"
 	flagArchived       boolFlag = "archived"
+	flagExact          boolFlag = "exact"
 	flagBeforeAlarm    boolFlag = "before-alarm"
 	flagCancel         boolFlag = "cancel"
 	flagCheck          boolFlag = "check"

@@ -32,6 +32,7 @@ func runAcknowledge(s *session) error {
 		if len(done.Accepted) > 0 || len(done.Changes) > len(done.Shares) {
 			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Shares, ", ")+".")
 		}
+		lines = append(lines, done.Undecided...)
 		if len(lines) == 0 && req.NewerWork {
 			return []string{"This appliance has no such alarm about newer work; nothing changed."}
 		}

@@ -15,6 +15,7 @@ func rollbackCommand() *cli.Command {
 		name: "rollback", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runRollback,
 		flags: []cli.Flag{
 			flagTo.define("return to the newest snapshot up to `TIME`, or to the snapshot of that name"),
+			flagExact.define("with --to latest, do not bring back a deleted nested subvolume that the snapshot lacks"),
 			flagBeforeAlarm.define("return to the state before the last mass change"),
 			flagUndo.define("return to the state before the last rollback"),
 			flagResume.define("finish a rollback or failback that has stopped half-way"),
@@ -28,7 +29,7 @@ func runRollback(s *session) error {
 	req := func(dry control.Dry) control.Rollback {
 		return control.Rollback{
 			Shares: s.args(), To: s.text(flagTo), BeforeAlarm: s.has(flagBeforeAlarm), Undo: s.has(flagUndo), Resume: s.has(flagResume),
-			AllowMissing: s.has(flagAllowMissing), Bandwidth: s.bandwidth(), Dry: dry,
+			AllowMissing: s.has(flagAllowMissing), Exact: s.has(flagExact), Bandwidth: s.bandwidth(), Dry: dry,
 		}
 	}
 	if s.has(flagResume) { // it was confirmed when it began

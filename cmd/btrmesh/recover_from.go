@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/browse"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -90,22 +91,19 @@ func (s *session) openVault(location string, scope *control.RecoveryScope) (goOn
 		return false, err
 	}
 	mayAsk := s.interactive() && !s.has(flagYes)
-	if !mayAsk && !s.dry.DryRun && len(scope.Shares) == 0 {
-		return true, s.takeOverVault(req)
-	}
 	a, err := call(s, control.RouteVaultAdd, req)
 	if err != nil {
 		return false, err
 	}
-	if len(scope.Shares) > 0 && !s.dry.DryRun { // a mistyped name must not take the vault over
-		preview := control.Recover{Pool: s.text(flagPool), Scope: &control.RecoveryScope{Shares: scope.Shares, Vault: &req}}
-		if _, err := call(s, control.RouteRecoveryPreview, preview); err != nil {
+	found := a.Value
+	isOwn := found.Known && found.PreviousOwner == "" && req.AsOf == ""
+	if isOwn && s.dry.DryRun {
+		return true, nil
+	}
+	if !isOwn && !s.dry.DryRun {
+		if err := s.checkRecoverable(control.RecoveryScope{Shares: scope.Shares, Vault: &req}); err != nil {
 			return false, err
 		}
-	}
-	found := a.Value
-	if found.Known && found.PreviousOwner == "" && req.AsOf == "" && s.dry.DryRun {
-		return true, nil
 	}
 	facts := factLines(s.VaultContents(found))
 	switch {
@@ -120,6 +118,16 @@ func (s *session) openVault(location string, scope *control.RecoveryScope) (goOn
 		}
 	}
 	return true, s.takeOverVault(req)
+}
+
+// checkRecoverable fails if a recovery from a vault would restore nothing.
+func (s *session) checkRecoverable(scope control.RecoveryScope) error {
+	req := control.Recover{Pool: s.text(flagPool), AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged), Scope: &scope}
+	plan, err := call(s, control.RouteRecoveryPreview, req)
+	if err != nil || !plan.Value.Blocked {
+		return err
+	}
+	return fail.NothingToRecover(plan.Value)
 }
 
 func (s *session) takeOverVault(req control.AddVault) error {

@@ -170,12 +170,15 @@ func runReplicaRestore(s *session) error {
 // testRestore restores to a temporary share and verifies it. It changes no existing share or replica.
 func testRestore(s *session) error {
 	scope := control.VerifyScope{AllowMissing: s.has(flagAllowMissing)}
-	req := control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true, VerifyScope: scope}
+	req := control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true, Snapshot: s.text(flagSnapshot), VerifyScope: scope}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
 		return shell.Command("the test continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
 	})
 	if err != nil || s.json || done.Verified == nil {
 		return err
+	}
+	if done.Verified.Tested != "" {
+		return s.say("✓ %s: %s. The test copy was deleted.%s", done.Subject, s.Verified(done), say.Prefixed(" Warning: ", done.Warning))
 	}
 	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.%s",
 		withNested(done), done.Verified.Compared,

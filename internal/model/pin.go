@@ -46,6 +46,12 @@ func (p Pin) SavesState() bool {
 	return strings.HasPrefix(p.Note, NoteSavedState) || strings.HasPrefix(p.Note, NoteInterruptedState)
 }
 
+// SavesUniqueWork reports whether p keeps a state that a takeover has replaced, and whose work may exist nowhere else.
+func (p Pin) SavesUniqueWork() bool {
+	kind, isSaved := strings.CutPrefix(p.Note, NoteSavedState)
+	return isSaved && ReversionKind(kind).IsTakeover() && p.Until.IsZero()
+}
+
 // HasExpired reports whether p has ended. A pin with an unacknowledged alarm never does.
 func (p Pin) HasExpired(clock Clock) bool {
 	return !p.Alarm && !p.Until.IsZero() && clock.HasElapsed(p.CreatedAt, p.Until.Sub(p.CreatedAt))
@@ -82,6 +88,12 @@ type Alarm struct {
 
 	// Reversed means that the share has since been rolled back to the snapshot or further, in place or by a swap.
 	Reversed bool `json:"reversed,omitempty"`
+}
+
+// NeedsOwnDecision reports whether a is about a small share that the rollback of an attack has left as it was. The
+// acknowledgement that usually follows such a rollback does not end it.
+func (a Alarm) NeedsOwnDecision() bool {
+	return a.Kind == MassChange && 0 < a.Lost && a.Lost < MinLostFiles && !a.Reversed
 }
 
 // Alarms returns the alarms of a history, oldest first.

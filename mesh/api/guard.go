@@ -11,9 +11,7 @@ import (
 	"btrmesh/internal/input"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -103,6 +101,12 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	done := control.Acknowledged{Changes: []control.SnapshotChange{}}
 	var names []string
 	for _, subject := range subjects {
+		if hint := a.ownDecisionHint(subject); hint != "" && kind == model.MassChange && len(req.Shares) == 0 {
+			if !slices.Contains(done.Undecided, hint) {
+				done.Undecided = append(done.Undecided, hint)
+			}
+			continue
+		}
 		change, err := a.svc.Snapshots.AcknowledgeAll(ctx, subject, kind, req.DryRun)
 		if err != nil {
 			return control.Acknowledged{}, fmt.Errorf("acknowledge %s: %w", subject.Name, err)
@@ -228,28 +232,6 @@ func (a *API) alarmedSubjects(
 		subjects = append(subjects, snapshots.Subject{Name: t.Share, Tasks: []state.Task{t}})
 	}
 	return subjects, nil
-}
-
-// offerSmallShares returns a hint for each share that a rollback leaves out although the incident has probably hit it.
-func (a *API) offerSmallShares(ctx context.Context, planned recovery.Changes) (hints []string) {
-	casualties, err := a.svc.Files.Casualties(ctx)
-	if err != nil {
-		return []string{"the shares without an alarm were not checked: " + control.AsError(err).Msg}
-	}
-	for _, c := range casualties {
-		includes := func(p recovery.Change) bool {
-			return p.Pool == c.Pool && !p.Unchanged && nesting.Contains(p.Share, c.Share)
-		}
-		switch {
-		case slices.ContainsFunc(planned.Shares, includes):
-		case c.Err != nil:
-			hints = append(hints, "the share "+c.Share+" has no alarm, but was not checked: "+control.AsError(c.Err).Msg)
-		default:
-			hints = append(hints, fmt.Sprintf("the share %s also lost %d of %s, too few for an alarm. To roll it back too, run: ",
-				c.Share, c.Lost, control.Count(c.Files, "file"))+shell.Command("sudo btrmesh rollback %s --to %s", c.Pool+":"+c.Share, c.Snapshot))
-		}
-	}
-	return hints
 }
 
 // awaitGuard lets the guard finish with the snapshots that have just arrived. Their source may already show the alarm

@@ -25,6 +25,8 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	switch {
 	case len(modes) != 1:
 		return control.Usage("choose the state to return to with one of --to, --before-alarm, --undo and --resume.")
+	case req.Exact && req.To == "":
+		return control.Usage("--exact needs --to.")
 	case len(req.Shares) == 0 && !req.BeforeAlarm:
 		return control.Usage("name the shares or folders to roll back.")
 	}
@@ -38,11 +40,10 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	}
 	work := a.svc.Recovery.Rollback(recovery.RollbackRequest{
 		Shares: shares, To: to, BeforeAlarm: req.BeforeAlarm, Undo: req.Undo, Resume: req.Resume, AllowMissing: req.AllowMissing,
+		Exact: req.Exact, FindCasualties: a.findCasualties,
 	})
 	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
-		if req.BeforeAlarm {
-			o.Warnings = append(o.Warnings, a.offerSmallShares(ctx, result)...)
-		}
+		offerCasualties(o, result)
 		if o.Error != nil && o.Error.Code == control.CodePartMissing {
 			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
 		}

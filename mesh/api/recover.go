@@ -149,7 +149,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 	if err != nil {
 		return control.RecoveryPlan{}, err
 	}
-	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}, Restore: describePlan(plan.Plan)}
+	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}, Restore: describePlan(plan.Plan), Blocked: plan.Blocked}
 	for _, disk := range plan.Adopts {
 		shown.Adopts = append(shown.Adopts, control.AdoptedDisk{Pool: disk.Name, Path: disk.Path})
 	}

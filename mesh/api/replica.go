@@ -91,6 +91,21 @@ func (a *API) copiesOf(ctx context.Context, r inventory.Replica) (map[string]con
 	return copies, nil
 }
 
+func (a *API) testSnapshot(ctx context.Context, r inventory.Replica, req control.VerifyReplica, send func(control.Operation) error) error {
+	if !req.Restored || req.NoNested {
+		return control.Usage("a snapshot can be chosen only for the test of a restore, with its nested subvolumes.")
+	}
+	which, err := a.selectorOf(req.Snapshot)
+	if err != nil {
+		return err
+	}
+	o, err := a.svc.Verify.StartSnapshotTest(ctx, r, which, req.AllowMissing)
+	if err != nil {
+		return err
+	}
+	return follow(ctx, o, describeVerification, send)
+}
+
 // VerifyReplica checks that the snapshots of a replica and its nested replicas are unmodified. With Deep it
 // also compares the newest ones with the source.
 func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send func(control.Operation) error) error {
@@ -105,6 +120,8 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 		}
 		o.Cancel()
 		return follow(ctx, o, describeVerification, send)
+	case req.Snapshot != "":
+		return a.testSnapshot(ctx, r, req, send)
 	case req.Deep:
 		o, err := a.svc.Verify.Start(ctx, r, req.Restored, verify.Scope(req.VerifyScope))
 		if err != nil {

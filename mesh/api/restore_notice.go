@@ -121,6 +121,8 @@ func describeNotice(n recovery.Notice) string {
 		return "the subvolumes were tested one by one, but not put together: " + n.Problem
 	case recovery.ForeignSnapshots:
 		return "passed over " + control.Count(int64(n.Count), "snapshot") + " of other programs in vault " + n.Pool + "; see restic snapshots"
+	case recovery.Edited:
+		return about("restic has changed snapshot " + n.Snapshot + ", so files may be missing or incomplete in it")
 	case recovery.EditedInVault:
 		return "restic has rewritten or repaired " + btrfs.Some(n.Names) + " in vault " + n.Pool + ", so files may be missing or incomplete there"
 	case recovery.AbsentFromVault:

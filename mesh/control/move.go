@@ -16,6 +16,8 @@ type Rollback struct {
 	// AllowMissing leaves a nested subvolume as it is if it cannot be rolled back. With BeforeAlarm, it also passes over
 	// a newer pin in a place that cannot be searched.
 	AllowMissing bool `json:"allow_missing,omitempty"`
+	// Exact leaves a deleted nested subvolume deleted if the latest snapshot lacks it. It requires To.
+	Exact bool `json:"exact,omitempty"`
 	Bandwidth
 	Dry
 }
@@ -56,7 +58,8 @@ type ShareOperation struct {
 	Peer     string        `json:"peer,omitempty"` // the other appliance
 	Shares   []ShareChange `json:"shares,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"`
-	Next     []string      `json:"next,omitempty"` // commands that may follow
+	Next     []string      `json:"next,omitempty"`    // commands that may follow
+	Offered  []string      `json:"offered,omitempty"` // small shares that a rollback with BeforeAlarm includes only by name
 
 	PeerOffline bool `json:"peer_offline,omitempty"` // a failover could not reach Peer
 }

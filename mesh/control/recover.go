@@ -81,6 +81,7 @@ type RecoveryPlan struct {
 
 	Restore *RestorePlan  `json:"restore_plan,omitempty"`
 	Adopts  []AdoptedDisk `json:"adopts,omitempty"`
+	Blocked bool          `json:"blocked,omitempty"` // there are Shares, and none can be restored
 }
 
 // NewerSnapshot is a snapshot with work that an already recovered share lacks.

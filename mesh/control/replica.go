@@ -203,6 +203,7 @@ type Verification struct {
 	Snapshots int64  `json:"snapshots"`           // read-only, with the UUIDs that were recorded
 	Compared  string `json:"compared,omitempty"`  // snapshot whose contents match the source
 	ReadBytes int64  `json:"read_bytes,omitzero"` // bytes read from the compared snapshots
+	Tested    string `json:"tested,omitempty"`    // older snapshot that was restored and read instead
 	// Spoilt lists older snapshots that changed after they were received.
 	Spoilt []Condition `json:"spoilt,omitempty"`
 	Repair Repair      `json:"repair,omitzero"` // zero if nothing was repaired
@@ -245,5 +246,7 @@ type VerifyReplica struct {
 	// Restored compares a temporary restored copy instead. It requires Deep.
 	Restored bool `json:"restored,omitempty"`
 	Cancel   bool `json:"cancel,omitempty"`
+	// Snapshot is the name or time of the snapshot to restore. It requires Restored, and excludes NoNested.
+	Snapshot string `json:"snapshot,omitempty"`
 	VerifyScope
 }

@@ -50,6 +50,9 @@ func at(r control.RestoredShare) string {
 // Verified summarizes a successful verification.
 func (s Style) Verified(o control.Operation) string {
 	v := o.Verified
+	if v.Tested != "" {
+		return "snapshot " + v.Tested + " can be restored, and all of its files are readable"
+	}
 	text := fmt.Sprintf("%d of %d snapshots: read-only, UUIDs as recorded", v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))
 	if v.Compared != "" {
 		text += fmt.Sprintf("; tree of %s equals the source (%s read in %s)", v.Compared, s.Units.Size(v.ReadBytes),

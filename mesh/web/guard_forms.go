@@ -40,6 +40,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
 			result := done("Ended the warning about %s.", s.plain(someNames(wholeShares(ended.Shares))))
 			result.Details = remainingWarnings(ended)
+			result.Hints = ended.Undecided
 			return result, err
 		},
 	}, nil

@@ -109,6 +109,9 @@ func (s *Server) rollBack(r *http.Request) (*form, error) {
 			Name: "to", Label: "Time", Value: given, Advanced: given != "", read: into(&req.To, required),
 			Help: "Such as yesterday or 2026-12-22 14:00.",
 		})
+		exact := checkbox("exact", "Do not bring back a deleted nested subvolume that the latest restore point lacks", &req.Exact)
+		exact.Advanced = true
+		f.Fields = append(f.Fields, exact)
 	}
 	missing := checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing)
 	if req.BeforeAlarm {

@@ -49,6 +49,7 @@ func (p movePlan) consequences(selection shareSelection) *consequences {
 		result.identity = append(result.identity, figures.ReplaceAllString(caution, ""))
 	}
 	slices.Sort(result.identity)
+	selection.offered = slices.Concat(selection.offered, p.Offered)
 	result.Shares = selection.choices(planned)
 	if p.Restore != nil {
 		result.Plan = p.previewOf(p.Restore)

@@ -158,6 +158,10 @@ func (s *Server) compareReplica(r *http.Request) (*form, error) {
 	f.Fields = []*field{checkbox("restored", "Test a restore, and compare the restored copy", &req.Restored)}
 	f.Fields = append(f.Fields, checkbox("allow_missing", "In that test, accept nested subvolumes without a copy", &req.AllowMissing))
 	f.Fields = append(f.Fields, scopeFields(&req.VerifyScope)...)
+	f.Fields = append(f.Fields, &field{
+		Name: "snapshot", Label: "Restore point to test", Advanced: true, read: into(&req.Snapshot, trimmed),
+		Help: "A name or time. An older restore point is read, but not compared.",
+	})
 	return f, nil
 }
 

@@ -257,6 +257,9 @@ func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
 	incomplete.Advanced = true
 	incomplete.Help = "A last resort if files of that time have expired. It hides all later files, even intact ones."
 	open := func(ctx context.Context, _ *job) (outcome, error) {
+		if err := s.checkRecoverable(ctx, *a); err != nil {
+			return outcome{}, err
+		}
 		change, err := s.sendVaultAccess(ctx, a)
 		if err != nil {
 			return outcome{}, err

@@ -66,6 +66,9 @@ const (
 	nameReused       trouble = "name-reused"
 	mountsDiffer     trouble = "mounts-differ"
 	placeFull        trouble = "place-full"
+	diskCloned       trouble = "disk-cloned"
+	machineImaged    trouble = "machine-imaged"
+	vaultEdited      trouble = "vault-edited"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -80,6 +83,7 @@ var (
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetSetUpAnew, nameReused, mountsDiffer, placeFull,
+		diskCloned, machineImaged, vaultEdited,
 	}
 )
 
@@ -123,7 +127,7 @@ var impossibilities = []impossibility{
 	},
 	{
 		setups:   []setup{quickStart, btrfsDisk, relay, rockstor},
-		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped},
+		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited},
 		reason:   "there is no vault",
 	},
 	{
@@ -171,6 +175,9 @@ var (
 		{btrfsDisk, placeAway, ransomware},
 		{vaultDisk, resticUsed, sourceLost},
 		{rockstor, plain, plannedMove},
+		{quickStart, plain, diskCloned},
+		{vaultDisk, plain, machineImaged},
+		{vaultDisk, plain, vaultEdited},
 		{threeTwoOne, flattened, sourceDiskDead},
 		{quickStart, excluded, standInAttacked},
 		{rockstor, plain, mountsDiffer},

@@ -3,6 +3,7 @@ package files
 import (
 	"context"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/model"
 	"btrmesh/internal/stall"
@@ -12,6 +13,7 @@ import (
 
 // Casualty is a share that has lost most of its files during an incident, but too few for an alarm.
 type Casualty struct {
+	PoolUUID    btrfs.UUID
 	Pool, Share string
 	model.Loss
 	Err error // why the share could not be compared; Loss is then zero
@@ -27,7 +29,7 @@ func (svc *Service) Casualties(ctx context.Context) (found []Casualty, err error
 		for _, t := range incident.Unalarmed {
 			losses, err := b.Losses(stall.Patient(ctx), control.EscapePath(t.PoolName+":"+t.ShareName), incident.Start())
 			if loss, isHit := incident.SmallLoss(losses); isHit || err != nil {
-				found = append(found, Casualty{Pool: t.PoolName, Share: t.ShareName, Loss: loss, Err: err})
+				found = append(found, Casualty{PoolUUID: t.Pool, Pool: t.PoolName, Share: t.ShareName, Loss: loss, Err: err})
 			}
 		}
 		return nil

@@ -39,6 +39,9 @@ type Changes struct {
 	Shares    []Change
 	Notices   []Notice
 	Returning bool // a handover gives the shares back to the appliance that they came from
+
+	Casualties    []Casualty // that a rollback leaves out
+	CasualtiesErr error      // why they are unknown
 }
 
 // Plan returns the plan of all shares.

@@ -65,7 +65,8 @@ func (s Selector) find(history []model.Snapshot) (model.Snapshot, bool) {
 			isLatest := !candidate.Taken.After(s.Before) && (!found || !candidate.Taken.Before(chosen.Taken))
 			fits = isLatest && !candidate.Provenance.Unfinished
 		}
-		if fits && candidate.IsUnmodified() {
+		isEditedTwin := candidate.Name == chosen.Name && candidate.MayOmitFilesOf(chosen)
+		if fits && candidate.IsUnmodified() && !isEditedTwin {
 			chosen = candidate
 			found = true
 		}

@@ -22,6 +22,9 @@ func (o *order) findings(c choice, part nesting.Part, from storedCopy) []Notice 
 	if !part.Exact && !isHandedOver {
 		notices = append(notices, Notice{Kind: PartOfOtherTime, Snapshot: part.Snapshot.Name})
 	}
+	if part.Snapshot.Provenance.Edited {
+		notices = append(notices, Notice{Kind: Edited, Snapshot: part.Snapshot.Name})
+	}
 	if part.Passed != "" {
 		notices = append(notices, Notice{Kind: PassedOver, Snapshot: part.Passed})
 	}

@@ -83,6 +83,7 @@ const (
 	HomeStopped     // Task on Appliance has to be enabled
 
 	ForeignSnapshots // the vault Pool has Count snapshots of other programs
+	Edited           // restic has changed the chosen Snapshot
 	EditedInVault    // restic has changed the newest snapshots of the shares Names in the vault Pool
 	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
 

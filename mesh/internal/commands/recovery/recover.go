@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +44,7 @@ func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Ha
 	})
 }
 
-// prepare takes over the disks that a recovery needs, and returns its plan. A request that cannot be planned changes nothing.
+// prepare takes over the disks that a recovery needs, and returns its plan. If no share can be restored, it changes nothing.
 func (svc *Service) prepare(ctx context.Context, options Options) (*recoveryPlan, error) {
 	p, err := svc.plan(ctx, options)
 	if err != nil {
@@ -57,6 +58,9 @@ func (svc *Service) prepare(ctx context.Context, options Options) (*recoveryPlan
 		return p, nil
 	}
 	p.close()
+	if p.isBlocked() {
+		return nil, (&recovering{Service: svc, plan: p}).refusal(ctx)
+	}
 	if options.Disk != "" {
 		isPool, err := svc.takeOverDisk(ctx, options.Disk)
 		if err != nil {
@@ -123,6 +127,21 @@ func (r *recovering) run(ctx context.Context) error {
 	omitted := seq.Filter(r.plan.notices, func(n Notice) bool { return n.Kind == PolicyKept })
 	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered))
 	return r.shortfall(ctx, failed)
+}
+
+// isBlocked reports whether p has shares, and can restore none of them.
+func (p *recoveryPlan) isBlocked() bool {
+	failing := seq.Filter(p.shares, func(s *lostShare) bool { return s.problem != nil })
+	canProceed := func(s *lostShare) bool { return s.problem == nil && !slices.ContainsFunc(failing, s.liesIn) }
+	return len(failing) > 0 && !slices.ContainsFunc(p.shares, canProceed)
+}
+
+// refusal returns the error for a blocked plan.
+func (r *recovering) refusal(ctx context.Context) error {
+	for _, s := range r.plan.shares {
+		s.problem = cmp.Or(s.problem, errOuterFailed)
+	}
+	return control.AsError(r.shortfall(ctx, r.plan.shares)).Fact("nothing was changed")
 }
 
 // reserveNames stores the tasks of the remaining shares whose names are in use. Otherwise a policy would continue their

@@ -50,6 +50,7 @@ type Rebuild struct {
 	Adopts   []pools.Place  // the disks that become pools first
 	Plan     Plan
 	Notices  []Notice
+	Blocked  bool // there are Shares, and none can be restored
 }
 
 // PlannedShare is a share of a Rebuild.
@@ -112,6 +113,7 @@ func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) 
 		return Rebuild{}, err
 	}
 	shown := Rebuild{Policies: policies, Plan: p.describe(), Notices: append(p.notices, untrustedHolders(p.shares)...)}
+	shown.Blocked = p.isBlocked()
 	for _, v := range svc.poolsToAdopt(ctx, p) {
 		disk, _ := svc.replacementOf(ctx, v)
 		shown.Adopts = append(shown.Adopts, disk)

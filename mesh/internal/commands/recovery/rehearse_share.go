@@ -53,7 +53,7 @@ type ReplicaTest struct {
 // TestReplica does what Restore would do with the newest state of a replica, and discards the share. It leaves missing
 // parts and damage to the verification that follows, which reports them in more detail.
 func (svc *Service) TestReplica(ctx context.Context, r inventory.Replica, allowMissing bool, op *operation.Operation) (ReplicaTest, error) {
-	result, err := svc.rehearseReplica(ctx, r, progress{op})
+	result, err := svc.rehearseReplica(ctx, r, Request{Accept: Tolerance{Missing: true}}, progress{op})
 	test := ReplicaTest{Outcome: result.outcome()}
 	switch {
 	case err == nil:
@@ -64,17 +64,34 @@ func (svc *Service) TestReplica(ctx context.Context, r inventory.Replica, allowM
 		return test, err
 	}
 	test.IsAssembled = !slices.ContainsFunc(result.plan.Parts, func(p PlannedPart) bool { return p.Damage })
+	return test, result.checkPlaced(r.Address, allowMissing)
+}
+
+// TestSnapshot is like TestReplica for a chosen snapshot. No verification follows, so it fails whenever Restore would.
+func (svc *Service) TestSnapshot(
+	ctx context.Context, r inventory.Replica, which Selector, allowMissing bool, op *operation.Operation,
+) (Outcome, error) {
+	req := Request{Snapshot: which, Accept: Tolerance{Missing: allowMissing}.withUncopied()}
+	result, err := svc.rehearseReplica(ctx, r, req, progress{op})
+	if err != nil {
+		return result.outcome(), err
+	}
+	return result.outcome(), result.checkPlaced(r.Address, allowMissing)
+}
+
+// checkPlaced fails if the test copy of a replica lacks parts that had no place in it.
+func (b built) checkPlaced(replica string, allowMissing bool) error {
 	var unplaced []string
-	for _, n := range seq.Filter(result.notices, func(n Notice) bool { return n.Kind == PartNotPlaced }) {
+	for _, n := range seq.Filter(b.notices, func(n Notice) bool { return n.Kind == PartNotPlaced }) {
 		unplaced = append(unplaced, n.Part)
 	}
 	if len(unplaced) > 0 && !allowMissing {
-		return test, fail.PartsNotPlaced("the test copy of "+r.Address, unplaced)
+		return fail.PartsNotPlaced("the test copy of "+replica, unplaced)
 	}
-	return test, nil
+	return nil
 }
 
-func (svc *Service) rehearseReplica(ctx context.Context, r inventory.Replica, p progress) (built, error) {
+func (svc *Service) rehearseReplica(ctx context.Context, r inventory.Replica, req Request, p progress) (built, error) {
 	into, err := svc.poolToRestore(ctx, r, "")
 	if err != nil {
 		return built{}, err
@@ -84,11 +101,15 @@ func (svc *Service) rehearseReplica(ctx context.Context, r inventory.Replica, p 
 		return built{}, err
 	}
 	defer leave()
-	o, err := svc.orderOfReplica(ctx, pool, r, Request{As: svc.Holders.Describe(r).ShareName(), Accept: Tolerance{Missing: true}})
+	req.As = svc.Holders.Describe(r).ShareName()
+	o, err := svc.orderOfReplica(ctx, pool, r, req)
 	if err != nil {
 		return built{}, err
 	}
 	o.progress = p
+	if !req.Snapshot.IsNewest() { // no verification reads its files
+		o.purpose = forTest
+	}
 	// No other place may stand in for the one that is tested.
 	f := o.finder
 	f.hasAskedRelays = true

@@ -49,6 +49,9 @@ func (s *staging) stage(ctx context.Context, plans ...*revertPlan) error {
 			if err := s.stageStep(ctx, p, step); err != nil {
 				return err
 			}
+			if err := p.checkRemovals(step); err != nil {
+				return err
+			}
 			need[p.pool] += step.files.NeedBytes
 		}
 	}
@@ -76,17 +79,31 @@ func (p *revertPlan) checkIdle(ctx context.Context) error {
 	return nil
 }
 
+// checkRemovals fails if a staged step would remove files that its snapshot may once have had.
+func (p *revertPlan) checkRemovals(step *revertStep) error {
+	if !step.snapshot.Provenance.Edited || step.files.Removed == 0 || p.isVacant {
+		return nil
+	}
+	return control.Errorf(control.CodeRestoreIncomplete, "restic has changed snapshot %s of %s, so it may lack files. Nothing was changed.",
+		step.snapshot.Name, step.live.Name).
+		Fact("returning to it would remove %s that may have existed at that time", control.Count(step.files.Removed, "file")).
+		Hint(p.restoreBesideHint())
+}
+
+func (p *revertPlan) restoreBesideHint() string {
+	root := p.root()
+	return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s",
+		root.live.tasks[0].Name, root.snapshot.Name, strings.ReplaceAll(root.live.Name, "/", "-")+"-restored")
+}
+
 // explain turns the refusals of package btrfs into errors for users.
 func (p *revertPlan) explain(step *revertStep, err error) error {
-	root := p.root()
-	beside := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s",
-		root.live.tasks[0].Name, root.snapshot.Name, strings.ReplaceAll(root.live.Name, "/", "-")+"-restored")
 	if busy, ok := errors.AsType[*btrfs.InUseError](err); ok {
 		return errInUse(path.Join(step.live.Name, p.folderOf(step)), busy)
 	}
 	if errors.As(err, new(*btrfs.RootFileSystemError)) {
 		return control.Errorf(control.CodeShareInUse, "%s is the root file system of the running system.", step.live.Name).
-			Fact("restore it beside the original, and boot from that").Hint(beside)
+			Fact("restore it beside the original, and boot from that").Hint(p.restoreBesideHint())
 	}
 	if conflict, ok := errors.AsType[*btrfs.NestedConflictError](err); ok {
 		return control.Errorf(control.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",

@@ -50,16 +50,21 @@ type RollbackRequest struct {
 	// AllowMissing leaves a nested subvolume as it is if it cannot be rolled back. With BeforeAlarm, it also passes over
 	// a newer pin in a place that cannot be searched.
 	AllowMissing bool
+	// Exact leaves a deleted part deleted if the latest snapshot lacks it.
+	Exact bool
+
+	// FindCasualties is required with BeforeAlarm. It is called once the alarms are known.
+	FindCasualties func(context.Context) ([]Casualty, error)
 }
 
 // Rollback returns the work of making shares equal to earlier snapshots, in place. It checks all shares before it
 // changes one.
 func (svc *Service) Rollback(req RollbackRequest) ShareWork {
 	type options struct {
-		to                                      string
-		beforeAlarm, undo, resume, allowMissing bool
+		to                                             string
+		beforeAlarm, undo, resume, allowMissing, exact bool
 	}
-	job := newJob("rollback", namesOf(req.Shares), options{req.To.Text, req.BeforeAlarm, req.Undo, req.Resume, req.AllowMissing})
+	job := newJob("rollback", namesOf(req.Shares), options{req.To.Text, req.BeforeAlarm, req.Undo, req.Resume, req.AllowMissing, req.Exact})
 	return ShareWork{svc: svc, job: job, do: func(ctx context.Context, p progress, dry bool) (Changes, error) {
 		done, err := svc.takeTurn(ctx, p, dry)
 		if err != nil {
@@ -114,6 +119,7 @@ func (r *rollingBack) run(ctx context.Context) error {
 	if err := r.stage(ctx, r.plans...); err != nil {
 		return err
 	}
+	r.keepCasualties(ctx)
 	return r.apply(ctx)
 }
 
@@ -125,6 +131,7 @@ func (r *rollingBack) targets(ctx context.Context) ([]Target, error) {
 		if err != nil {
 			return nil, err
 		}
+		r.result.Casualties, r.result.CasualtiesErr = r.req.FindCasualties(ctx)
 		if len(targets) == 0 {
 			targets = alarmed
 		}
@@ -138,26 +145,35 @@ func (r *rollingBack) targets(ctx context.Context) ([]Target, error) {
 	return slices.Compact(targets), nil
 }
 
-func (r *rollingBack) planPool(ctx context.Context, targets []Target) error {
+// openPool opens the pool of some targets until the rollback ends, and returns a task for each.
+func (r *rollingBack) openPool(ctx context.Context, targets []Target) (rollbackPool, []state.Task, error) {
 	pool, leave, err := r.Pools.Use(ctx, r.Pools.Of(targets[0].Pool, targets[0].PoolName), r.cancel)
 	if err != nil {
-		return err
+		return rollbackPool{}, nil, err
 	}
 	r.releases = append(r.releases, leave)
 	in := rollbackPool{Pool: pool}
 	if in.shares, err = r.boundShares(ctx, pool); err != nil {
-		return err
+		return rollbackPool{}, nil, err
 	}
 	if in.reversions, err = r.Catalog.In(pool).Reversions(); err != nil {
-		return err
+		return rollbackPool{}, nil, err
 	}
 	tasks := make([]state.Task, len(targets))
 	for i, target := range targets {
 		if tasks[i], err = r.taskOf(in, target.Share); err != nil {
-			return err
+			return rollbackPool{}, nil, err
 		}
 	}
 	if in.finder, err = r.findSnapshots(ctx, pool, tasks); err != nil {
+		return rollbackPool{}, nil, err
+	}
+	return in, tasks, nil
+}
+
+func (r *rollingBack) planPool(ctx context.Context, targets []Target) error {
+	in, tasks, err := r.openPool(ctx, targets)
+	if err != nil {
 		return err
 	}
 	var covered []string
@@ -256,7 +272,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, target Tar
 		p.notices = append(p.notices, in.finder.interimPins(last)...)
 	}
 	r.plans = append(r.plans, p)
-	if which.IsNewest() {
+	if which.IsNewest() && !r.req.Exact {
 		r.planLostParts(ctx, in, target, c.choice)
 	}
 	return true, o.planRevert(ctx, p, in.shares, live, c)

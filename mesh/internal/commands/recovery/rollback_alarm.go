@@ -146,6 +146,9 @@ func (r *rollingBack) beforeAlarm(
 	if err != nil {
 		return Selector{}, false, err
 	}
+	if c, isHit := r.casualty(in.UUID, share); isHit && len(alarms.nested) == 0 {
+		return Selector{Text: c.Snapshot}, true, nil
+	}
 	open := slices.Concat(alarms.own, alarms.nested)
 	switch isNamed := len(r.req.Shares) > 0; {
 	case !alarms.raised:

@@ -296,7 +296,7 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 		}
 		role := t.table.Of(own).Role
 		wasUsedMeanwhile := role == shares.Copy || (role == shares.Live && promotion.Name == "")
-		p.keepSaved = p.keepSaved || wasUsedMeanwhile
+		p.keepSaved = p.keepSaved || wasUsedMeanwhile || p.finder.lacksSentWork(step.snapshot, own)
 		conflicts, err := t.Tasks.Conflicts(ctx, own)
 		switch {
 		case ctx.Err() != nil:
@@ -309,6 +309,14 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 		}
 	}
 	return nil
+}
+
+// lacksSentWork reports whether s continues an earlier state than the last that t has sent, as after a failover that passed over
+// a damaged snapshot.
+func (f *finder) lacksSentWork(s model.Snapshot, t state.Task) bool {
+	return slices.ContainsFunc(f.own, func(e catalog.Entry) bool {
+		return e.Origin == t.Base && model.Compare(s.Position(), e.Position()) == model.Diverged
+	})
 }
 
 // reclaim makes a former subvolume the live one again: the source's runs are refused, and its own tasks resume.

@@ -11,6 +11,7 @@ type Result struct {
 	Unmodified int64              // snapshots that are as they were received
 	Modified   []ModifiedSnapshot // older snapshots that are not
 	Compared   string             // the snapshot whose contents match the source, if any
+	Tested     string             // the older snapshot that was restored and read instead, if any
 	ReadBytes  int64              // from the compared snapshots
 	Repair     Repair
 	Nested     []NestedResult

@@ -119,6 +119,11 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 			position.Epochs = position.Epochs.Recent()
 			report.Tasks[i].BasePosition = position
 		}
+		for _, e := range histories[n] {
+			if slices.ContainsFunc(e.Pins, model.Pin.SavesUniqueWork) {
+				report.Tasks[i].UniqueWork = append(report.Tasks[i].UniqueWork, e.Name)
+			}
+		}
 		report.Tasks[i].Acknowledged = model.AcknowledgedChanges(catalog.Snapshots(histories[n]))
 	}
 	return nil

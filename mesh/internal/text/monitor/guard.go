@@ -163,6 +163,9 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		if a.Kind == model.MassChange && at.acknowledgeAll != "" {
 			c.Scope.CommonHints = []string{cmp.Or(at.rollBackAll, at.restore(a.Snapshot)), at.acknowledgeAll}
 		}
+		if a.NeedsOwnDecision() {
+			c.Scope.CommonHints = []string{rollBackAll, at.acknowledge(a.Snapshot)}
+		}
 		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
 			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
 			c.Scope.CommonHints = []string{at.outermostWith(a).restore(a.Snapshot), acknowledgeAll + "  # once you have restored it"}

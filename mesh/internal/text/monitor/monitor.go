@@ -187,6 +187,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	scopeAppliances(list)
 	svc.scopeTasks(list, tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
+	list = append(list, svc.uniqueWorkNotes(inv)...)
 	overdue := svc.overdueDisks(r.Disks, svc.Now())
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)

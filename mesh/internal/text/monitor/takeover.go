@@ -35,6 +35,22 @@ func (svc *Service) takeoverNotes(inv *inventory.Inventory) (notes []control.Con
 	return notes
 }
 
+// uniqueWorkNotes reports the pinned states with work that the other appliance lacked when a failback or failover replaced them.
+func (svc *Service) uniqueWorkNotes(inv *inventory.Inventory) (notes []control.Condition) {
+	for _, t := range outermost(seq.Filter(inv.TasksOf(svc.Me), func(t inventory.Task) bool { return len(t.UniqueWork) > 0 })) {
+		for _, snapshot := range t.UniqueWork {
+			hints := []string{
+				svc.sourceAlarms(t).restore(snapshot), shell.Command("sudo btrmesh snapshot unpin %s %s  # once you have restored it", t.Name, snapshot),
+			}
+			note := view.Condition("snapshot.unsent_work", t.PoolName+":"+t.ShareName+" "+snapshot, control.Note, hints,
+				"snapshot %s of %s may have work that a failback or failover left out. It is kept until you unpin it.", snapshot, t.ShareName)
+			note.Scope = noteScope(note.Code, t.ShareName, "pinned snapshots may have work that a failback or failover left out")
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
+
 // twinWarnings reports the shares that are live both at home and on their stand-in, although no replica is promoted.
 func (svc *Service) twinWarnings(inv *inventory.Inventory) (list []control.Condition) {
 	standIns := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {

@@ -218,7 +218,7 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Uncovered:
 		return "is replicated, but its copies lack the files at " + control.Plain(btrfs.Some(p.Uncovered))
 	case health.NewerWork:
-		return "was restored to a state that lacks newer work"
+		return "continues from a state that lacks newer work"
 	case health.MassChange:
 		return "had many of its files deleted or rewritten"
 	case health.Restoring:

@@ -173,7 +173,10 @@ func (svc *Service) orphanHints(source certs.ID, best inventory.Copy) []string {
 		return []string{svc.On(source, "sudo btrmesh recover"), failover}
 	}
 	if isStranger := name == source.Short(); isStranger && holder == svc.Me {
-		return []string{shell.Command("sudo btrmesh recover --from %s", svc.Inventory.Pools.Of(best.ID.Pool, best.PoolName).Path), failover}
+		return []string{
+			"sudo btrmesh pair invite  # if that appliance still runs",
+			shell.Command("sudo btrmesh recover --from %s", svc.Inventory.Pools.Of(best.ID.Pool, best.PoolName).Path), failover,
+		}
 	}
 	replace := shell.Command("sudo btrmesh appliance replace %s", name)
 	if successor, hasJoined := svc.namesakeOf(source); hasJoined {

@@ -113,6 +113,7 @@ func DeletionPlan(c control.SnapshotChange) *control.Plan {
 // Verification renders the result of a verification.
 func Verification(r verify.Result) *control.Verification {
 	shown := &control.Verification{Snapshots: r.Unmodified, Compared: r.Compared, ReadBytes: r.ReadBytes, Repair: control.Repair(r.Repair)}
+	shown.Tested = r.Tested
 	for _, inner := range r.Nested {
 		shown.Nested = append(shown.Nested, control.NestedVerification{
 			Replica: inner.Replica, Compared: inner.Compared, Repair: control.Repair(inner.Repair),

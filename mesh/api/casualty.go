@@ -1,0 +1,56 @@
+package api
+
+import (
+	"context"
+	"fmt"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/snapshots"
+)
+
+func (a *API) findCasualties(ctx context.Context) ([]recovery.Casualty, error) {
+	found, err := a.svc.Files.Casualties(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var casualties []recovery.Casualty
+	for _, c := range found {
+		target := recovery.Target{Pool: c.PoolUUID, PoolName: c.Pool, Share: c.Share}
+		casualties = append(casualties, recovery.Casualty{Target: target, Loss: c.Loss, Err: c.Err})
+	}
+	return casualties, nil
+}
+
+// offerCasualties adds the shares that a rollback leaves out although the incident has probably hit them.
+func offerCasualties(o *control.ShareOperation, result recovery.Changes) {
+	if result.CasualtiesErr != nil {
+		o.Warnings = append(o.Warnings, "the shares without an alarm were not checked: "+control.AsError(result.CasualtiesErr).Msg)
+	}
+	for _, c := range result.Casualties {
+		if c.Err != nil {
+			o.Warnings = append(o.Warnings, "the share "+c.Share+" has no alarm, but was not checked: "+control.AsError(c.Err).Msg)
+			continue
+		}
+		address := c.PoolName + ":" + c.Share
+		o.Offered = append(o.Offered, address)
+		o.Warnings = append(o.Warnings, fmt.Sprintf("the share %s also lost %d of %s, too few for an alarm. To roll it back too, run: ",
+			c.Share, c.Lost, control.Count(c.Files, "file"))+shell.Command("sudo btrmesh rollback %s --to %s", address, c.Snapshot))
+		if c.PinErr != nil {
+			o.Warnings = append(o.Warnings, "snapshot "+c.Snapshot+" of "+c.Share+" was not pinned: "+control.AsError(c.PinErr).Msg)
+		}
+	}
+}
+
+// ownDecisionHint says how to end the alarm of a local share that needs its own decision, or returns "".
+func (a *API) ownDecisionHint(s snapshots.Subject) string {
+	for _, t := range a.svc.Inventory.ReportOf(a.Me).Tasks {
+		isOfSubject := len(s.Tasks) > 0 && t.Name == s.Tasks[0].Name
+		if isOfSubject && len(t.Alarms) == 1 && t.Alarms[0].NeedsOwnDecision() {
+			return t.ShareName + " has not been rolled back, so its warning stays. If you made those changes, run: " +
+				shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.PoolName+":"+t.ShareName, t.Alarms[0].Snapshot)
+		}
+	}
+	return ""
+}
