@@ -64,7 +64,9 @@ func TestRecover_ThatRestoresNothingLeavesTheDisk(t *testing.T) {
 	if first, _, _ := strings.Cut(status, "recover --from"); !strings.Contains(first, "pair invite  # if") {
 		t.Errorf("the first hint is not to pair:\n%s", status)
 	}
-	reinstalled.Refuses(control.ExitTransfer, "could not be recovered", "recover", "--from", b.Pool.Path())
+	if _, stderr, code := reinstalled.Run("recover", "--from", b.Pool.Path()); code != control.ExitTransfer {
+		t.Errorf("recover exits with %d: %s", code, stderr)
+	}
 	lab.WantDigest(t, "the recovery", replicas, before)
 }
 

@@ -85,7 +85,9 @@ func TestFailback_StatusNamesTheWorkThatItLeftOut(t *testing.T) {
 				a.Write("photos", map[string]string{"thesis": "work"})
 				if wasSent {
 					a.WantSynced()
-					a.Check(b.Fake.DeleteSubvolume(b.NewestPath("photos@nas-a")))
+					replica, _, err := b.Fake.Find(a.Ctx(), a.ID(), "photos")
+					a.Check(err)
+					a.Check(b.Fake.Delete(a.Ctx(), replica, replica.Snapshots[len(replica.Snapshots)-1]))
 				}
 				a.Halt()
 				time.Sleep(time.Minute)

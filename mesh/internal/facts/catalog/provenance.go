@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -17,7 +18,7 @@ func (p *Pool) Record(ctx context.Context, snap btrfs.Snapshot, provenance model
 	}
 	provenance.Version = model.ProvenanceVersion
 	provenance.Sequence = sequence
-	provenance.Repeats, err = p.repeatedState(ctx, snap, sequence)
+	provenance.Repeats, err = p.repeatedState(ctx, snap)
 	if err != nil { // the snapshot then counts as new work
 		p.catalog.Log.Warn("restored share not compared with its origin", "snapshot", snap.Name, "err", err)
 	}
@@ -32,8 +33,8 @@ func (p *Pool) Record(ctx context.Context, snap btrfs.Snapshot, provenance model
 	return p.changeRecord(snap.UUID.String(), false, func(r *record) { r.Provenance = &fitted })
 }
 
-// repeatedState returns model.Provenance.Repeats for a new snapshot. It compares only the first one of a fetched share.
-func (p *Pool) repeatedState(ctx context.Context, snap btrfs.Snapshot, sequence uint64) (model.Point, error) {
+// repeatedState returns model.Provenance.Repeats for a new snapshot.
+func (p *Pool) repeatedState(ctx context.Context, snap btrfs.Snapshot) (model.Point, error) {
 	r, err := p.readWithoutPins()
 	if err != nil {
 		return model.Point{}, err
@@ -41,34 +42,38 @@ func (p *Pool) repeatedState(ctx context.Context, snap btrfs.Snapshot, sequence 
 	if _, isRestored := r.stored.restorationOf(snap.ShareUUID); !isRestored {
 		return model.Point{}, nil
 	}
-	share, err := p.disk.Subvolume(snap.ShareUUID)
-	if err != nil {
+	before, state, err := r.restoredState(ctx, snap)
+	if err != nil || state == (model.Point{}) {
 		return model.Point{}, err
 	}
-	all, err := p.disk.Snapshots.Snapshots(ctx)
-	if err != nil {
-		return model.Point{}, err
-	}
-	var previous, origin Entry
-	for _, other := range all {
-		switch {
-		case other.ShareUUID == snap.ShareUUID && other.UUID != snap.UUID:
-			previous = r.sourceEntry(other)
-		case other.UUID == share.ParentUUID, other.ShareUUID == share.ParentUUID:
-			origin = r.sourceEntry(other)
-		}
-	}
-	if previous.Provenance.Sequence == sequence {
-		return previous.Provenance.Repeats, nil
-	}
-	if !previous.Local.IsZero() || !origin.isCopy() {
-		return model.Point{}, nil
-	}
-	changes, err := p.disk.CountChanges(ctx, btrfs.CountRequest{Before: origin.Local, After: snap.UUID})
+	changes, err := p.disk.CountChanges(ctx, btrfs.CountRequest{Before: before, After: snap.UUID})
 	if err != nil || changes != (btrfs.Changes{}) {
 		return model.Point{}, err
 	}
-	return origin.Point(), nil
+	return state, nil
+}
+
+// restoredState returns the state that the share of snap was fetched in, and a local snapshot with the same files. The state is
+// zero if it is unknown, or if the share had left it before snap.
+func (r reading) restoredState(ctx context.Context, snap btrfs.Snapshot) (local btrfs.UUID, _ model.Point, _ error) {
+	taken, err := r.disk.SnapshotsOf(ctx, snap.ShareUUID)
+	if err != nil {
+		return btrfs.UUID{}, model.Point{}, err
+	}
+	for _, previous := range slices.Backward(taken) {
+		if previous.UUID != snap.UUID {
+			return previous.UUID, r.sourceEntry(previous).Provenance.Repeats, nil
+		}
+	}
+	share, err := r.disk.Subvolume(snap.ShareUUID)
+	if err != nil {
+		return btrfs.UUID{}, model.Point{}, err
+	}
+	copies, err := r.disk.SnapshotsOf(ctx, share.ParentUUID)
+	if err != nil || len(copies) == 0 {
+		return btrfs.UUID{}, model.Point{}, err
+	}
+	return copies[0].UUID, r.sourceEntry(copies[0]).Point(), nil
 }
 
 // ProvenanceOf returns the provenance of a source snapshot. Its Version is zero if none was recorded.
