@@ -43,7 +43,7 @@ func replacedTips(history []Snapshot) (tips []int) {
 // releases show that only after a restore.
 func isLeftOut(tip Snapshot, later []Snapshot) bool {
 	next := slices.IndexFunc(later, func(s Snapshot) bool { return s.Share != tip.Share })
-	if next < 0 || slices.ContainsFunc(later[next:], func(s Snapshot) bool { return s.supersedes(tip) }) {
+	if next < 0 || slices.ContainsFunc(later[next:], func(s Snapshot) bool { return s.Supersedes(tip) }) {
 		return false
 	}
 	isFollowedByRestore := len(later[next].Provenance.Forks) > 0
@@ -51,8 +51,8 @@ func isLeftOut(tip Snapshot, later []Snapshot) bool {
 	return isFollowedByRestore || (isFullyRecorded && later[len(later)-1].lacksWorkOf(tip))
 }
 
-// supersedes reports whether s covers the tip of another subvolume, or the state which that tip repeats.
-func (s Snapshot) supersedes(tip Snapshot) bool {
+// Supersedes reports whether s covers the tip of another subvolume, or the state which that tip repeats.
+func (s Snapshot) Supersedes(tip Snapshot) bool {
 	repeated := Position{Subvolume: tip.Provenance.Repeats.Share, Sequence: tip.Provenance.Repeats.Sequence, Exact: true}
 	covers := s.Provenance.Forks.compare(tip.Position()).Covers() || Compare(s.Position(), repeated).Covers()
 	return s.Share != tip.Share && covers

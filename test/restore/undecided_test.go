@@ -85,9 +85,7 @@ func TestFailback_StatusNamesTheWorkThatItLeftOut(t *testing.T) {
 				a.Write("photos", map[string]string{"thesis": "work"})
 				if wasSent {
 					a.WantSynced()
-					replica, _, err := b.Fake.Find(a.Ctx(), a.ID(), "photos")
-					a.Check(err)
-					a.Check(b.Fake.Delete(a.Ctx(), replica, replica.Snapshots[len(replica.Snapshots)-1]))
+					b.Fake.Tamper(b.Committed(a, "photos")[1].UUID) // the failover passes over it
 				}
 				a.Halt()
 				time.Sleep(time.Minute)

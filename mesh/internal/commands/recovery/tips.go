@@ -14,7 +14,7 @@ type tip struct {
 	model.Position
 	name, place string // an older release reports no name
 	intact      bool
-	settled     bool // the owner has acknowledged that a restore left it out
+	settled     bool // the owner has acknowledged that a restore left it out, or it has no work of its own
 }
 
 // tips holds the tips of one share in all places.
@@ -102,8 +102,10 @@ func (all *tips) add(place string, history []model.Snapshot, isSettled bool) {
 			continue
 		}
 		hasTip[s.Share] = true
+		isAcknowledged := isSettled && slices.Contains(abandoned, i)
+		hasNoOwnWork := s.Provenance.Repeats != model.Point{} && history[len(history)-1].Supersedes(s)
 		all.list = append(all.list, tip{
-			Position: s.Position(), name: s.Name, place: place, intact: s.IsIntact(), settled: isSettled && slices.Contains(abandoned, i),
+			Position: s.Position(), name: s.Name, place: place, intact: s.IsIntact(), settled: isAcknowledged || hasNoOwnWork,
 		})
 	}
 }
