@@ -32,7 +32,8 @@ type Pin struct {
 	// SeenAt is the snapshot that raised the alarm. It stays if the owner acknowledges this very alarm.
 	SeenAt Point `json:"seen_at,omitzero"`
 
-	Extra bool `json:"extra,omitempty"` // of a PinUndo: the snapshot was taken only for it
+	Extra      bool `json:"extra,omitempty"`       // of a PinUndo: the snapshot was taken only for it
+	UniqueWork bool `json:"unique_work,omitempty"` // of a saved state: the takeover that replaced it lacked some of its work
 }
 
 // The notes of the manual pins that a rollback or failback sets start with these words.
@@ -44,12 +45,6 @@ const (
 // SavesState reports whether p keeps the state that a rollback or failback has replaced.
 func (p Pin) SavesState() bool {
 	return strings.HasPrefix(p.Note, NoteSavedState) || strings.HasPrefix(p.Note, NoteInterruptedState)
-}
-
-// SavesUniqueWork reports whether p keeps a state that a takeover has replaced, and whose work may exist nowhere else.
-func (p Pin) SavesUniqueWork() bool {
-	kind, isSaved := strings.CutPrefix(p.Note, NoteSavedState)
-	return isSaved && ReversionKind(kind).IsTakeover() && p.Until.IsZero()
 }
 
 // HasExpired reports whether p has ended. A pin with an unacknowledged alarm never does.

@@ -85,7 +85,7 @@ func TestFailback_StatusNamesTheWorkThatItLeftOut(t *testing.T) {
 				a.Write("photos", map[string]string{"thesis": "work"})
 				if wasSent {
 					a.WantSynced()
-					b.Fake.Tamper(b.Committed(a, "photos")[1].UUID) // the failover passes over it
+					b.Fake.Tamper(b.Committed(a, "photos")[1].Snapshot) // the failover passes over it
 				}
 				a.Halt()
 				time.Sleep(time.Minute)

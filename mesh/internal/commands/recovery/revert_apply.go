@@ -28,7 +28,7 @@ func (svc *Service) savedPin(p *revertPlan) model.Pin {
 	if p.folder != "" {
 		pin.Note = noteSavedFolder + p.folder
 	}
-	if !p.keepSaved {
+	if !p.keepSaved && !p.leavesWork {
 		pin.Until = pin.CreatedAt.Add(savedPinDuration)
 	}
 	return pin
@@ -51,6 +51,7 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (attempt, error) {
 		tree = append(tree, source.Subvolume{Share: step.live.Share, Task: tasks[0]})
 	}
 	pin := svc.savedPin(p)
+	pin.UniqueWork = p.leavesWork
 	if p.replaces != nil {
 		pin.Note = interruptedNote(*p.replaces)
 	}
@@ -93,6 +94,7 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (attempt, error) {
 		return attempt{}, svc.Contact.Explainer(t.Target, t).Explain(err)
 	}
 	pin.Note = interruptedNote(r)
+	pin.UniqueWork = false
 	return attempt{Reversion: r, pool: p.pool, tree: tree, pin: pin, saved: pinned}, nil
 }
 

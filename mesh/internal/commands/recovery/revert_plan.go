@@ -41,7 +41,8 @@ type revertPlan struct {
 	beforeAlarm bool             // see model.Rollback
 	source      string           // see model.Reversion
 	replaces    *model.Reversion // the unfinished reversion of the same share, if any
-	keepSaved   bool             // the present state has work that exists nowhere else, so its pin does not expire
+	keepSaved   bool             // the present state may have work that exists nowhere else, so its pin does not expire
+	leavesWork  bool             // like keepSaved, but a comparison has found such work
 }
 
 // revertStep is one subvolume of a revertPlan.

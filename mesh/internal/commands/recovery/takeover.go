@@ -296,7 +296,8 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 		}
 		role := t.table.Of(own).Role
 		wasUsedMeanwhile := role == shares.Copy || (role == shares.Live && promotion.Name == "")
-		p.keepSaved = p.keepSaved || wasUsedMeanwhile || p.finder.lacksSentWork(step.snapshot, own)
+		p.keepSaved = p.keepSaved || wasUsedMeanwhile
+		p.leavesWork = p.leavesWork || t.lacksSentWork(step.snapshot, own)
 		conflicts, err := t.Tasks.Conflicts(ctx, own)
 		switch {
 		case ctx.Err() != nil:
@@ -304,19 +305,18 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 		case err != nil: // there is no base to compare with
 			p.keepSaved = true
 		case conflicts.Count > 0:
-			p.keepSaved = true
+			p.leavesWork = true
 			p.notices = append(p.notices, Notice{Kind: UnsentWork, Part: step.path, Appliance: root.From, Count: conflicts.Count})
 		}
 	}
 	return nil
 }
 
-// lacksSentWork reports whether s continues an earlier state than the last that t has sent, as after a failover that passed over
-// a damaged snapshot.
-func (f *finder) lacksSentWork(s model.Snapshot, t state.Task) bool {
-	return slices.ContainsFunc(f.own, func(e catalog.Entry) bool {
-		return e.Origin == t.Base && model.Compare(s.Position(), e.Position()) == model.Diverged
-	})
+// lacksSentWork reports whether s continues an earlier state than the last that a local task has sent, as after a failover that
+// passed over a damaged snapshot.
+func (t *takingOver) lacksSentWork(s model.Snapshot, own state.Task) bool {
+	writer, _ := t.Inventory.Current().Writer(t.Inventory.Task(own).Route())
+	return model.Compare(s.Position(), writer.BasePosition) == model.Diverged
 }
 
 // reclaim makes a former subvolume the live one again: the source's runs are refused, and its own tasks resume.

@@ -120,7 +120,7 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 			report.Tasks[i].BasePosition = position
 		}
 		for _, e := range histories[n] {
-			if slices.ContainsFunc(e.Pins, model.Pin.SavesUniqueWork) {
+			if pin, _ := e.Pin(model.PinManual); pin.UniqueWork {
 				report.Tasks[i].UniqueWork = append(report.Tasks[i].UniqueWork, e.Name)
 			}
 		}
