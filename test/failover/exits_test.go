@@ -75,6 +75,7 @@ func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
 				if !b.HasSourceSnapshotWith("work", "done") || !again.SavedUntil.IsZero() {
 					b.T.Errorf("the next failover did not pin the work for good: %+v", again)
 				}
+				giveUpUnsentWork(b)
 				b.HandOverAll(a)
 				a.Succeeds(a.TryFailback(b))
 				wantProtected(a, b)

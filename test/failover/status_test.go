@@ -57,6 +57,7 @@ func TestStatus_LeadsThroughAFailback(t *testing.T) {
 				var last control.ShareOperation
 				a.Check(a.Failback(a.Ctx(), control.TakeOver{Shares: []string{"docs", "photos"}, From: b.Name}, meshtest.LastOf(&last)))
 				a.Succeeds(last)
+				giveUpUnsentWork(a)
 				time.Sleep(11 * time.Minute)
 				a.WantQuiet()
 

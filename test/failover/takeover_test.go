@@ -41,6 +41,7 @@ func TestFailback_TakesTwoCommandsAndEndsHealthy(t *testing.T) {
 					if !a.HasSourceSnapshotWith("unsent", round) || !photos.SavedUntil.IsZero() || len(photos.Warnings) != 1 {
 						a.T.Errorf("the unsent work is not pinned for good and reported: %+v", photos)
 					}
+					giveUpUnsentWork(a)
 
 					a.Write("photos/raw", map[string]string{"two": "home"})
 					time.Sleep(11 * time.Minute)

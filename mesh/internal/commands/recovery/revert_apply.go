@@ -107,6 +107,7 @@ func (svc *Service) pinAll(pool *pools.Pool, snapshots []btrfs.Snapshot, pin mod
 		if err := svc.Catalog.In(pool).AddPin(snap.UUID, pin); err != nil {
 			return err
 		}
+		pin.UniqueWork = false // the share stands for its parts
 	}
 	return nil
 }

@@ -255,6 +255,7 @@ func (t *takingOver) inPlace(ctx context.Context, o *order, c choice, shares map
 	if err := s.stage(ctx, p); err != nil {
 		return Change{}, err
 	}
+	p.leavesWork = p.leavesWork || slices.ContainsFunc(p.steps, t.discardsSentWork)
 	change := p.describe()
 	change.SavedUntil = t.savedPin(p).Until
 	if t.dry {
@@ -297,7 +298,6 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 		role := t.table.Of(own).Role
 		wasUsedMeanwhile := role == shares.Copy || (role == shares.Live && promotion.Name == "")
 		p.keepSaved = p.keepSaved || wasUsedMeanwhile
-		p.leavesWork = p.leavesWork || t.lacksSentWork(step.snapshot, own)
 		conflicts, err := t.Tasks.Conflicts(ctx, own)
 		switch {
 		case ctx.Err() != nil:
@@ -312,11 +312,14 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 	return nil
 }
 
-// lacksSentWork reports whether s continues an earlier state than the last that a local task has sent, as after a failover that
-// passed over a damaged snapshot.
-func (t *takingOver) lacksSentWork(s model.Snapshot, own state.Task) bool {
-	writer, _ := t.Inventory.Current().Writer(t.Inventory.Task(own).Route())
-	return model.Compare(s.Position(), writer.BasePosition) == model.Diverged
+// discardsSentWork reports whether a staged step replaces files with a state that does not descend from the last one that was sent,
+// as after a failover that passed over a damaged snapshot.
+func (t *takingOver) discardsSentWork(step *revertStep) bool {
+	hasSentMore := func(own state.Task) bool {
+		writer, _ := t.Inventory.Current().Writer(t.Inventory.Task(own).Route())
+		return own.Target == t.req.Source.ID && model.Compare(step.snapshot.Position(), writer.BasePosition) == model.Diverged
+	}
+	return step.files.Replaced+step.files.Removed > 0 && slices.ContainsFunc(step.live.tasks, hasSentMore)
 }
 
 // reclaim makes a former subvolume the live one again: the source's runs are refused, and its own tasks resume.

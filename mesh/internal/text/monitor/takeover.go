@@ -37,7 +37,7 @@ func (svc *Service) takeoverNotes(inv *inventory.Inventory) (notes []control.Con
 
 // uniqueWorkNotes reports the pinned states with work that the other appliance lacked when a failback or failover replaced them.
 func (svc *Service) uniqueWorkNotes(inv *inventory.Inventory) (notes []control.Condition) {
-	for _, t := range outermost(seq.Filter(inv.TasksOf(svc.Me), func(t inventory.Task) bool { return len(t.UniqueWork) > 0 })) {
+	for _, t := range inv.TasksOf(svc.Me) {
 		for _, snapshot := range t.UniqueWork {
 			hints := []string{
 				svc.sourceAlarms(t).restore(snapshot), shell.Command("sudo btrmesh snapshot unpin %s %s  # once you have restored it", t.Name, snapshot),
