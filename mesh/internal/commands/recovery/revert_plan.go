@@ -42,7 +42,7 @@ type revertPlan struct {
 	source      string           // see model.Reversion
 	replaces    *model.Reversion // the unfinished reversion of the same share, if any
 	keepSaved   bool             // the present state may have work that exists nowhere else, so its pin does not expire
-	leavesWork  bool             // like keepSaved, but a comparison has found such work
+	leavesWork  bool             // like keepSaved, but a comparison supports it, so status reports the pin
 }
 
 // revertStep is one subvolume of a revertPlan.

@@ -255,7 +255,7 @@ func (t *takingOver) inPlace(ctx context.Context, o *order, c choice, shares map
 	if err := s.stage(ctx, p); err != nil {
 		return Change{}, err
 	}
-	p.leavesWork = p.leavesWork || slices.ContainsFunc(p.steps, t.discardsSentWork)
+	p.leavesWork = p.leavesWork || slices.ContainsFunc(p.steps, t.mayDiscardWork)
 	change := p.describe()
 	change.SavedUntil = t.savedPin(p).Until
 	if t.dry {
@@ -312,14 +312,15 @@ func (t *takingOver) completeStep(ctx context.Context, p *revertPlan, root inven
 	return nil
 }
 
-// discardsSentWork reports whether a staged step replaces files with a state that does not descend from the last one that was sent,
-// as after a failover that passed over a damaged snapshot.
-func (t *takingOver) discardsSentWork(step *revertStep) bool {
-	hasSentMore := func(own state.Task) bool {
+// mayDiscardWork reports whether a staged step replaces files with a state that does not descend from the last one that was sent,
+// as after a failover that passed over a damaged snapshot. The same applies if none was sent.
+func (t *takingOver) mayDiscardWork(step *revertStep) bool {
+	isBypassed := func(own state.Task) bool {
 		writer, _ := t.Inventory.Current().Writer(t.Inventory.Task(own).Route())
-		return own.Target == t.req.Source.ID && model.Compare(step.snapshot.Position(), writer.BasePosition) == model.Diverged
+		hasSentMore := model.Compare(step.snapshot.Position(), writer.BasePosition) == model.Diverged
+		return own.Target == t.req.Source.ID && (hasSentMore || own.Base.IsZero())
 	}
-	return step.files.Replaced+step.files.Removed > 0 && slices.ContainsFunc(step.live.tasks, hasSentMore)
+	return step.files.Replaced+step.files.Removed > 0 && slices.ContainsFunc(step.live.tasks, isBypassed)
 }
 
 // reclaim makes a former subvolume the live one again: the source's runs are refused, and its own tasks resume.

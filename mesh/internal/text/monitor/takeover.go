@@ -43,8 +43,8 @@ func (svc *Service) uniqueWorkNotes(inv *inventory.Inventory) (notes []control.C
 				svc.sourceAlarms(t).restore(snapshot), shell.Command("sudo btrmesh snapshot unpin %s %s  # once you have restored it", t.Name, snapshot),
 			}
 			note := view.Condition("snapshot.unsent_work", t.PoolName+":"+t.ShareName+" "+snapshot, control.Note, hints,
-				"snapshot %s of %s has work that a failback or failover left out. It is kept until you unpin it.", snapshot, t.ShareName)
-			note.Scope = noteScope(note.Code, t.ShareName, "pinned snapshots have work that a failback or failover left out")
+				"snapshot %s of %s may have work that a failback or failover left out. It is kept until you unpin it.", snapshot, t.ShareName)
+			note.Scope = noteScope(note.Code, t.ShareName, "pinned snapshots may have work that a failback or failover left out")
 			if !slices.ContainsFunc(notes, func(c control.Condition) bool { return c.Subject == note.Subject }) { // tasks share snapshots
 				notes = append(notes, note)
 			}
