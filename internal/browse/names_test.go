@@ -16,7 +16,10 @@ func TestShareNames(t *testing.T) {
 			[]NameClaim{{Key: "a", Name: "b"}, {Key: "a/x", Name: "b/x"}, {Key: "tank:a", Name: "a"}},
 			[]ShareName{{"b", ""}, {"b/x", ""}, {"a", "tank:a"}},
 		},
-		"made again":       {[]NameClaim{{Key: "a", Name: "a", Ended: true}, {Key: "tank:a", Name: "a"}}, []ShareName{{"a.old", ""}, {"a", "tank:a"}}},
+		"made again": {
+			[]NameClaim{{Key: "a", Name: "a", Ended: true}, {Key: "tank:a", Name: "a"}},
+			[]ShareName{{"a.old", ""}, {"a", "tank:a"}},
+		},
 		"two source pools": {[]NameClaim{{Key: "ssd:a", Name: "a"}, {Key: "a", Name: "a"}}, []ShareName{{"ssd:a", ""}, {"a", ""}}},
 		"two sources":      {[]NameClaim{{Source: "1", Key: "a", Name: "a"}, {Key: "a", Name: "a"}}, []ShareName{{"a", ""}, {"a", ""}}},
 	} {

@@ -45,6 +45,7 @@ func TestRecover_AfterADeadDiskRestoresSharesWhoseTasksHadStopped(t *testing.T) 
 	}
 }
 
+//test:full
 func TestRecover_FromAVaultRestoresSharesWhoseTasksHadStopped(t *testing.T) {
 	for name, stop := range waysToStop {
 		t.Run(name, func(t *testing.T) {

@@ -43,7 +43,8 @@ func (svc *Service) finishRequest(ctx context.Context, r records, req Request, c
 		all := slices.Concat(o.Shares, o.ReadOnly)
 		change.Unmet.Folders = seq.Filter(cleanPatterns(req.Exclude), func(pattern string) bool { return mayBeFolder(pattern, all) })
 	}
-	replaces := req.ReplaceAfterSeconds != nil && change.ReplaceAfter > 0 && change.ReplaceAfter != defaultReplaceAfter // forms send the default
+	// A form always sends the default.
+	replaces := req.ReplaceAfterSeconds != nil && change.ReplaceAfter > 0 && change.ReplaceAfter != defaultReplaceAfter
 	change.Unmet.ReplaceAfter = replaces && len(change.Targets) > 0
 	change.Unmet.DeltaOff = req.Set.Apply(task.Settings{}).Delta == task.DeltaOff && placement.NamesOnlyVaults(change.Policy)
 	return change, nil
