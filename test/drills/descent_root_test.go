@@ -13,7 +13,11 @@ func (d *drill) returnToClone() { d.returnToImage(d.source.tank.image) }
 
 // returnToMachineImage also sets back the state directory.
 func (d *drill) returnToMachineImage() {
-	d.returnToImage(d.source.tank.image, d.source.config.StateDir())
+	state := d.source.config.StateDir()
+	if d.source.system != nil { // the daemon has another root directory
+		state = d.source.system.Path(state)
+	}
+	d.returnToImage(d.source.tank.image, state)
 }
 
 // returnToImage copies files of the source, lets the work go on, and puts the copies back. The owner then follows
@@ -27,6 +31,9 @@ func (d *drill) returnToImage(paths ...string) {
 	})
 	d.work()
 	d.sync()
+	// No exchange is so fast that snapshots of both disks get the same name.
+	nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
+	eventually(hangTimeout, func() bool { return time.Now().After(nextSecond) })
 	d.whileSourceIsOff(func() {
 		for _, path := range paths {
 			d.must(os.RemoveAll(path))
