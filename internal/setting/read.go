@@ -1,11 +1,12 @@
 package setting
 
 import (
+	"strings"
+
 	"btrmesh/internal/input"
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
-	"strings"
 )
 
 func checkUnscheduled(p *task.Patch) error {

@@ -40,35 +40,35 @@ const (
 type trouble string
 
 const (
-	filesDeleted     trouble = "files-deleted"
-	ransomware       trouble = "ransomware"
-	sourceDiskDead   trouble = "source-disk-dead"
-	backupDiskDead   trouble = "backup-disk-dead"
-	sourceLost       trouble = "source-lost"
-	targetLost       trouble = "target-lost"
-	relayEndLost     trouble = "relay-end-lost"
-	failback         trouble = "failback"
-	failoverUndone   trouble = "failover-undone"
-	failoverReplaced trouble = "failover-replaced"
-	plannedMove      trouble = "planned-move"
-	standInDeleted   trouble = "stand-in-deleted"
-	standInLost      trouble = "stand-in-lost"
-	failoverForGood  trouble = "failover-for-good"
-	vaultFilesLost   trouble = "vault-files-lost"
-	vaultMoved       trouble = "vault-moved"
-	standInAttacked  trouble = "stand-in-attacked"
-	shareReplaced    trouble = "share-replaced"
-	rolledBackByHand trouble = "rolled-back-by-hand"
-	vaultSwapped     trouble = "vault-swapped"
-	recoveredInSteps trouble = "recovered-in-steps"
-	targetJoinsLate  trouble = "target-joins-late"
-	targetSetUpAnew  trouble = "target-set-up-anew"
-	nameReused       trouble = "name-reused"
-	mountsDiffer     trouble = "mounts-differ"
-	placeFull        trouble = "place-full"
-	diskCloned       trouble = "disk-cloned"
-	machineImaged    trouble = "machine-imaged"
-	vaultEdited      trouble = "vault-edited"
+	filesDeleted      trouble = "files-deleted"
+	ransomware        trouble = "ransomware"
+	sourceDiskDead    trouble = "source-disk-dead"
+	backupDiskDead    trouble = "backup-disk-dead"
+	sourceLost        trouble = "source-lost"
+	targetLost        trouble = "target-lost"
+	relayEndLost      trouble = "relay-end-lost"
+	failback          trouble = "failback"
+	failoverUndone    trouble = "failover-undone"
+	failoverReplaced  trouble = "failover-replaced"
+	plannedMove       trouble = "planned-move"
+	standInDeleted    trouble = "stand-in-deleted"
+	standInLost       trouble = "stand-in-lost"
+	failoverForGood   trouble = "failover-for-good"
+	vaultFilesLost    trouble = "vault-files-lost"
+	vaultMoved        trouble = "vault-moved"
+	standInAttacked   trouble = "stand-in-attacked"
+	shareReplaced     trouble = "share-replaced"
+	rolledBackByHand  trouble = "rolled-back-by-hand"
+	vaultSwapped      trouble = "vault-swapped"
+	recoveredInSteps  trouble = "recovered-in-steps"
+	targetJoinsLate   trouble = "target-joins-late"
+	targetReinstalled trouble = "target-reinstalled"
+	nameReused        trouble = "name-reused"
+	mountsDiffer      trouble = "mounts-differ"
+	placeFull         trouble = "place-full"
+	diskCloned        trouble = "disk-cloned"
+	machineImaged     trouble = "machine-imaged"
+	vaultEdited       trouble = "vault-edited"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -82,7 +82,7 @@ var (
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
-		targetJoinsLate, targetSetUpAnew, nameReused, mountsDiffer, placeFull,
+		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited,
 	}
 )
@@ -98,7 +98,7 @@ type impossibility struct {
 var impossibilities = []impossibility{
 	{
 		setups:   []setup{relay, rockstor},
-		troubles: []trouble{targetSetUpAnew},
+		troubles: []trouble{targetReinstalled},
 		reason:   "the script reinstalls neither Rockstor nor the tasks of a relay",
 	},
 	{
@@ -111,7 +111,7 @@ var impossibilities = []impossibility{
 		twists: []twist{earlierFailover},
 		troubles: []trouble{
 			targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-			standInAttacked, targetSetUpAnew,
+			standInAttacked, targetReinstalled,
 		},
 		reason: "there is no second appliance",
 	},
@@ -163,7 +163,7 @@ var (
 		{quickStart, renamed, sourceLost},
 		{quickStart, earlierFailover, plannedMove},
 		{quickStart, deleted, targetLost},
-		{quickStart, renamed, targetSetUpAnew},
+		{quickStart, renamed, targetReinstalled},
 		{threeTwoOne, plain, nameReused},
 		{threeTwoOne, excluded, failback},
 		{vaultDisk, earlierDrill, filesDeleted},

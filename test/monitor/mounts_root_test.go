@@ -56,6 +56,9 @@ func TestMountInsideShare_WithholdsSafeUntilAccepted(t *testing.T) {
 	wantMention(a, warning, "status", "photos")
 	wantMention(a, warning, "doctor")
 	wantMention(a, warning, "recover", "--test")
+	if page := a.Page("/", a.LogIn()); !strings.Contains(page, warning) || !strings.Contains(page, "code=share.mount_inside") {
+		t.Errorf("the overview lacks the warning or its Dismiss button:\n%s", page)
+	}
 
 	paste(a, a.AwaitWarning("share.mount_inside").Hints[1])
 	a.Must("status", "--check")
