@@ -15,17 +15,17 @@ func (p *Pool) Identify(id uint64) (uuid UUID, isDeleted bool, err error) {
 	return f.at(id).UUID, id != treeTop && !f.at(id).linked, nil
 }
 
-// HasNewerFiles reports whether a file of a share was created or changed after another subvolume of the pool was made.
-// Reads, directories and deleted files do not count. It reads only newer tree leaves, and needs [Pool.Generation]
-// to have flushed the share.
-func (p *Pool) HasNewerFiles(ctx context.Context, share Share, than Subvolume) (_ bool, err error) {
+// NewerFiles returns a checksum of the numbers and change times of the files in a share that were created or changed after
+// another subvolume of the pool was made, or zero if there are none. Reads, directories and deleted files do not count.
+// It reads only newer tree leaves, and needs [Pool.Generation] to have flushed the share.
+func (p *Pool) NewerFiles(ctx context.Context, share Share, than Subvolume) (sum uint64, err error) {
 	defer wrapError("look for changes in", share.Name, &err)
 	for it, err := range searchSince(p.dir, share.ID, than.OTransID+1, key{}, lastKey()) {
 		if err != nil {
-			return false, err
+			return 0, err
 		}
 		if ctx.Err() != nil {
-			return false, context.Cause(ctx)
+			return 0, context.Cause(ctx)
 		}
 		file, isInode := inodeItemOf(it)
 		if !isInode || file.links == 0 || file.mode&unix.S_IFMT == unix.S_IFDIR {
@@ -33,8 +33,8 @@ func (p *Pool) HasNewerFiles(ctx context.Context, share Share, than Subvolume) (
 		}
 		isModified := file.changed > than.OTransID && !file.ctime.Before(than.OTime)
 		if isModified || file.created > than.OTransID {
-			return true, nil
+			sum += it.id + uint64(file.ctime.UnixNano())
 		}
 	}
-	return false, nil
+	return sum, nil
 }

@@ -5,6 +5,7 @@ package mounts
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -53,6 +54,8 @@ type Mount struct {
 	Type     string // such as "ext4"
 	Source   string // such as "/dev/sdb1"
 	ReadOnly bool
+	// Automatic is set if the system mounts it on demand. In between, its Type is "autofs".
+	Automatic bool
 
 	Subvolume uint64 // on btrfs, the ID of the subvolume that contains Shows
 	// Folder is the path of Shows in that subvolume. It is "." for the whole, and empty if the kernel no longer knows it.
@@ -108,6 +111,9 @@ func tableOf(entries []*mountinfo.Info) (table Table) {
 		if all.isVisible(e) {
 			m := describe(e)
 			m.On = all.beneath(e)
+			m.Automatic = slices.ContainsFunc(all.ancestry(e), func(link *mountinfo.Info) bool {
+				return link.FSType == "autofs" && link.Mountpoint == e.Mountpoint
+			})
 			table = append(table, m)
 		}
 	}

@@ -27,7 +27,10 @@ func TestTable_ListsVisibleMounts(t *testing.T) {
 	want := Table{
 		{Path: "/", Shows: root, Type: "ext4", Source: "/dev/sda1"},
 		{Path: "/srv", On: root.Join("srv"), Shows: pool.Join("my photos"), Type: "btrfs", Source: "/dev/sdb", Subvolume: 256, Folder: "."},
-		{Path: "/srv/old", On: pool.Join("my photos/old"), Shows: Location{8, 33, "/"}, Type: "ext4", Source: "/dev/sdc1", ReadOnly: true},
+		{
+			Path: "/srv/old", On: pool.Join("my photos/old"), Shows: Location{8, 33, "/"}, Type: "ext4", Source: "/dev/sdc1",
+			ReadOnly: true, Automatic: true,
+		},
 		{
 			Path: "/srv/a", On: pool.Join("my photos/a"), Shows: pool.Join("docs/2026"), Type: "btrfs", Source: "/dev/sdb",
 			Subvolume: 257, Folder: "2026",

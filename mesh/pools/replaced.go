@@ -26,11 +26,11 @@ func (p *Pool) Identify(id uint64) (uuid btrfs.UUID, isDeleted bool, err error) 
 	return readPair(p, func() (btrfs.UUID, bool, error) { return disk.Identify(id) })
 }
 
-// HasNewerFiles calls [btrfs.Pool.HasNewerFiles].
-func (p *Pool) HasNewerFiles(ctx context.Context, share btrfs.Share, than btrfs.Subvolume) (bool, error) {
+// NewerFiles calls [btrfs.Pool.NewerFiles].
+func (p *Pool) NewerFiles(ctx context.Context, share btrfs.Share, than btrfs.Subvolume) (uint64, error) {
 	disk, ok := p.direct().Shares.(*btrfs.Pool)
 	if !ok {
-		return false, errors.ErrUnsupported
+		return 0, errors.ErrUnsupported
 	}
-	return Read(p, func() (bool, error) { return disk.HasNewerFiles(ctx, share, than) })
+	return Read(p, func() (uint64, error) { return disk.NewerFiles(ctx, share, than) })
 }

@@ -64,7 +64,8 @@ func TestMountInsideShare_WithholdsSafeUntilAccepted(t *testing.T) {
 	a.Must("status", "--check")
 	lab.WantShares("safe", a, b)
 	wantMention(a, warning, "rollback", "photos", "--to", "latest", "--yes")
-	a.Must("notice", "dismiss", "share.mount_inside", "--undo")
+	lab.MustRun(t, "umount", share+"/archive")
+	bind(t, t.TempDir(), share+"/archive")
 	lab.WantShares("uncovered", a, b)
 	lab.MustRun(t, "umount", share+"/archive")
 	lab.WantShares("safe", a, b)
@@ -138,6 +139,11 @@ func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 	if offersDeletion() {
 		t.Error("status offers to delete the only copy of a file")
 	}
+	paste(a, changed.Hints[2])
+	a.InPool("cat photos-old/one")
+	lab.WantShares("safe", a)
+	a.InPool("echo later > photos-old/three")
+	lab.WantShares("uncovered", a)
 	paste(a, changed.Hints[1])
 	lab.WantShares("safe safe", a, b)
 	lab.WantSame(t, share+"-old", b.Newest("nas-a", "photos-old"))

@@ -48,6 +48,7 @@ type Finding struct {
 	Mount  mounts.Mount // zero for ReplacedChanged
 	Folder string       // for MountInside, the path of the mount point in Share
 	Other  Share        // that has the files in use; zero if they are in no writable share
+	Files  uint64       // for ReplacedChanged; see Machine.Changed
 
 	Accepted bool // the owner has dismissed its warning
 }
@@ -63,16 +64,17 @@ func (f Finding) Path() string {
 	return f.Other.Address()
 }
 
-// Dismissal returns the record that accepts f. It outlasts a restart, but does not cover the next swap of the share.
+// Dismissal returns the record that accepts f. It outlasts a restart, but covers no other mount, later swap or
+// later write.
 func (f Finding) Dismissal() state.Alert {
 	d := state.Alert{Code: f.Kind.Code()}
 	switch f.Kind {
 	case MountInside:
 		d.Subject = path.Join(f.Share.Address(), f.Folder)
-		d.Text = f.Folder
+		d.Text = contentOf(f.Mount)
 	case ReplacedChanged:
 		d.Subject = f.Other.Address()
-		d.Text = f.Other.UUID.String()
+		d.Text = strconv.FormatUint(f.Files, 10)
 	default:
 		d.Subject = f.Mount.Path
 		d.Text = strconv.FormatUint(f.Mount.Subvolume, 10)
@@ -85,13 +87,13 @@ type Machine struct {
 	Mounts     mounts.Table
 	Subvolumes map[string]Subvolume // by mount point, for the mounts of pools
 	Shares     []Share
-	Places     []mounts.Location   // the pools and vault directories to which its tasks copy
-	Changed    map[btrfs.UUID]bool // the replaced subvolumes in which files have been saved since
+	Places     []mounts.Location     // the pools and vault directories to which its tasks copy
+	Changed    map[btrfs.UUID]uint64 // by replaced subvolume, a checksum of the files saved in it since; zero if none
 }
 
 // NewMachine returns a machine without mounts or shares.
 func NewMachine() Machine {
-	return Machine{Subvolumes: map[string]Subvolume{}, Changed: map[btrfs.UUID]bool{}}
+	return Machine{Subvolumes: map[string]Subvolume{}, Changed: map[btrfs.UUID]uint64{}}
 }
 
 // Subvolume is the subvolume that a mount shows.
@@ -113,11 +115,11 @@ func Compare(m Machine) (found []Finding) {
 		}
 	}
 	for _, old := range m.Shares {
-		if !m.Changed[old.UUID] || slices.ContainsFunc(found, func(f Finding) bool { return f.Other.UUID == old.UUID }) {
+		if m.Changed[old.UUID] == 0 || slices.ContainsFunc(found, func(f Finding) bool { return f.Other.UUID == old.UUID }) {
 			continue
 		}
 		if successor, isReplaced := m.Successor(old); isReplaced {
-			found = append(found, Finding{Kind: ReplacedChanged, Share: successor, Other: old})
+			found = append(found, Finding{Kind: ReplacedChanged, Share: successor, Other: old, Files: m.Changed[old.UUID]})
 		}
 	}
 	return found

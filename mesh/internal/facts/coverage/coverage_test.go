@@ -71,7 +71,9 @@ func TestCompare(t *testing.T) {
 		}
 		m.Mounts = mounts.Table{{Path: "/", Shows: tank.Join("@")}, c.mount, c.mount}
 		m.Places = []mounts.Location{usb.Join("vault")}
-		m.Changed[uuid("photos-old")] = c.changed
+		if c.changed {
+			m.Changed[uuid("photos-old")] = 1
+		}
 		if subvolume, isOfPool := tank.Rel(c.mount.Shows); isOfPool {
 			m.Subvolumes[c.mount.Path] = Subvolume{UUID: uuid(subvolume), Deleted: c.deleted}
 		}

@@ -80,3 +80,14 @@ func (m Machine) showsCopies(mount mounts.Mount) bool {
 func IsPrivate(dir mounts.Location) bool {
 	return strings.Contains(dir.Path+"/", "/"+btrfs.DirName+"/")
 }
+
+// contentOf describes the directory that a mount shows, in terms that stay the same when it is mounted again.
+func contentOf(mount mounts.Mount) string {
+	switch {
+	case mount.Automatic:
+		return "autofs"
+	case strings.HasPrefix(mount.Source, "/dev/"): // the names of devices change
+		return mount.Type + " " + mount.Shows.Path
+	}
+	return mount.Type + " " + mount.Source + " " + mount.Shows.Path
+}

@@ -79,7 +79,7 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 		if !isReplaced {
 			continue
 		}
-		m.Changed[old.UUID], err = svc.hasUnsavedFiles(ctx, pool, old.Share, successor.UUID)
+		m.Changed[old.UUID], err = svc.unsavedFiles(ctx, pool, old.Share, successor.UUID)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -116,47 +116,47 @@ func (r Report) isLeftOut(subvolume btrfs.UUID) bool {
 	return isExcluded || slices.ContainsFunc(r.Tasks, isDisabled)
 }
 
-// unsavedCheck caches a result of hasUnsavedFiles.
+// unsavedCheck caches a result of unsavedFiles.
 type unsavedCheck struct {
 	generation uint64
-	hasFiles   bool
+	sum        uint64
 }
 
-// hasUnsavedFiles reports whether a replaced subvolume has files that are newer than its successor and its own snapshots.
-func (svc *Service) hasUnsavedFiles(ctx context.Context, pool *pools.Pool, old btrfs.Share, successor btrfs.UUID) (bool, error) {
+// unsavedFiles returns the checksum of the files in a replaced subvolume that are newer than its successor and its own snapshots.
+func (svc *Service) unsavedFiles(ctx context.Context, pool *pools.Pool, old btrfs.Share, successor btrfs.UUID) (uint64, error) {
 	generation, err := pool.Generation(ctx, old)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	svc.mu.Lock()
 	check := svc.replaced[old.UUID]
 	svc.mu.Unlock()
 	if check.generation == generation {
-		return check.hasFiles, nil
+		return check.sum, nil
 	}
 	newest, err := pool.Subvolume(successor)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	snapshots, err := pool.Snapshots.Snapshots(ctx)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	for _, s := range slices.Backward(snapshots) {
 		if s.ShareUUID == old.UUID && s.OTransID > newest.OTransID {
 			if newest, err = pool.Subvolume(s.UUID); err != nil {
-				return false, err
+				return 0, err
 			}
 		}
 	}
-	hasFiles, err := pool.HasNewerFiles(ctx, old, newest)
+	sum, err := pool.NewerFiles(ctx, old, newest)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.replaced[old.UUID] = unsavedCheck{generation, hasFiles}
-	return hasFiles, nil
+	svc.replaced[old.UUID] = unsavedCheck{generation, sum}
+	return sum, nil
 }
 
 // compare returns the findings for an observed machine.

@@ -61,7 +61,7 @@ func findingHints(f coverage.Finding) []string {
 		bind += "-o ro "
 	}
 	operands := shell.Words([]string{path.Join(f.Share.Path, f.Mount.Folder), f.Mount.Path})
-	return []string{shell.Command("sudo umount %s && ", f.Mount.Path) + bind + operands}
+	return []string{shell.Command("sudo umount %s && ", f.Mount.Path) + bind + operands + "  # stop its clients first"}
 }
 
 // UncopiedText describes the data that is in no share, in a sentence without its full stop. It is empty if there is none.
