@@ -25,7 +25,7 @@ type destination struct {
 // destinationFor opens the place to which req restores file, if the user may write there. It
 // leaves an existing file to the caller.
 func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.RestoreFile) (destination, error) {
-	name, err := b.destinationPath(h, file, control.UnescapePath(req.To))
+	name, err := b.destinationPath(h, file, req)
 	if err != nil {
 		return destination{}, err
 	}
@@ -63,13 +63,14 @@ func missingCommand(h *history, dest destination, req control.RestoreFile) strin
 	return command
 }
 
-func (b *Browser) destinationPath(h *history, file filetree.Entry, to string) (string, error) {
+func (b *Browser) destinationPath(h *history, file filetree.Entry, req control.RestoreFile) (string, error) {
+	to := control.UnescapePath(req.To)
 	switch {
 	case to == "" && h.share.Dir == "":
 		return "", control.Usage("%s is not a live share here, so the restore needs a destination.", h.share.Name).
 			Hint("--to PATH")
 	case to == "":
-		return path.Join(h.share.Dir, h.path), nil
+		return b.livePath(h, req), nil
 	case !path.IsAbs(to):
 		return "", control.Usage("the destination %q is not an absolute path.", to)
 	}
@@ -78,7 +79,38 @@ func (b *Browser) destinationPath(h *history, file filetree.Entry, to string) (s
 		to = path.Join(to, h.baseName())
 	}
 	to = path.Clean(to)
-	return path.Join(b.realPath(path.Dir(to), ownLink), path.Base(to)), nil
+	return visiblePath(to, path.Join(b.realPath(path.Dir(to), ownLink), path.Base(to))), nil
+}
+
+// livePath returns the destination of a restore in place.
+func (b *Browser) livePath(h *history, req control.RestoreFile) string {
+	usual := path.Join(h.share.Dir, h.path)
+	typed := path.Clean(control.UnescapePath(req.Path))
+	if !path.IsAbs(typed) {
+		typed = path.Join(control.UnescapePath(req.Cwd), typed)
+	}
+	if !path.IsAbs(typed) || b.realPath(typed, anyLink) != usual {
+		return usual
+	}
+	return visiblePath(typed, usual)
+}
+
+// visiblePath returns usual, which realPath has made of typed, unless the two lead to different directories. A disk
+// may be mounted in only one of the mounts of a share.
+func visiblePath(typed, usual string) string {
+	for a, b := typed, usual; a != b && path.Base(a) == path.Base(b); a, b = path.Dir(a), path.Dir(b) {
+		seen, err := os.Lstat(a)
+		if err != nil {
+			continue
+		}
+		other, err := os.Lstat(b)
+		isLink := seen.Mode().Type() == os.ModeSymlink // it may be the one that realPath has resolved
+		if isLink || (err == nil && os.SameFile(seen, other)) {
+			break
+		}
+		return typed
+	}
+	return usual
 }
 
 func (b *Browser) openDestination(name string) (destination, error) {

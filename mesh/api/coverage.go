@@ -49,6 +49,22 @@ func hidesResult(changes []control.ShareChange) func(coverage.Finding) bool {
 	}
 }
 
+// mountsBelow describes the known mounts that a restore into a directory does not enter.
+func (a *API) mountsBelow(dir string) (warnings []string) {
+	for _, f := range a.svc.Inventory.ReportOf(a.Me).Findings {
+		if f.Kind != coverage.MountInside {
+			continue
+		}
+		covered := path.Join(f.Share.Path, f.Folder)
+		isBelow := covered != dir && nesting.Contains(dir, covered)
+		hidesIt := f.Mount.Path != covered && nesting.Contains(covered, dir)
+		if isBelow || hidesIt {
+			warnings = append(warnings, view.FindingText(f))
+		}
+	}
+	return warnings
+}
+
 // hasUncoveredFiles reports whether clients may have saved files in a replaced share, or in one of its parts.
 func (a *API) hasUncoveredFiles(old control.Share) bool {
 	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Findings, func(f coverage.Finding) bool {

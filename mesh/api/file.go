@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"io"
+	"slices"
 
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
@@ -40,6 +41,7 @@ func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send fun
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error {
 		return b.Restore(ctx, req, func(r control.FileRestore) error {
+			r.Warnings = slices.Concat(r.Warnings, a.mountsBelow(control.UnescapePath(r.To)))
 			if r.Done {
 				a.Log.Info("file restored", "to", r.To, "snapshot", r.Snapshot, "from", r.Locations, "warnings", r.Warnings)
 			}

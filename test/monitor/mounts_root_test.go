@@ -109,6 +109,30 @@ func TestOverwrite_RefusesFilesThatNoSnapshotWouldHave(t *testing.T) {
 	wantRefusal("excluded", "excluded/cut", ".")
 }
 
+func TestRestore_DoesNotWriteBeneathAMountInAnExport(t *testing.T) {
+	t.Parallel()
+	a, _, share := lab.TwoPaired(t)
+	a.InPool("mkdir photos/video; printf old > photos/video/cut")
+	a.Must("protect")
+	a.Must("sync")
+	export := filepath.Join(a.Dir, "export")
+	bind(t, share, export)
+	lab.MustRun(t, "mount", "--make-private", export)
+	bind(t, lab.MountExt4(t, "16M"), export+"/video")
+	a.AwaitWarning("share.mount_inside")
+
+	a.Must("restore", "photos/video/cut", "--to", export+"/video/copy")
+	if got := lab.ReadText(t, export+"/video/copy"); got != "old" {
+		t.Errorf("the copy has %q", got)
+	}
+	a.InPool("printf edit > " + export + "/video/cut")
+	wantMention(a, "cannot save", "restore", export+"/video/cut", "--at", "latest", "--overwrite", "--yes")
+	wantMention(a, "is a mount inside photos", "restore", export, "--at", "latest", "--overwrite", "--yes")
+	if got := lab.ReadText(t, export+"/video/cut"); got != "edit" {
+		t.Errorf("the file on the mount has %q", got)
+	}
+}
+
 func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)
