@@ -2,6 +2,7 @@ package browse
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -75,4 +76,13 @@ func (list *deletions) add(name string, h *history, seen *snapshot) {
 	if len(group.Paths) < maxNamedPaths {
 		group.Paths = append(group.Paths, name)
 	}
+}
+
+// FutureWarning returns a warning if the text that selects a snapshot is a time after now, as "11pm" is in the morning.
+func FutureWarning(text string, now time.Time) string {
+	start, notATime := parse.Since(text, now)
+	if notATime != nil || isLatest(text) || snapshotName.MatchString(text) || !start.After(now) {
+		return ""
+	}
+	return fmt.Sprintf("the time %q is in the future; for an earlier day, add its date or \"yesterday\"", text)
 }

@@ -81,6 +81,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly, SinceAt: since,
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
+	r.warn(FutureWarning(req.At, b.Now))
 	if err := h.share.alarmsErr; err != nil {
 		r.warn("the mass-change alarms are unknown: " + err.Error())
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/browse"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
@@ -44,6 +45,9 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	})
 	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
 		offerCasualties(o, result)
+		if warning := browse.FutureWarning(req.To, a.Now().In(a.Zone())); warning != "" {
+			o.Warnings = append(o.Warnings, warning)
+		}
 		if o.Error != nil && o.Error.Code == control.CodePartMissing {
 			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
 		}

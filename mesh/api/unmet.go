@@ -40,6 +40,9 @@ const noDeltaInVault = "--delta has no effect on a vault, which always stores on
 
 // unmetByTask returns warnings about the requested settings that t cannot use.
 func unmetByTask(t state.Task, requested task.Settings) []string {
+	if t.Phase == task.Archived {
+		return []string{t.Name + " is archived, so its settings have no effect; btrmesh task list shows the tasks that run"}
+	}
 	if requested.Delta == task.DeltaOff && model.IsVault(t.TargetPool) {
 		return []string{noDeltaInVault}
 	}

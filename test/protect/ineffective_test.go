@@ -38,6 +38,26 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 	})
 }
 
+func TestEditTask_WarnsIfItIsArchived(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		a.MustProtect(control.SetPolicy{Exclude: []string{"docs"}})
+		if got := a.Set("docs-nas-b", `{"keep_target":"last=900"}`).Caveats; !strings.Contains(strings.Join(got, "\n"), "is archived") {
+			a.T.Errorf("the warnings are %q", got)
+		}
+	})
+}
+
+func TestRollback_WarnsOfATimeInTheFuture(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		for to, want := range map[string]bool{"11pm": true, "today": false, "now": false, "latest": false} {
+			got := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"docs"}, To: to})).Warnings
+			if strings.Contains(strings.Join(got, "\n"), "in the future") != want {
+				a.T.Errorf("%s: the warnings are %q", to, got)
+			}
+		}
+	})
+}
+
 func TestStatus_NotesRulesThatKeepOneSnapshot(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		want := func(hint string, count int) {
