@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// reinstallTarget gives a share a long history, and installs the target anew on its old pool. The history must survive
+// reinstallTarget gives a share a long history, and reinstalls the target on its old pool. The history must survive
 // the runs of the new task.
 func (d *drill) reinstallTarget() {
 	d.bringBack()

@@ -230,7 +230,7 @@ func (svc *Service) alarmScope(code string, source certs.ID, share string) contr
 	name := svc.Peers.NameOf(source)
 	scope := control.Scope{
 		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
-		Summary: "restores on " + name + " left out newer work, which is kept until you acknowledge this",
+		Summary: "shares of " + name + " lack newer work, which is kept until you acknowledge this",
 	}
 	if code == codeMassChange {
 		scope.Summary = ransomwarePrefix + "many files on " + name +

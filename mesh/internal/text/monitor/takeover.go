@@ -40,7 +40,8 @@ func (svc *Service) uniqueWorkNotes(inv *inventory.Inventory) (notes []control.C
 	for _, t := range inv.TasksOf(svc.Me) {
 		for _, snapshot := range t.UniqueWork {
 			hints := []string{
-				svc.sourceAlarms(t).restore(snapshot), shell.Command("sudo btrmesh snapshot unpin %s %s  # once you have restored it", t.Name, snapshot),
+				svc.sourceAlarms(t).restore(snapshot),
+				shell.Command("sudo btrmesh snapshot unpin %s %s  # once you have restored it", t.Name, snapshot),
 			}
 			note := view.Condition("snapshot.unsent_work", t.PoolName+":"+t.ShareName+" "+snapshot, control.Note, hints,
 				"snapshot %s of %s may have work that a failback or failover left out. It is kept until you unpin it.", snapshot, t.ShareName)
