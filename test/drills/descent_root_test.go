@@ -31,9 +31,6 @@ func (d *drill) returnToImage(paths ...string) {
 	})
 	d.work()
 	d.sync()
-	// No exchange is so fast that snapshots of both disks get the same name.
-	nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
-	eventually(hangTimeout, func() bool { return time.Now().After(nextSecond) })
 	d.whileSourceIsOff(func() {
 		for _, path := range paths {
 			d.must(os.RemoveAll(path))

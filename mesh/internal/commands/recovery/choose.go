@@ -65,13 +65,18 @@ func (s Selector) find(history []model.Snapshot) (model.Snapshot, bool) {
 			isLatest := !candidate.Taken.After(s.Before) && (!found || !candidate.Taken.Before(chosen.Taken))
 			fits = isLatest && !candidate.Provenance.Unfinished
 		}
-		isEditedTwin := candidate.Name == chosen.Name && candidate.MayOmitFilesOf(chosen)
-		if fits && candidate.IsUnmodified() && !isEditedTwin {
+		if fits && candidate.IsUnmodified() && !keepsName(chosen, candidate) {
 			chosen = candidate
 			found = true
 		}
 	}
 	return chosen, found
+}
+
+// keepsName reports whether s takes precedence over a later namesake. restic keeps the name of a snapshot that it edits, and
+// a clone of a disk can repeat the name under which an alarm offers the work that the clone lacks.
+func keepsName(s, later model.Snapshot) bool {
+	return s.Name == later.Name && (later.MayOmitFilesOf(s) || (s.Abandoned && !later.Abandoned))
 }
 
 // choose selects a snapshot of a history, without its parts.
