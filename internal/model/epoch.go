@@ -7,7 +7,7 @@ import "slices"
 
 // Epoch is a period in which a daemon used a pool without interruption, and took snapshots of a subvolume.
 type Epoch struct {
-	ID    uint32 `json:"id"`    // zero if the period was not recorded
+	ID    uint32 `json:"id"`    // never zero
 	After uint64 `json:"after"` // the sequences up to this one belong to earlier epochs
 }
 

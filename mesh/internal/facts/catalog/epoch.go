@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
+	"btrmesh/internal/seq"
 )
 
 // timeline is the stored history of the epochs of a subvolume. It outlasts the snapshots.
@@ -41,54 +42,57 @@ func (c *cache) currentEpoch() uint32 {
 	return c.epoch
 }
 
+// BeginEpoch adds the current epoch to the timeline of a subvolume, unless it has it. Call it before a snapshot, whose
+// transaction makes it durable: a crash may leave the snapshot without a record, but not without its epoch.
+func (p *Pool) BeginEpoch(ctx context.Context, subvolume btrfs.UUID) error {
+	line, err := p.timelineOf(subvolume)
+	id := p.cache.currentEpoch()
+	if err != nil || line.Epochs.Current() == id {
+		return err
+	}
+	earlier, err := p.disk.SnapshotsOf(ctx, subvolume)
+	if err != nil {
+		return err
+	}
+	for _, snap := range earlier {
+		line.Last = max(line.Last, snap.OTransID)
+	}
+	if line.Last == 0 { // places may have snapshots that were deleted here, so only the next one can bound the epoch
+		return nil
+	}
+	line.Epochs = line.Epochs.With(model.Epoch{ID: id, After: line.Last})
+	return p.storeTimeline(subvolume, line)
+}
+
 // ExtendTimeline adds a new snapshot to the timeline of its subvolume, and returns its epochs.
-func (p *Pool) ExtendTimeline(ctx context.Context, snap btrfs.Snapshot) (model.Epochs, error) {
-	stored, err := p.records()
+func (p *Pool) ExtendTimeline(snap btrfs.Snapshot) (model.Epochs, error) {
+	line, err := p.timelineOf(snap.ShareUUID)
 	if err != nil {
 		return nil, err
 	}
-	name := timelinePrefix + snap.ShareUUID.String()
-	line := stored[name].Timeline
-	if id := p.cache.currentEpoch(); line.Epochs.Current() != id {
-		previous, err := p.transactionBefore(ctx, snap)
-		if err != nil {
-			return nil, err
-		}
-		line.Epochs = line.begin(id, previous, snap.OTransID)
+	if len(line.Epochs) == 0 {
+		line.Epochs = model.Epochs{{ID: p.cache.currentEpoch(), After: snap.OTransID}}
 	}
 	line.Last = snap.OTransID
-	if err := p.changeRecord(name, false, func(r *record) { r.Timeline = line }); err != nil {
-		return nil, fmt.Errorf("record the timeline: %w", err)
-	}
-	return line.Epochs, nil
+	return line.Epochs, p.storeTimeline(snap.ShareUUID, line)
 }
 
-// begin returns the epochs of the first snapshot in a new one. own is its transaction, and previous that of the newest other
-// snapshot, or 0.
-func (line timeline) begin(id uint32, previous, own uint64) model.Epochs {
-	epochs := line.Epochs
-	after := max(line.Last, previous)
-	switch {
-	case after == 0: // places may have earlier snapshots, which were deleted here with their records
-		after = own
-	case len(epochs) > 0 && previous > line.Last: // an earlier release took it, or a power failure lost its record
-		epochs = epochs.With(model.Epoch{After: line.Last})
-	}
-	return epochs.With(model.Epoch{ID: id, After: after})
+// EpochsOf returns the epochs of a snapshot that has no record.
+func (p *Pool) EpochsOf(snap btrfs.Snapshot) (model.Epochs, error) {
+	line, err := p.timelineOf(snap.ShareUUID)
+	return seq.Filter(line.Epochs, func(e model.Epoch) bool { return e.After < snap.OTransID }), err
 }
 
-// transactionBefore returns the transaction of the newest other snapshot of the same subvolume, or 0.
-func (p *Pool) transactionBefore(ctx context.Context, snap btrfs.Snapshot) (last uint64, _ error) {
-	all, err := p.disk.SnapshotsOf(ctx, snap.ShareUUID)
-	if err != nil {
-		return 0, err
+func (p *Pool) timelineOf(subvolume btrfs.UUID) (timeline, error) {
+	stored, err := p.records()
+	return stored[timelinePrefix+subvolume.String()].Timeline, err
+}
+
+func (p *Pool) storeTimeline(subvolume btrfs.UUID, line timeline) error {
+	if err := p.changeRecord(timelinePrefix+subvolume.String(), false, func(r *record) { r.Timeline = line }); err != nil {
+		return fmt.Errorf("record the timeline: %w", err)
 	}
-	for _, other := range all {
-		if other.UUID != snap.UUID {
-			last = max(last, other.OTransID)
-		}
-	}
-	return last, nil
+	return nil
 }
 
 // sweepTimeline removes a record if it is the timeline of a deleted subvolume.

@@ -7,10 +7,17 @@ import (
 	"btrmesh/internal/model"
 )
 
+// takeUnrecorded leaves a snapshot as a crash would.
+func (f *fixture) takeUnrecorded(version string) btrfs.Snapshot {
+	f.t.Helper()
+	f.check(f.BeginEpoch(f.t.Context(), f.task.ShareUUID))
+	return f.take(version)
+}
+
 func (f *fixture) takeInEpoch(version string) btrfs.Snapshot {
 	f.t.Helper()
-	snap := f.take(version)
-	epochs, err := f.ExtendTimeline(f.t.Context(), snap)
+	snap := f.takeUnrecorded(version)
+	epochs, err := f.ExtendTimeline(snap)
 	f.check(err)
 	f.check(f.Record(f.t.Context(), snap, model.Provenance{Epochs: epochs}))
 	return snap
@@ -29,6 +36,32 @@ func TestEpoch_StrangerRevealsAnImageWithMemory(t *testing.T) {
 	f.takeInEpoch("other")
 	if len(model.AbandonedTips([]model.Snapshot{lost, f.history()[1].Snapshot})) != 1 {
 		t.Error("the lost work raises no alarm")
+	}
+}
+
+func TestEpoch_CoversASnapshotWithoutARecord(t *testing.T) {
+	f := newFixture(t)
+	f.takeInEpoch("common")
+	rewind := f.fake.Image()
+	f.restart()
+	snap := f.takeUnrecorded("lost")
+	f.restart()
+	lost := f.history()[1].Snapshot
+	epochs, err := f.EpochsOf(snap)
+	f.check(err)
+	lost.Provenance.Epochs = epochs
+	raisesAlarm := func() bool {
+		f.takeInEpoch("later")
+		history := f.history()
+		return len(model.AbandonedTips([]model.Snapshot{lost, history[len(history)-1].Snapshot})) > 0
+	}
+	if raisesAlarm() {
+		t.Error("the original raises an alarm")
+	}
+	rewind()
+	f.restart()
+	if !raisesAlarm() {
+		t.Error("the clone raises no alarm")
 	}
 }
 

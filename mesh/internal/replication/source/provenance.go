@@ -56,7 +56,7 @@ func (svc *Service) provenanceOf(
 		return model.Provenance{}, err
 	}
 	provenance := model.Provenance{ID: record.ID, Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
-	provenance.Epochs, err = svc.Catalog.In(pool).ExtendTimeline(ctx, job.Snapshot)
+	provenance.Epochs, err = svc.Catalog.In(pool).ExtendTimeline(job.Snapshot)
 	if err != nil {
 		return model.Provenance{}, err
 	}
@@ -309,7 +309,10 @@ func (s *sending) provenance(ctx context.Context) (model.Provenance, error) {
 	switch {
 	case isUnrecorded && s.snap.Origin == s.received.Origin:
 		provenance = s.received.Provenance
-	case isUnrecorded && s.snap.ShareUUID == s.task.ShareUUID: // the target needs the forks to keep newer work
+	case isUnrecorded && s.snap.ShareUUID == s.task.ShareUUID: // the target needs these to keep newer work
+		if provenance.Epochs, err = pool.EpochsOf(s.snap); err != nil {
+			return model.Provenance{}, err
+		}
 		if provenance.Forks, err = pool.Forks(ctx, s.task); err != nil {
 			return model.Provenance{}, err
 		}

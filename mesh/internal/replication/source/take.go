@@ -70,6 +70,9 @@ func (svc *Service) take(ctx context.Context, pool *pools.Pool, tr tree, holder 
 	jobs := make([]*btrfs.SnapshotJob, len(tr))
 	for i, m := range tr {
 		jobs[i] = &btrfs.SnapshotJob{Share: m.share, Task: holder(m.tasks[0])}
+		if err := svc.Catalog.In(pool).BeginEpoch(ctx, m.share.UUID); err != nil { // a copy is still better than none
+			svc.Log.Warn("epoch not recorded", "share", m.share.Name, "err", err)
+		}
 	}
 	if len(jobs) == 1 { // SnapshotAll is optional
 		jobs[0].Snapshot, jobs[0].Err = pool.Snapshot(ctx, jobs[0].Share, jobs[0].Task, svc.Now())
