@@ -87,6 +87,7 @@ type Machine struct {
 	Mounts     mounts.Table
 	Subvolumes map[string]Subvolume // by mount point, for the mounts of pools
 	Shares     []Share
+	StateDir   string                // the owner may mount something there to keep the keys out of a share
 	Places     []mounts.Location     // the pools and vault directories to which its tasks copy
 	Changed    map[btrfs.UUID]uint64 // by replaced subvolume, a checksum of the files saved in it since; zero if none
 }

@@ -45,7 +45,8 @@ func (m Machine) staleMount(mount mounts.Mount) (Finding, bool) {
 // mountInside reports whether a mount puts files without a copy into a copied share.
 func (m Machine) mountInside(mount mounts.Mount) (Finding, bool) {
 	share := m.shareAt(mount.On)
-	if !share.IsCopied || m.isRoot(share) || !hasOwnersFiles(mount, share) || m.showsCopies(mount) {
+	needsCopy := hasOwnersFiles(mount, share) && !m.showsCopies(mount) && mount.Path != m.StateDir
+	if !share.IsCopied || m.isRoot(share) || !needsCopy {
 		return Finding{}, false
 	}
 	other := m.shareAt(mount.Shows)

@@ -161,6 +161,7 @@ func (svc *Service) unsavedFiles(ctx context.Context, pool *pools.Pool, old btrf
 
 // compare returns the findings for an observed machine.
 func (svc *Service) compare(m coverage.Machine, report Report) ([]coverage.Finding, error) {
+	m.StateDir = path.Clean(svc.StateDir)
 	for _, place := range svc.Pools.Places() {
 		isWriter := func(t Task) bool { return t.Target == svc.Me && t.TargetPool == place.Name }
 		if path.IsAbs(place.Path) && slices.ContainsFunc(report.Tasks, isWriter) {

@@ -54,6 +54,8 @@ type Deps struct {
 	// InheritedTasks returns the tasks of the former writer of a vault, by the name of its pool.
 	InheritedTasks func(pool string) []Task
 
+	StateDir string
+
 	// These read the status lists of a member that cannot send a report.
 	LegacyTasks    func(context.Context, certs.ID) (model.Listing[control.Task], error)
 	LegacyReplicas func(context.Context, certs.ID) (model.Listing[control.Replica], error)
