@@ -51,6 +51,7 @@ func (v *Vault) probeIf(ctx context.Context, isNeeded func(Status) bool) {
 	v.changeStatus(func(s *Status) {
 		s.ProbedAt = time.Now()
 		s.answered = before.questions
+		s.seenRemounts = before.remounts
 		if err == nil {
 			s.AnsweredAt = v.set.Now()
 		}

@@ -72,6 +72,9 @@ type Status struct {
 	lock       *repo.LockedError // that kept the last probe from reading the vault, or nil
 
 	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe
+
+	remounts     uint64 // counts the changes of the mount table
+	seenRemounts uint64 // of those, the ones before the last probe began
 }
 
 // LockExpiry returns when the lock that kept the last probe from reading the vault expires. It returns zero if there was

@@ -188,10 +188,13 @@ func (s *Set) Open(ctx context.Context, view pools.View, write bool) (*pools.Poo
 	isUnknown := status.ProbedAt.IsZero()
 	expiry := status.LockExpiry()
 	hasLockExpired := status.Problem == nil && !expiry.IsZero() && s.Now().After(expiry)
+	isUnplugged := state.Location.IsDirectory() && v.View().IsUnplugged()
 	switch {
 	case state.Inherited.IsUnread && (isUnknown || hasLockExpired), write && status.Problem != nil:
 		v.Probe(ctx)
 	case isUnknown && status.Problem != nil: // from before a restart
+		v.ProbeBriefly(ctx)
+	case isUnplugged && status.seenRemounts < status.remounts: // its disk may just have been mounted
 		v.ProbeBriefly(ctx)
 	case !isUnknown || !state.Location.IsDirectory(): // a listing does not wait for a bucket
 	case write:
@@ -212,7 +215,12 @@ func (s *Set) IsBusy(view pools.View) bool {
 }
 
 // Remounted implements pools.Vaults.
-func (s *Set) Remounted() { s.RequestAttention() }
+func (s *Set) Remounted() {
+	for _, v := range s.All() {
+		v.changeStatus(func(status *Status) { status.remounts++ })
+	}
+	s.RequestAttention()
+}
 
 // Attention receives a signal when a vault may need to be probed, checked or pruned before its usual time.
 func (s *Set) Attention() <-chan struct{} { return s.attention }
