@@ -112,7 +112,16 @@ func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
 		if first := a.RunLog(added)[0]; first != "1 full ok" {
 			t.Errorf("the new share began with %s", first)
 		}
-		b.WantReplicaOf(a, "photos-2026")
-		a.WantHistory(archive, "1 incremental ok") // an earlier snapshot is the base
+
+		// The renamed share continues its history.
+		a.Write("photos-2026", map[string]string{"later": "two"})
+		a.Trigger(archive, false)
+		a.WantLastRun(archive, "incremental", 2)
+		want, err := a.Fake.Files("photos-2026")
+		a.Check(err)
+		b.WantExactly(b.NewestPath("photos@nas-a"), want)
+		if now := b.Committed(a, "photos"); len(now) != len(old)+1 {
+			t.Errorf("the replica of photos-2026 had %+v, and has %+v", old, now)
+		}
 	})
 }

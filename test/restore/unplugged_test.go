@@ -59,12 +59,15 @@ func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
 		}
 		meshtest.WantError(a.T, recoverOntoNewDisk(a), control.CodeRunFailed, asksForDisk, "to continue: sudo btrmesh recover")
 		restore := control.RestoreTask{Task: diskTask, As: "photos"}
+		meshtest.WantError(a.T, a.RestoreFromTask(restore), control.CodePoolAbsent, "pool adopt tank") // the recovery has changed nothing
+		_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
+		a.Check(err)
 		meshtest.WantError(a.T, a.RestoreFromTask(restore), control.CodePeerUnreachable, asksForDisk)
 		rollback := control.Rollback{Shares: []string{"photos"}, To: "latest"}
 		meshtest.WantError(a.T, a.TryRollback(rollback).Error, control.CodePeerUnreachable, asksForDisk)
 		a.WantNoShare("photos")
 		ctx, silences := control.WithSilences(a.Ctx())
-		_, err := a.Snapshots(ctx, control.ListSnapshots{Share: "photos"})
+		_, err = a.Snapshots(ctx, control.ListSnapshots{Share: "photos"})
 		a.Check(err)
 		if silent := silences(); len(silent) != 1 || silent[0].Pool != "usb" {
 			a.T.Errorf("the list of snapshots has the gaps %+v", silent)
