@@ -33,7 +33,7 @@ func rockstorReader(t *testing.T, names ...string) *lab.Reader {
 		btrfs quota rescan -w .`, r.A.Pool.Path())
 	writeHome(r.A, "/home", "first")
 	lab.Pair(r.A, r.B)
-	r.Follow("other-tools.md", "Protect Rockstor's shares")
+	r.Follow("rockstor.md", "Protect Rockstor's shares")
 	return r
 }
 
