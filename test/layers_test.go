@@ -69,6 +69,7 @@ var layers = map[string][]string{
 	"certs":                   {},
 	"internal/fail":           {"mesh/control"},
 	"internal/seq":            {},
+	"internal/rockstor":       {},
 	"internal/input":          {"mesh/control", "mesh/plan", "state/task"},
 	"internal/setting":        {"mesh/control", "mesh/plan", "state/task"},
 	"internal/parse":          {},
@@ -269,7 +270,7 @@ func TestLayers(t *testing.T) {
 		}
 		// Any package may use these.
 		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes",
-			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall", "internal/wording", "internal/caller")
+			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall", "internal/wording", "internal/caller", "internal/rockstor")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}
