@@ -1,5 +1,5 @@
-// Package distro gives a test daemon the btrfs system disk of a Linux distribution, and models how Rockstor lists
-// subvolumes. It needs root and a private mount namespace.
+// Package distro gives a test daemon the btrfs system disk of a Linux distribution, and models how Rockstor 5.1.0 manages
+// its data pools. It needs root and a private mount namespace.
 package distro
 
 // Layout is the system disk that an installer creates.

@@ -21,6 +21,10 @@ const diskSize = 400 << 20 // smaller than any data pool
 type System struct {
 	tb  testing.TB
 	dir string // a tmpfs with the image and the mount points
+
+	// Rockstor's database.
+	pools  []string // the newest first, which is the order of its imports
+	shares map[string]share
 }
 
 // Install creates and mounts a system disk for the daemon c. The daemon sees c.Dir under the same path, with the
@@ -31,7 +35,7 @@ func Install(tb testing.TB, layout Layout, c daemon.Config) *System {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s := &System{tb: tb, dir: dir}
+	s := &System{tb: tb, dir: dir, shares: map[string]share{}}
 	tb.Cleanup(func() { s.must(os.Remove(dir)) })
 	s.run("mount", "--make-private", "-t", "tmpfs", "system", dir)
 	tb.Cleanup(func() { s.must(syscall.Unmount(dir, syscall.MNT_DETACH)) })
@@ -78,6 +82,13 @@ func (s *System) Bind(dir, at string) {
 	s.tb.Helper()
 	s.mkdir(s.Path(at))
 	s.run("mount", "--rbind", "--make-rslave", dir, s.Path(at))
+}
+
+// Shell runs a command line on the system as its owner would paste it, and returns the output.
+func (s *System) Shell(line string) (string, error) {
+	const sudo = `sudo() { "$@"; }; `
+	out, err := exec.CommandContext(s.tb.Context(), "chroot", s.Path("/"), "sh", "-c", sudo+line).CombinedOutput()
+	return string(out), err
 }
 
 // borrow shows a directory of the test's machine read-only.

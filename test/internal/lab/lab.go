@@ -173,7 +173,7 @@ func (a *Appliance) Install(layout distro.Layout) {
 	a.System = distro.Install(a.T, layout, a.Daemon())
 	a.T.Cleanup(func() { a.Kill(syscall.SIGKILL) }) // before its system is unmounted
 	MustRun(a.T, "btrfs", "filesystem", "label", a.Pool.Path(), "tank")
-	a.System.Bind(a.Pool.Path(), distro.Tank)
+	a.System.MountPool("tank", a.Pool.Path())
 }
 
 // Start starts the daemon with the privileges of the shipped unit and waits until it answers.
