@@ -16,7 +16,7 @@ import (
 // Tasks of one share that are due at the same time use the same snapshot. Each task holds it with a
 // symbolic link, so ownership is recorded on disk:
 //
-//	.btrmesh/snapshots/SHARE-UUID/TIME  the read-only subvolume
+//	.btrmesh/snapshots/SHARE-UUID/TIME  the read-only subvolume, or on Rockstor a link to it
 //	.btrmesh/send/TASK/TIME             symbolic link, ../../snapshots/SHARE-UUID/TIME
 //
 // If the task already holds a snapshot of that name from another share, as it may after a failover,
@@ -178,7 +178,7 @@ func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err e
 // checkInPlace verifies that s is still at its path. It returns ErrNotSubvolume if s is missing,
 // and a different error if another subvolume has replaced it.
 func (p *Pool) checkInPlace(ctx context.Context, s Snapshot) error {
-	info, err := infoBeneath(p.dir, s.Path())
+	info, err := p.snapshotInfo(s.Path())
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -217,7 +217,7 @@ func (p *Pool) ReleaseSnapshot(ctx context.Context, s Snapshot, task string) (er
 func (p *Pool) destroy(ctx context.Context, s Snapshot) error {
 	err := p.checkInPlace(ctx, s)
 	if errors.Is(err, ErrNotSubvolume) {
-		return nil
+		return p.removeAlias(s.Path())
 	}
 	if err != nil {
 		return err
@@ -225,7 +225,7 @@ func (p *Pool) destroy(ctx context.Context, s Snapshot) error {
 	if err := p.DeleteByID(s.ID); err != nil && !errors.Is(err, unix.ENOENT) {
 		return err
 	}
-	return p.unlink(snapshotsName, s.ShareUUID.String(), s.Name) // removes the share's directory if empty
+	return p.unlink(snapshotsName, s.ShareUUID.String(), s.Name) // removes a link, and the share's directory if empty
 }
 
 // SweepSnapshots removes the dangling holds left by a crash and returns their paths. It ignores
@@ -242,12 +242,15 @@ func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
 		if ctx.Err() != nil {
 			return swept, context.Cause(ctx)
 		}
-		if err := p.removeStub(at); err != nil {
+		if err := errors.Join(p.removeStub(at), p.removeStub(privatePath(at))); err != nil {
 			return swept, err
 		}
-		if _, err := infoBeneath(p.dir, at); err == nil {
+		if _, err := p.snapshotInfo(at); err == nil {
 			continue
 		} else if !errors.Is(err, unix.ENOENT) {
+			return swept, err
+		}
+		if err := p.removeAlias(at); err != nil {
 			return swept, err
 		}
 		for _, h := range holds {

@@ -27,6 +27,8 @@ type Pool struct {
 	opened uint64
 	holds  sync.Mutex // serializes changes to snapshot holds, including their system calls
 
+	rockstorNames bool
+
 	lock    sync.Mutex
 	locked  *os.File // nil unless locked; see [Pool.Lock]
 	reserve reserve

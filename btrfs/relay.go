@@ -43,7 +43,7 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 		}
 	})
 	defer done()
-	return s.copyStream(w, r, sendstream.Limits{
+	return s.copyStream(w, withUsualName(r), sendstream.Limits{
 		Watch:     func(c *sendstream.Command) { sent.watch(c); orphaned.watch(c) },
 		BeforeEnd: func() (*sendstream.Command, error) { c, err, _ := more(); return c, err },
 	})

@@ -31,7 +31,7 @@ type Snapshot struct {
 	Foreign    bool // managed by a user or another tool; see [Pool.Foreign]
 }
 
-// Path returns the path of s relative to its pool.
+// Path returns the path of s relative to its pool. It may be a symbolic link; see [Pool.UseRockstorNames].
 func (s Snapshot) Path() string { return path.Join(snapshotsPath, s.ShareUUID.String(), s.Name) }
 
 // HeldBy reports whether a task holds s.
@@ -141,7 +141,8 @@ func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, 
 		return nil, err
 	}
 	paths, err := f.selectBelow(base, findDir(p.dir), func(t *tree) bool {
-		return len(t.name) == len(secondsLayout) || len(t.name) == len(millisLayout)
+		name := usualName(t.name)
+		return len(name) == len(secondsLayout) || len(name) == len(millisLayout)
 	})
 	if err != nil {
 		return nil, err
@@ -155,7 +156,8 @@ func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, 
 
 func snapshotsOf(f forest, paths map[uint64]string, holds holders) []Snapshot {
 	var snapshots []Snapshot
-	for id, full := range paths {
+	for id, onDisk := range paths {
+		full := usualPath(onDisk)
 		rel, ok := cutDir(full, snapshotsPath)
 		if !ok {
 			continue

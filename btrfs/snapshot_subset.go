@@ -31,7 +31,7 @@ func (p *Pool) snapshotsOfAt(ctx context.Context, version Version, share UUID) (
 	all, err := p.subsetAt(ctx, version, func() (holders, error) {
 		found, dir := holders{}, path.Join(snapshotsPath, share.String())
 		err := eachName(p.dir, dir, func(_ *os.File, name string) error {
-			found[path.Join(dir, name)] = nil
+			found[usualPath(path.Join(dir, name))] = nil
 			return found.checkSmall()
 		})
 		return found, err
@@ -111,7 +111,7 @@ func (p *Pool) subsetAt(ctx context.Context, version Version, find func() (holde
 	}
 	var list []Snapshot
 	for at := range found {
-		info, err := infoBeneath(p.dir, at)
+		info, err := p.snapshotInfo(at)
 		if err != nil { // it was just deleted, or is no subvolume; the whole listing does not depend on opening it
 			return p.snapshotsAt(ctx, version)
 		}

@@ -41,7 +41,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 		all.Go(func() {
 			defer wrapError("snapshot share", job.Share.Name, &job.Err)
 			if job.Err == nil {
-				job.Snapshot, job.Err = takeSnapshot(sites[i].dir, sites[i].holds, sites[i].share, job.Share, at, crowded)
+				job.Snapshot, job.Err = p.takeSnapshot(sites[i], job.Share, at, crowded)
 			}
 			if job.Err == nil {
 				job.Snapshot.Tasks = []string{job.Task}
@@ -84,17 +84,17 @@ func (s *snapshotSite) close() {
 
 // takeSnapshot creates a snapshot under the first unused candidate name. It creates the hold first
 // for crash safety; see sendPath.
-func takeSnapshot(dir, holds, src *os.File, share Share, at time.Time, crowded bool) (Snapshot, error) {
+func (p *Pool) takeSnapshot(site snapshotSite, share Share, at time.Time, crowded bool) (Snapshot, error) {
 	// The whole-second name may belong to a snapshot that only a target still has. A snapshot of
 	// a replica keeps the name of the original.
 	for name, when := range SnapshotNames(at) {
 		if (crowded || share.Received) && when.Before(at.Truncate(time.Millisecond)) {
 			continue
 		}
-		err := addHold(holds, name, share.UUID, name)
+		err := addHold(site.holds, name, share.UUID, name)
 		if err == nil {
-			if err = CreateSnapshot(dir, name, src, true); err != nil {
-				err = errors.Join(err, unix.Unlinkat(int(holds.Fd()), name, 0))
+			if err = p.createSourceSnapshot(site, share.UUID, name); err != nil {
+				err = errors.Join(err, unix.Unlinkat(int(site.holds.Fd()), name, 0))
 			}
 		}
 		if errors.Is(err, unix.EEXIST) {
@@ -103,13 +103,21 @@ func takeSnapshot(dir, holds, src *os.File, share Share, at time.Time, crowded b
 		if err != nil {
 			return Snapshot{}, err
 		}
-		info, err := infoBeneath(dir, name)
+		info, err := p.snapshotInfo(Snapshot{ShareUUID: share.UUID, Name: name}.Path())
 		if err != nil {
 			return Snapshot{}, err
 		}
 		return snapshotOf(info, name, when), nil
 	}
-	return Snapshot{}, fmt.Errorf("no free name in %s for %s: %w", dir.Name(), at.UTC().Format(millisLayout), unix.EEXIST)
+	return Snapshot{}, fmt.Errorf("no free name in %s for %s: %w", site.dir.Name(), at.UTC().Format(millisLayout), unix.EEXIST)
+}
+
+// createSourceSnapshot returns EEXIST if the name is in use.
+func (p *Pool) createSourceSnapshot(site snapshotSite, share UUID, name string) error {
+	if p.rockstorNames {
+		return createLinkedSnapshot(site.dir, name, privateSnapshotName(share.String(), name), site.share)
+	}
+	return CreateSnapshot(site.dir, name, site.share, true)
 }
 
 // hasNameInSecond reports whether any of dirs has an entry named after the same second as t.

@@ -1,15 +1,12 @@
 package mesh
 
 import (
-	"os"
 	"path/filepath"
 
+	"btrmesh/internal/rockstor"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/text/monitor"
 )
-
-// rockstorHome is where Rockstor's package installs it.
-const rockstorHome = "/opt/rockstor"
 
 // machine describes the machine as it is when the node starts.
 func (n *Node) machine() monitor.Config {
@@ -18,8 +15,8 @@ func (n *Node) machine() monitor.Config {
 	if err != nil { // finding it needs the same privilege as sending does
 		n.log.Warn("subvolume of the keys not recorded", "err", err)
 	}
-	_, err = os.Stat(rockstorHome)
 	return monitor.Config{
-		StateDir: dir, Keys: keys, Rockstor: err == nil, Wanted: n.cfg.Pools, Limitations: n.host.Limitations, Noted: n.configConditions,
+		StateDir: dir, Keys: keys, Rockstor: rockstor.IsInstalled(),
+		Wanted: n.cfg.Pools, Limitations: n.host.Limitations, Noted: n.configConditions,
 	}
 }

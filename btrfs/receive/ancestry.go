@@ -3,6 +3,7 @@ package receive
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -10,33 +11,35 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/rockstor"
 )
 
 // Rockstor imports every subvolume that is not a snapshot as a share, and mounts it outside the
 // protection of .btrmesh. It lists a share's descendants by their base name, and deletes the first
 // snapshot in the pool whose path ends in that name: for "data", possibly a user's "appdata".
 //
-// Every replica therefore descends from a subvolume that has been deleted, which hides it from both
-// lists. The temporary subvolumes have names that no user's subvolume ends in.
-const (
-	seedName        = "btrmesh-seed.tmp"
-	replacementName = "btrmesh-replacement.tmp"
-)
+// Every replica therefore descends from a subvolume that has been deleted, which hides it from both lists.
+
+// temporaryName returns a name for a subvolume that exists only during one operation.
+func temporaryName(purpose string) string { return rockstor.PrivateName(purpose + "-" + rand.Text()) }
+
+// oldReplacementName is the name that earlier releases used in detachCommitted.
+const oldReplacementName = "btrmesh-replacement.tmp"
 
 // PinsFile is the file in .btrmesh that lists pinned snapshots by their local UUIDs. A Target never
 // changes a UUID that appears in it.
 const PinsFile = "pins.json"
 
-// detach replaces the subvolume seed, called seedName in dir, with a writable snapshot called name.
-// It closes seed.
-func (t *Target) detach(dir, seed *os.File, name string) (*os.File, error) {
-	err := btrfs.CreateSnapshot(dir, replacementName, seed, false)
+// detach replaces the subvolume seedName in dir with a writable snapshot called name.
+func (t *Target) detach(dir *os.File, seedName, name string) (*os.File, error) {
+	seed, err := openDir(dir, seedName)
+	if err != nil {
+		return nil, err
+	}
+	err = btrfs.CreateSnapshot(dir, name, seed, false)
 	release(seed)
 	if err := errors.Join(err, t.discard(dir, seedName)); err != nil {
 		return nil, err
-	}
-	if err := unix.Renameat2(int(dir.Fd()), replacementName, int(dir.Fd()), name, unix.RENAME_NOREPLACE); err != nil {
-		return nil, fmt.Errorf("create subvolume %s: %w", name, err)
 	}
 	return openDir(dir, name)
 }
@@ -45,7 +48,8 @@ func (t *Target) detach(dir, seed *os.File, name string) (*os.File, error) {
 // it is a plain subvolume, as earlier releases made for a full stream. It skips data that is modified,
 // pinned or in use.
 func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bool, err error) {
-	if err := t.discard(dir, replacementName); err != nil { // left by a crash
+	replacementName := rockstor.PrivateName("replacement")                                                   // the lock allows only one at a time
+	if err := errors.Join(t.discard(dir, replacementName), t.discard(dir, oldReplacementName)); err != nil { // left by a crash
 		return false, err
 	}
 	data, info, ok := openPlainData(dir)
@@ -65,7 +69,7 @@ func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bo
 	if err := btrfs.CreateSnapshot(dir, replacementName, data, true); err != nil {
 		return false, err
 	}
-	err = unix.Renameat2(int(dir.Fd()), replacementName, int(dir.Fd()), dataName, unix.RENAME_EXCHANGE)
+	err = unix.Renameat2(int(dir.Fd()), replacementName, int(dir.Fd()), data.Name(), unix.RENAME_EXCHANGE)
 	if err != nil {
 		err = fmt.Errorf("replace the data of %s: %w", dir.Name(), err)
 	}
@@ -75,7 +79,7 @@ func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bo
 // openPlainData opens the data in a snapshot directory if it is intact and not a btrfs snapshot.
 // Listings report why other data cannot be read.
 func openPlainData(dir *os.File) (*os.File, btrfs.Subvolume, bool) {
-	data, err := openDir(dir, dataName)
+	data, err := openData(dir)
 	if err != nil {
 		return nil, btrfs.Subvolume{}, false
 	}

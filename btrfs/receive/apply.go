@@ -48,7 +48,7 @@ type Options struct {
 	pace       pace
 
 	// detach, if not nil, is [Target.detach]. The subvolume then has no existing ancestor.
-	detach func(dir, seed *os.File, name string) (*os.File, error)
+	detach func(dir *os.File, seedName, name string) (*os.File, error)
 }
 
 // Applied is a subvolume to which a complete stream has been applied. It remains writable and
@@ -116,11 +116,13 @@ func begin(ctx context.Context, dir *os.File, o Options, parent btrfs.UUID) (*os
 	if o.detach == nil {
 		return create(ctx, dir, o.Name, o, parent)
 	}
+	seedName := temporaryName("seed")
 	seed, err := create(ctx, dir, seedName, o, parent)
 	if err != nil {
 		return nil, err
 	}
-	return o.detach(dir, seed, o.Name)
+	release(seed)
+	return o.detach(dir, seedName, o.Name)
 }
 
 func create(ctx context.Context, dir *os.File, name string, o Options, parent btrfs.UUID) (*os.File, error) {

@@ -38,16 +38,14 @@ type Assembly interface {
 	Close() error
 }
 
-const (
-	assemblyPrefix = "assembly-"
-	assembledName  = "share"
-)
+const assemblyPrefix = "assembly-"
 
 type assembly struct {
 	target   *Target
 	incoming *os.File
 	name     string // in incoming
 	dir      *os.File
+	root     string // name of the share in dir
 }
 
 // Assemble starts an Assembly. The caller must call Close.
@@ -56,7 +54,7 @@ func (t *Target) Assemble() (Assembly, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &assembly{target: t, incoming: incoming, name: assemblyPrefix + rand.Text()}
+	a := &assembly{target: t, incoming: incoming, name: assemblyPrefix + rand.Text(), root: temporaryName("share")}
 	t.claim(a.name) // the name is unique
 	a.dir, err = t.pool.Dir(incomingName, a.name)
 	if err != nil {
@@ -68,12 +66,12 @@ func (t *Target) Assemble() (Assembly, error) {
 }
 
 func (a *assembly) Open(at string) (*os.File, error) {
-	return btrfs.OpenBeneath(a.dir, path.Join(assembledName, at), unix.O_RDONLY|unix.O_DIRECTORY)
+	return btrfs.OpenBeneath(a.dir, path.Join(a.root, at), unix.O_RDONLY|unix.O_DIRECTORY)
 }
 
 // inParent calls change with the directory that contains a path, and keeps that directory's times.
 func (a *assembly) inParent(at string, change func(dir *os.File, name string) error) error {
-	full := path.Join(assembledName, at)
+	full := path.Join(a.root, at)
 	dir, err := btrfs.OpenBeneath(a.dir, path.Dir(full), unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
@@ -225,7 +223,7 @@ func (a *assembly) publish(name string) error {
 	if err := removeEmptyDir(dir, entry); err != nil {
 		return err
 	}
-	err = unix.Renameat2(int(a.dir.Fd()), assembledName, int(dir.Fd()), entry, unix.RENAME_NOREPLACE)
+	err = unix.Renameat2(int(a.dir.Fd()), a.root, int(dir.Fd()), entry, unix.RENAME_NOREPLACE)
 	if errors.Is(err, unix.EXDEV) {
 		err = a.renameAcrossMounts(dir, entry)
 	}
@@ -266,7 +264,7 @@ func (a *assembly) renameAcrossMounts(dir *os.File, entry string) error {
 	if !os.SameFile(want, have) {
 		return unix.EXDEV
 	}
-	return unix.Renameat2(int(a.dir.Fd()), assembledName, fd, entry, unix.RENAME_NOREPLACE)
+	return unix.Renameat2(int(a.dir.Fd()), a.root, fd, entry, unix.RENAME_NOREPLACE)
 }
 
 func (a *assembly) Close() error {

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/rockstor"
 )
 
 // checkpointAge is how long Sweep keeps an unused checkpoint.
@@ -125,10 +126,12 @@ func newestCheckpoint(dir *os.File) (newest Checkpoint, err error) {
 		return Checkpoint{}, err
 	}
 	for _, name := range names {
-		c, ok := parseCheckpoint(name)
+		label, _ := rockstor.Label(name)
+		c, ok := parseCheckpoint(label)
 		if !ok {
 			continue
 		}
+		c.name = name
 		usable, err := c.inspect(dir)
 		if err != nil {
 			return Checkpoint{}, err

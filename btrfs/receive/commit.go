@@ -109,7 +109,7 @@ func nextCommitTime(snapshots []Received, now time.Time) time.Time {
 
 // publish does steps 2 to 5 of commit.
 func (r *run) publish(at place) (Received, error) {
-	share, err := r.target.pool.Dir(replicasName, at.source, at.share)
+	share, err := r.target.makePlace(at)
 	if err != nil {
 		return Received{}, err
 	}

@@ -119,7 +119,11 @@ func (t *Target) remove(replica *os.File, name string) error {
 		return err
 	}
 	defer release(dir)
-	if err := t.discard(dir, dataName); err != nil {
+	data, err := dataEntry(dir)
+	if err != nil {
+		return err
+	}
+	if err := t.discard(dir, data); err != nil {
 		return err
 	}
 	_, err = removeRemnant(replica, dir, name)
@@ -129,8 +133,10 @@ func (t *Target) remove(replica *os.File, name string) error {
 // removeRemnant removes the directory of a snapshot whose data is gone. It keeps a directory
 // that contains unknown files.
 func removeRemnant(replica, dir *os.File, name string) (removed bool, err error) {
-	if err := discardEntry(dir, sidecarName, 0); err != nil {
-		return false, err
+	for _, entry := range []string{dataName, sidecarName} { // data can only be a link by now
+		if err := discardEntry(dir, entry, 0); err != nil {
+			return false, err
+		}
 	}
 	err = discardEntry(replica, name, unix.AT_REMOVEDIR)
 	if errors.Is(err, unix.ENOTEMPTY) {

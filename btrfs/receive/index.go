@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"sync/atomic"
 
@@ -109,14 +110,14 @@ func (t *Target) catalogOfShare(ctx context.Context, share string) (*catalog, er
 	known := c.listings
 	c = &catalog{version: c.version, partial: true, listings: map[place]*atomic.Pointer[listing]{}}
 	for _, source := range sources {
-		at := place{source, share}
-		dir, err := t.openPlace(at)
+		dir, err := t.openPlace(place{source, share})
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return t.catalog(ctx)
 		}
+		at := place{source, path.Base(dir.Name())}
 		release(dir)
 		c.places = append(c.places, at)
 		c.listings[at] = cmp.Or(known[at], emptySlot())
@@ -205,7 +206,7 @@ func (t *Target) relist(ctx context.Context, at place, c *catalog, known map[str
 		return l, err
 	}
 	l.replica = replicaOf(at, snapshots, sources)
-	l.replica.Path = at.path(t.pool.Path())
+	l.replica.Path = at.usual(l.replica.Share).path(t.pool.Path())
 	mark, err := t.promotion(dir)
 	if mark != nil && mark.Of == snapshots[len(snapshots)-1].ShareUUID {
 		l.replica.Promoted = mark

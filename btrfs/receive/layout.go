@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/alias"
 )
 
 // Below .btrmesh on a pool:
@@ -17,6 +19,8 @@ import (
 //	replicas/<source>/<share>/<UTC time>/{data,snapshot.json}
 //	replicas/<source>/<share>/latest -> <UTC time>/data
 //	replicas/<source>/<share>/promoted.json
+//
+// On Rockstor, <share> and data can be links; see rockstor.go.
 const (
 	incomingName = "incoming"
 	replicasName = "replicas"
@@ -108,6 +112,28 @@ func (t *Target) locate(ctx context.Context, replica Replica, found bool, s *Spe
 		}
 	}
 	return place{}, fmt.Errorf("every directory of %v belongs to another source", names)
+}
+
+// makePlace opens the directory of a replica, creating it if necessary. The caller must hold the lock.
+func (t *Target) makePlace(at place) (*os.File, error) {
+	dir, err := t.openPlace(at)
+	if !isAbsent(err) {
+		return dir, err
+	}
+	source, err := t.pool.Dir(replicasName, at.source)
+	if err != nil {
+		return nil, err
+	}
+	defer release(source)
+	escaped := at.forRockstor().share
+	isLinked := t.pool.UsesRockstorNames() || alias.Target(source, at.share) == escaped
+	if escaped == at.share || !isLinked {
+		return t.pool.Dir(replicasName, at.source, at.share)
+	}
+	if err := alias.Add(source, at.share, escaped); err != nil {
+		return nil, err
+	}
+	return t.pool.Dir(replicasName, at.source, escaped)
 }
 
 // owner returns the ID of the source that replicas/name belongs to, or "" if it is free.

@@ -13,12 +13,11 @@ import (
 // subvolumes stay in the original. It removes the placeholder and, if an intact copy
 // still exists in the file system, puts a snapshot of that copy in its place.
 func reattach(dir *os.File) (repaired bool, err error) {
-	var st unix.Stat_t
-	err = unix.Fstatat(int(dir.Fd()), dataName, &st, unix.AT_SYMLINK_NOFOLLOW)
+	name, isStub, err := findData(dir)
 	if isAbsent(err) {
 		return false, nil
 	}
-	if err != nil || st.Ino != btrfs.StubInode {
+	if err != nil || !isStub {
 		return false, err
 	}
 	sidecar, err := readSidecar(dir)
@@ -30,13 +29,13 @@ func reattach(dir *os.File) (repaired bool, err error) {
 		return false, err
 	}
 	if original == nil {
-		return false, discardEntry(dir, dataName, unix.AT_REMOVEDIR)
+		return false, discardEntry(dir, name, unix.AT_REMOVEDIR)
 	}
 	defer release(original)
-	if err := discardEntry(dir, dataName, unix.AT_REMOVEDIR); err != nil {
+	if err := discardEntry(dir, name, unix.AT_REMOVEDIR); err != nil {
 		return false, err
 	}
-	err = btrfs.CreateSnapshot(dir, dataName, original, true)
+	err = btrfs.CreateSnapshot(dir, name, original, true)
 	return err == nil, err
 }
 

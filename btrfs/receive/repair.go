@@ -37,7 +37,7 @@ func (t *Target) Repair(ctx context.Context, replica Replica, correct func(*Draf
 		return Received{}, err
 	}
 	defer release(original)
-	root, err := copyOf(r.dir, dataName, original)
+	root, err := copyOf(r.dir, r.data, original)
 	if err != nil {
 		return Received{}, err
 	}

@@ -13,6 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/internal/alias"
+	"btrmesh/internal/rockstor"
 )
 
 // Replica holds the committed snapshots of one share.
@@ -36,6 +38,13 @@ type Received struct {
 	ReadOnly bool
 	Modified bool   // the data changed after the commit; see Problem
 	Problem  string // why the snapshot is unusable; empty if it is intact
+
+	privateName string // of the data subvolume, if "data" is a link to it
+}
+
+// DataPath returns the absolute path of the subvolume of one of r's snapshots. Its last element is not a link.
+func (r Replica) DataPath(s Received) string {
+	return r.Path + "/" + s.Dir + "/" + cmp.Or(s.privateName, dataName)
 }
 
 // Replicas lists the replicas on disk, sorted by path. The error names those that
@@ -52,8 +61,9 @@ func (t *Target) Replicas(ctx context.Context) ([]Replica, error) {
 // It reads only directories with the name of that share.
 func (t *Target) Find(ctx context.Context, source, share string) (Replica, bool, error) {
 	name := escape(share)
+	escaped := rockstor.EscapeDir(name)
 	c, listErr := t.catalogOfShare(ctx, name)
-	candidates, err := t.listIn(ctx, c, func(at place) bool { return at.share == name })
+	candidates, err := t.listIn(ctx, c, func(at place) bool { return at.share == name || at.share == escaped })
 	err = errors.Join(listErr, err)
 	for _, r := range candidates {
 		if r.Source == source && r.Share == share {
@@ -156,13 +166,18 @@ func subdirs(dir *os.File) ([]string, error) {
 	return names, nil
 }
 
+// openPlace opens the directory of a replica. The name of the file is the path at which it was found.
 func (t *Target) openPlace(at place) (*os.File, error) {
 	dir, err := t.pool.FindDir()
 	if err != nil {
 		return nil, err
 	}
 	defer release(dir)
-	return openDir(dir, at.below(""))
+	replica, err := openDir(dir, at.below(""))
+	if alias.MayBeRenamed(err) && at != at.forRockstor() {
+		return openDir(dir, at.forRockstor().below(""))
+	}
+	return replica, err
 }
 
 // readAll returns the snapshots in a replica directory in commit order, skipping remnants of
@@ -190,9 +205,24 @@ func commitOrder(a, b *Received) int {
 // isRemnant reports whether the data of a snapshot directory is deleted or only a
 // placeholder. See Delete and reattach.
 func isRemnant(replica *os.File, name string) bool {
+	dir, err := openDir(replica, name)
+	if err != nil {
+		return isAbsent(err)
+	}
+	defer release(dir)
+	_, isStub, err := findData(dir)
+	return isAbsent(err) || isStub
+}
+
+// findData returns the name of the data in a snapshot directory, and whether it is only a placeholder.
+func findData(dir *os.File) (name string, isStub bool, err error) {
+	name, err = dataEntry(dir)
+	if err != nil {
+		return "", false, err
+	}
 	var st unix.Stat_t
-	err := unix.Fstatat(int(replica.Fd()), name+"/"+dataName, &st, unix.AT_SYMLINK_NOFOLLOW)
-	return isAbsent(err) || err == nil && st.Ino == btrfs.StubInode
+	err = unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW)
+	return name, err == nil && st.Ino == btrfs.StubInode, err
 }
 
 // readReceived reads one snapshot and reports any error in its Problem field.
@@ -212,7 +242,7 @@ func (r *Received) read(replica *os.File) error {
 	defer release(dir)
 	var sidecarErr error
 	r.Sidecar, sidecarErr = readSidecar(dir)
-	data, err := openDir(dir, dataName)
+	data, err := openData(dir)
 	if err != nil {
 		return err
 	}
@@ -220,6 +250,9 @@ func (r *Received) read(replica *os.File) error {
 	have, err := btrfs.Info(data)
 	if err != nil {
 		return err
+	}
+	if data.Name() != dataName {
+		r.privateName = data.Name()
 	}
 	r.ID, r.UUID, r.ReadOnly = have.ID, have.UUID, have.ReadOnly
 	if sidecarErr != nil {

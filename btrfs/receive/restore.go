@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/rockstor"
 )
 
 // Restore creates the writable share name from a received snapshot, in time independent of its
@@ -40,7 +41,7 @@ func (t *Target) Try(ctx context.Context, snap Received, inspect func(root *os.F
 		return err
 	}
 	defer release(incoming)
-	name := "restored-" + snap.UUID.String()
+	name := rockstor.PrivateName("restored-" + snap.UUID.String())
 	if !t.claim(name) {
 		return fmt.Errorf("%s is already being restored", snap.Dir)
 	}

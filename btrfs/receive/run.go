@@ -13,7 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/internal/alias"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/rockstor"
 )
 
 // Receive applies the stream r and commits it as a snapshot of the replica
@@ -144,6 +146,7 @@ type run struct {
 	target   *Target
 	spec     *Spec
 	name     string   // name of the staging directory
+	data     string   // name of the subvolume in it
 	incoming *os.File // the incoming/ directory
 	dir      *os.File // the staging directory
 	base     *os.File // checkpoint to resume from, or nil
@@ -165,7 +168,7 @@ func (t *Target) stage(s *Spec) (*run, error) {
 	if !t.claim(name) {
 		return nil, fmt.Errorf("snapshot %v: %w", s.Snapshot, ErrBusy)
 	}
-	r := &run{target: t, spec: s, name: name}
+	r := &run{target: t, spec: s, name: name, data: t.newDataName()}
 	if err := r.open(); err != nil {
 		r.closeFiles()
 		return nil, err
@@ -228,7 +231,7 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 	}
 	rd := sendstream.NewContinuation(stream, sendstream.Limits{MaxSpace: r.spec.MaxSpace}, r.spec.From)
 	options := Options{
-		Name: dataName, Want: r.spec.identity(), Parent: parent, Stubs: stubs, Progress: r.spec.Progress,
+		Name: r.data, Want: r.spec.identity(), Parent: parent, Stubs: stubs, Progress: r.spec.Progress,
 		Base: r.base, From: r.spec.From, Checkpoint: r.checkpoint, pace: r.target.pace,
 		ReadClones: r.spec.Delta,
 	}
@@ -266,6 +269,9 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 // the transaction, so the checkpoint is durable. Failures are logged and do not stop the run.
 func (r *run) checkpoint(root *os.File, at sendstream.Position) {
 	began, name, log := time.Now(), checkpointName(at, r.spec.identity()), r.target.log
+	if r.target.pool.UsesRockstorNames() {
+		name = rockstor.PrivateName(name)
+	}
 	if err := btrfs.CreateSnapshot(r.dir, name, root, true); err != nil {
 		log.Warn("checkpoint not taken", "dir", r.name, "error", err)
 		return
@@ -283,6 +289,11 @@ func (r *run) seal() error { return Seal(r.applied, r.spec.Taken) }
 
 // persist makes the snapshot and its sidecar durable.
 func (r *run) persist(ctx context.Context, replica Replica) (err error) {
+	if r.data != dataName {
+		if err := alias.Add(r.dir, dataName, r.data); err != nil {
+			return err
+		}
+	}
 	if size, ok := inferSize(replica, r.spec, r.bytes); ok {
 		r.size = size
 		if err := r.saveSidecar(replica); err != nil {

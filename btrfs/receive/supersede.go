@@ -48,7 +48,7 @@ func openCopy(replica *os.File, snap Received) (*os.File, error) {
 
 // holdsOtherData reports whether the data in a snapshot directory can be read and is not the subvolume want.
 func holdsOtherData(dir *os.File, want btrfs.UUID) bool {
-	data, err := openDir(dir, dataName)
+	data, err := openData(dir)
 	if err != nil {
 		return false
 	}

@@ -152,8 +152,9 @@ func (s *sweep) latest(dir *os.File, at place) error {
 	if errors.Is(err, unix.ENOTEMPTY) {
 		return nil
 	}
-	if err == nil {
-		s.record("removed empty directory %s", at.below(""))
+	if err != nil {
+		return err
 	}
-	return err
+	s.record("removed empty directory %s", at.below(""))
+	return removeLinksTo(parent, at.share)
 }

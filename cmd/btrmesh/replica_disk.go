@@ -90,7 +90,7 @@ func snapshotsOnDisk(backup *browse.Backup, req control.SnapshotsRequest) (list 
 			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, Problem: s.Problem,
 		})
 		if backup.Kind == browse.OnDisk {
-			list[len(list)-1].Path = path.Join(r.Path, s.Dir, "data")
+			list[len(list)-1].Path = path.Clean(r.DataPath(s))
 		}
 	}
 	return list, err

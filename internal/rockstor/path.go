@@ -3,6 +3,7 @@
 package rockstor
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"strings"
 	"unicode"
@@ -34,7 +35,17 @@ func EscapeDir(name string) string {
 		}
 		name = name[size:]
 	}
-	return b.String()
+	return shorten(b.String())
+}
+
+// shorten replaces the end of a name that is too long for a directory with a hash.
+func shorten(name string) string {
+	const maxName, kept = 255, 200 // bytes
+	if len(name) <= maxName {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name))
+	return fmt.Sprintf("%s%%-%x", strings.ToValidUTF8(name[:kept], ""), sum[:16])
 }
 
 // Rockstor finds a share or a snapshot by matching its name, as a regular expression, against the end of each path, and
@@ -42,7 +53,7 @@ func EscapeDir(name string) string {
 // are immune to all others. Any character that a share cannot have would be too, but Rockstor's button that deletes a
 // snapshot rejects those.
 const (
-	privatePrefix = "btrmesh-"
+	privatePrefix = "btrmesh-v1-" // with the version of the names
 	privateSuffix = ".."
 )
 

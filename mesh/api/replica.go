@@ -68,7 +68,7 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, KeptBy: held[s.Dir].KeptBy, Problem: held[s.Dir].Problem,
 		}
 		if !r.Pool.IsVault() {
-			one.Path = r.Path + "/" + s.Dir + "/data"
+			one.Path = r.DataPath(s)
 		}
 		if bytes, known := sizes[s.ID]; known {
 			one.ReferencedBytes = &bytes

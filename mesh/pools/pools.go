@@ -21,6 +21,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
+	"btrmesh/internal/rockstor"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
@@ -68,14 +69,18 @@ func New(want []Place, log *slog.Logger) *Set {
 		Targets: func() []Target { return nil }, usages: map[btrfs.UUID]*poolUsage{},
 	}
 	set.See = set.listMounts
-	set.Open = func(at Place) (*Pool, error) { return openPool(at, &set.indexes, log) }
+	onRockstor := rockstor.IsInstalled()
+	set.Open = func(at Place) (*Pool, error) { return openPool(at, onRockstor, &set.indexes, log) }
 	return set
 }
 
-func openPool(at Place, known *indexes, log *slog.Logger) (*Pool, error) {
+func openPool(at Place, onRockstor bool, known *indexes, log *slog.Logger) (*Pool, error) {
 	p, err := btrfs.OpenMounted(at.Path)
 	if err != nil {
 		return nil, err
+	}
+	if onRockstor {
+		p.UseRockstorNames()
 	}
 	target := receive.NewTarget(p, log)
 	index := known.of(p)

@@ -21,6 +21,7 @@ import (
 // Its lock is held for the same time, so that a second daemon cannot sweep away work in progress.
 type poolUsage struct {
 	preparing chan struct{} // held by a writer that claims or sweeps the pool; taken before turn
+	renamed   bool          // the result of renameForRockstor; guarded by preparing
 
 	turn  chan struct{} // lock held to open or close the pool; guards the fields below
 	open  *opened       // nil while unused
@@ -227,10 +228,15 @@ func (p *Set) prepare(ctx context.Context, l *poolUsage, open *opened, v View) e
 	if !claimed && !isReferenced(v.UUID, p.Meant()) {
 		return nil
 	}
-	if err := open.Claim(p.Me); err != nil || swept {
+	if err := open.Claim(p.Me); err != nil {
 		return err
 	}
+	if swept {
+		l.renamed = l.renamed || renameForRockstor(ctx, open.Pool, p.Log) // a full pool may have space by now
+		return nil
+	}
 	sweep(ctx, open.Pool, p.Log)
+	l.renamed = renameForRockstor(ctx, open.Pool, p.Log)
 	p.Ready(ctx, open.Pool)
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()

@@ -165,7 +165,7 @@ func checkUnmodified(r inventory.Replica) (*Result, error) {
 			v.Unmodified++
 			continue
 		}
-		v.Modified = append(v.Modified, ModifiedSnapshot{Name: s.Dir, Path: r.Path + "/" + s.Dir + "/data", Problem: s.Problem})
+		v.Modified = append(v.Modified, ModifiedSnapshot{Name: s.Dir, Path: r.DataPath(s), Problem: s.Problem})
 	}
 	if newest := r.Newest(); newest.Problem != "" {
 		return nil, fail.SnapshotModified(r.Address, newest.Dir, newest.Problem, fullRunHint(r))
