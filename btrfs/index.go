@@ -23,6 +23,9 @@ type Index struct {
 	generations idleCache[UUID, uint64]  // by share
 	compared    comparisons
 	deleted     deletedSubvolumes
+
+	// regrouping keeps a source snapshot from cancelling the rescan that regroupSnapshots is about to start.
+	regrouping sync.RWMutex
 }
 
 // sharesKey covers everything that the list of shares depends on.

@@ -30,7 +30,9 @@ const (
 	iocFSInfo         = iocRead | 1024<<16 | iocMagic | 31
 	iocSetReceived    = iocRead | iocWrite | 200<<16 | iocMagic | 37
 	iocSend           = iocWrite | 72<<16 | iocMagic | 38
+	iocQgroupAssign   = iocWrite | 24<<16 | iocMagic | 41
 	iocQgroupCreate   = iocWrite | 16<<16 | iocMagic | 42
+	iocRescan         = iocWrite | 64<<16 | iocMagic | 44
 	iocRescanStatus   = iocRead | 64<<16 | iocMagic | 45
 	iocGetLabel       = iocRead | 256<<16 | iocMagic | 49
 	iocGetDevStats    = iocRead | iocWrite | 1032<<16 | iocMagic | 52

@@ -20,10 +20,6 @@ const (
 
 // quotaHealthOf reads a tree only if quotas are inconsistent.
 func quotaHealthOf(dir *os.File, sysfsDir string) (QuotaHealth, error) {
-	var rescan struct { // struct btrfs_ioctl_quota_rescan_args
-		running uint64
-		_       [7]uint64
-	}
 	inconsistent, err := os.ReadFile(sysfsDir + "/qgroups/inconsistent")
 	if errors.Is(err, fs.ErrNotExist) {
 		return QuotasValid, nil
@@ -31,17 +27,35 @@ func quotaHealthOf(dir *os.File, sysfsDir string) (QuotaHealth, error) {
 	if err != nil || string(inconsistent) != "1\n" {
 		return QuotasValid, err
 	}
-	if err := ioctl(dir, iocRescanStatus, unsafe.Pointer(&rescan)); err != nil || rescan.running != 0 {
+	if running, err := isRescanning(dir); err != nil || running {
 		return QuotasValid, err
 	}
+	isLimited, err := hasQgroupLimit(dir, 0, math.MaxUint64)
+	if isLimited {
+		return QuotasUnenforced, err
+	}
+	return QuotasInaccurate, err
+}
+
+// rescanArgs is struct btrfs_ioctl_quota_rescan_args.
+type rescanArgs struct {
+	running uint64
+	_       [7]uint64
+}
+
+func isRescanning(dir *os.File) (bool, error) {
+	var args rescanArgs
+	err := ioctl(dir, iocRescanStatus, unsafe.Pointer(&args))
+	return args.running != 0, err
+}
+
+// hasQgroupLimit reports whether any quota group from first to last has a limit.
+func hasQgroupLimit(dir *os.File, first, last qgroupID) (isLimited bool, err error) {
 	const maxReferenced, maxExclusive = 1 << 0, 1 << 1 // BTRFS_QGROUP_LIMIT_*
-	health := QuotasInaccurate
-	err = quotaItems(dir, key{0, typeQgroupLimit, 0}, key{0, typeQgroupLimit, math.MaxUint64}, func(_ key, fields [4]uint64) {
-		if fields[0]&(maxReferenced|maxExclusive) != 0 {
-			health = QuotasUnenforced
-		}
+	err = quotaItems(dir, key{0, typeQgroupLimit, uint64(first)}, key{0, typeQgroupLimit, uint64(last)}, func(_ key, fields [4]uint64) {
+		isLimited = isLimited || fields[0]&(maxReferenced|maxExclusive) != 0
 	})
-	return health, err
+	return isLimited, err
 }
 
 // QuotaConflict explains why the kernel cannot keep quota figures valid when share is snapshotted.

@@ -36,6 +36,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 		}
 		crowded = crowded || sites[i].crowded
 	}
+	p.index.regrouping.RLock()
 	var all sync.WaitGroup
 	for i, job := range jobs {
 		all.Go(func() {
@@ -49,6 +50,8 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 		})
 	}
 	all.Wait()
+	p.index.regrouping.RUnlock()
+	_ = p.regroupSnapshots(ctx) // must not fail a backup; Health reports quotas that stay inconsistent
 }
 
 // snapshotSite holds the open directories that one snapshot needs.
