@@ -1,12 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/runs"
@@ -26,6 +29,29 @@ func (a *API) RunAt(task string, number uint64) (control.Run, error) {
 		Record: control.Record{Task: task, Number: number}, Side: control.SendSide, Result: control.ResultRunning,
 		Reason: a.Steps.Get(task).Reason,
 	}, err
+}
+
+// ReceivedRun returns the current state of an incoming run. source is the name that the history gives its sender.
+func (a *API) ReceivedRun(source, task string, number uint64) (control.Run, error) {
+	rec, err := state.Read(a.Store, func(tx *state.Tx) (state.Run, error) {
+		newest, err := tx.Runs(state.RunFilter{Side: state.Receive, Limit: 1, Each: true})
+		if err != nil {
+			return state.Run{}, err
+		}
+		for _, last := range newest {
+			if last.Task != task || a.Peers.NameOf(last.Peer) != source {
+				continue
+			}
+			if rec, found, err := tx.Run(state.Receive, last.Peer, task, number); err != nil || found {
+				return rec, err
+			}
+		}
+		return state.Run{}, fail.RunNotFound(task, number)
+	})
+	if err != nil {
+		return control.Run{}, err
+	}
+	return a.svc.View.Run(rec), nil
 }
 
 // FollowRun sends the progress of a run until it ends. It waits for a run that has not started yet, unless
@@ -90,7 +116,7 @@ func (a *API) TaskHistory(_ context.Context, req control.HistoryRequest) ([]cont
 func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([]control.Run, error) {
 	r, findErr := a.findReplica(ctx, req.Replica)
 	if findErr == nil {
-		return a.recorded(req, state.RunFilter{Side: state.Receive, Peer: r.ID.Source, Share: r.Share, Pool: r.Pool.Name})
+		return a.recorded(req, runsInto(r))
 	}
 	if control.AsError(findErr).Code == control.CodeAmbiguous {
 		return nil, findErr
@@ -108,6 +134,14 @@ func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([
 		return nil, findErr
 	}
 	return a.recorded(req, state.RunFilter{Side: state.Receive, Peer: one.Peer, Share: one.Share})
+}
+
+// runsInto selects the runs that wrote to a replica. A run into a vault has only the record of its sender.
+func runsInto(r inventory.Replica) state.RunFilter {
+	if task := cmp.Or(r.Record.Task, r.Newest().Task); task != "" && model.IsVault(r.Pool.Name) {
+		return state.RunFilter{Side: state.Send, Task: task, Pool: r.Pool.Name}
+	}
+	return state.RunFilter{Side: state.Receive, Peer: r.ID.Source, Share: r.Share, Pool: r.Pool.Name}
 }
 
 func (a *API) localHistory(req control.HistoryRequest) ([]control.Run, error) {

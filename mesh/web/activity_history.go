@@ -2,7 +2,6 @@ package web
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -111,10 +110,10 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 		}
 	}
 	switch {
+	case len(attempts) == 1 && len(peers) == 1:
+		h.URL = runURL(newest)
 	case newest.Side == control.ReceiveSide:
-		h.URL = "/receive"
-	case len(attempts) == 1:
-		h.URL = fmt.Sprint(taskURL(newest.Task), "/runs/", newest.Number)
+		h.URL = "/receive#history"
 	}
 	return h
 }

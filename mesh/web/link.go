@@ -1,10 +1,12 @@
 package web
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
 
@@ -34,6 +36,14 @@ func relink(r *http.Request, name, value string) string {
 func shareURL(address string) string { return "/shares/" + url.PathEscape(address) }
 
 func taskURL(name string) string { return "/tasks/" + url.PathEscape(name) }
+
+func runURL(r control.Run) string {
+	page := fmt.Sprint(taskURL(r.Task), "/runs/", r.Number)
+	if r.Side == control.ReceiveSide {
+		return "/receive/" + url.PathEscape(r.Peer) + page
+	}
+	return page
+}
 
 func replicaURL(address string) string { return "/receive/" + url.PathEscape(address) }
 

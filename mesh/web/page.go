@@ -23,7 +23,8 @@ var templates embed.FS
 func parseTemplates(basePath string, roots webRoots, plain func(string) string) map[string]*template.Template {
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
-		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
+		"shareURL": shareURL, "taskURL": taskURL,
+		"runURL": runURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
 		"vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
 		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark,
 		"silence": say.Silence,

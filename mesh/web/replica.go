@@ -11,9 +11,22 @@ import (
 	"btrmesh/mesh/control"
 )
 
+type shownReplicas struct {
+	paged[control.Replica]
+	History runHistory // includes first runs, which have no replica yet
+}
+
 func (s *Server) replicas(r *http.Request) (any, error) {
 	all, err := s.API.Replicas(r.Context(), control.Where{})
-	return paginate(r, all, func(one control.Replica) string { return fmt.Sprintln(one.Address, one.Task, one.State) }), err
+	if err != nil {
+		return nil, err
+	}
+	history, err := readRunHistory(r, s.API.History, control.HistoryRequest{Receive: true})
+	if err != nil {
+		return nil, err
+	}
+	text := func(one control.Replica) string { return fmt.Sprintln(one.Address, one.Task, one.State) }
+	return shownReplicas{paginate(r, all, text), history}, nil
 }
 
 // replicaOf returns the replica with exactly the address that a request names.
@@ -29,6 +42,7 @@ func (s *Server) replicaOf(r *http.Request) (control.Replica, error) {
 type shownReplica struct {
 	control.Replica
 	Timeline   pointList
+	History    runHistory
 	Operations []control.Operation
 }
 
@@ -37,7 +51,11 @@ func (s *Server) replica(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := shownReplica{Replica: replica}
+	history, err := readRunHistory(r, s.API.ReceiveHistory, control.HistoryRequest{Replica: replica.Address, Receive: true})
+	if err != nil {
+		return nil, err
+	}
+	shown := shownReplica{Replica: replica, History: history}
 	shown.Operations = seq.Filter(s.API.Operations(), func(o control.Operation) bool { return o.Subject == replica.Address })
 	shown.Timeline, err = s.timelineOf(r, subject{Address: replica.Address, Replica: &replica})
 	return shown, err

@@ -3,7 +3,6 @@ package web
 import (
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -64,7 +63,6 @@ func (s *Server) taskOf(r *http.Request) (control.Task, string, error) {
 func (t shownTask) Settings() []control.Fact { return describeSettings(t.TaskSettings, t.LocalOnly) }
 
 const (
-	historyPage  = 50 // runs
 	chartTime    = 24 * time.Hour
 	maxChartRuns = 1500 // enough for one run per minute
 )
@@ -72,9 +70,7 @@ const (
 type shownTask struct {
 	control.Task
 	Charts  []columnChart
-	Runs    []control.Run
-	Failed  bool // list only failed runs
-	More    int64
+	History runHistory
 	Subject string // names its share on the pages for snapshots and files
 }
 
@@ -89,31 +85,9 @@ func (s *Server) task(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	limit, _ := strconv.ParseInt(r.FormValue("runs"), 10, 64)
-	limit = min(max(limit, historyPage), 100*historyPage)
-	shown := shownTask{Task: t, Subject: subject, Failed: r.FormValue("failed") != ""}
-	shown.Charts = s.locale().taskCharts(t, s.API.Lags(t.Name), lastDay)
-	shown.Runs, err = s.API.TaskHistory(r.Context(), control.HistoryRequest{Task: t.Name, Failed: shown.Failed, Limit: limit})
+	history, err := readRunHistory(r, s.API.TaskHistory, control.HistoryRequest{Task: t.Name})
 	if err != nil {
 		return nil, err
 	}
-	if int64(len(shown.Runs)) == limit {
-		shown.More = limit + historyPage
-	}
-	return shown, nil
-}
-
-type runPage struct {
-	control.Run
-	Subject string // address of the share
-}
-
-func (s *Server) run(r *http.Request) (any, error) {
-	t, subject, err := s.taskOf(r)
-	if err != nil {
-		return nil, err
-	}
-	number, _ := strconv.ParseUint(r.PathValue("run"), 10, 64)
-	run, err := s.API.RunAt(t.Name, number)
-	return runPage{run, subject}, err
+	return shownTask{Task: t, Charts: s.locale().taskCharts(t, s.API.Lags(t.Name), lastDay), History: history, Subject: subject}, nil
 }

@@ -35,6 +35,7 @@ var views = []view{
 	{path: "/tasks/{task}/conflicts", name: "conflicts", tab: "/send", data: (*Server).conflicts},
 	{path: "/receive", name: "receive", tab: "/receive", data: (*Server).replicas, live: true},
 	{path: "/receive/{replica}", name: "replica", tab: "/receive", data: (*Server).replica, live: true},
+	{path: "/receive/{source}/tasks/{task}/runs/{run}", name: "run", tab: "/receive", data: (*Server).receivedRun, live: true},
 	{path: "/shares", name: "shares", tab: "/shares", data: (*Server).shares, live: true},
 	{path: "/shares/{share...}", name: "share", tab: "/shares", data: (*Server).share, live: true},
 	{path: "/snapshots", name: "snapshots", tab: "/shares", data: (*Server).snapshots},

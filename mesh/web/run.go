@@ -1,0 +1,68 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+
+	"btrmesh/mesh/control"
+)
+
+const historyPage = 50 // runs
+
+// runHistory is the History card of a task, of a replica, or of all incoming runs.
+type runHistory struct {
+	Runs     []control.Run
+	Path     string // of the page
+	Failed   bool   // it lists only failed runs
+	More     int64  // the length of the next longer list; 0 if there are no older runs
+	Incoming bool
+	Mixed    bool // the runs are of several shares
+}
+
+type runLister func(context.Context, control.HistoryRequest) ([]control.Run, error)
+
+// readRunHistory lists the runs that req selects, with the filter and the length in the query of r.
+func readRunHistory(r *http.Request, list runLister, req control.HistoryRequest) (runHistory, error) {
+	limit, _ := strconv.ParseInt(r.FormValue("runs"), 10, 64)
+	req.Limit = min(max(limit, historyPage), 100*historyPage)
+	req.Failed = r.FormValue("failed") != ""
+	runs, err := list(r.Context(), req)
+	if err != nil {
+		return runHistory{}, err
+	}
+	history := runHistory{
+		Runs: runs, Path: r.URL.EscapedPath(), Failed: req.Failed, Incoming: req.Receive, Mixed: req.Task == "" && req.Replica == "",
+	}
+	if int64(len(runs)) == req.Limit {
+		history.More = req.Limit + historyPage
+	}
+	return history, nil
+}
+
+type runPage struct {
+	control.Run
+	Subject string // address of the share; empty for an incoming run
+}
+
+// Incoming reports whether this appliance received the run.
+func (p runPage) Incoming() bool { return p.Side == control.ReceiveSide }
+
+func (s *Server) run(r *http.Request) (any, error) {
+	t, subject, err := s.taskOf(r)
+	if err != nil {
+		return nil, err
+	}
+	number, _ := strconv.ParseUint(r.PathValue("run"), 10, 64)
+	run, err := s.API.RunAt(t.Name, number)
+	return runPage{run, subject}, err
+}
+
+func (s *Server) receivedRun(r *http.Request) (any, error) {
+	number, _ := strconv.ParseUint(r.PathValue("run"), 10, 64)
+	run, err := s.API.ReceivedRun(r.PathValue("source"), r.PathValue("task"), number)
+	if run.Error != nil {
+		run.Error.Hints = nil // they are commands for the source
+	}
+	return runPage{Run: run}, err
+}
