@@ -10,6 +10,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/rockstor"
 )
 
 // snapshotStores are the directories in which snapper, Rockstor and Timeshift keep snapshots, some of
@@ -22,9 +24,10 @@ func inSnapshotStore(path string) bool {
 
 // isStoredSnapshot reports whether s is in a snapshot store and does not stand in for a share, as openSUSE's root does.
 // A hidden mount point only puts it on display, like /.snapshots or a snapshot that is visible in a Rockstor share.
+// Rockstor also mounts the first snapshot of its replication, which is writable while it arrives.
 func isStoredSnapshot(s Share, mountPoint string) bool {
 	isHidden := mountPoint != "" && strings.HasPrefix(path.Base(mountPoint), ".")
-	return inSnapshotStore(s.Name) && (!s.Mounted || isHidden)
+	return inSnapshotStore(s.Name) && (!s.Mounted || isHidden || rockstor.IsReplicationSnapshot(s.Name))
 }
 
 // isReadOnlyCopy reports whether s is an old version of other data, such as a snapshot by btrbk.

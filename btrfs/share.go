@@ -31,6 +31,9 @@ type Share struct {
 	Received   bool     // a received snapshot being forwarded; snapshots of it keep its origin
 	Referenced int64    // bytes referenced by its quota group; -1 without quotas
 	Nested     []string // nested subvolumes, relative to Name, except snapshots; they are not replicated
+
+	// RockstorReplica means that Rockstor's own replication receives into the share. Only [Pool.Shares] sets this.
+	RockstorReplica bool
 }
 
 // Shares lists, by name, the writable subvolumes under the pool's path and those
@@ -92,7 +95,7 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 	elsewhere, elseErr := p.sharesElsewhere(ctx, f, mounted, paths, used)
 	shares = slices.DeleteFunc(append(shares, elsewhere...), func(s Share) bool { return isStoredSnapshot(s, mounted[s.ID]) })
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
-	return shares, errors.Join(pathErr, usedErr, elseErr, p.markSystem(f, shares))
+	return shares, errors.Join(pathErr, usedErr, elseErr, p.markSystem(f, shares), p.markRockstorReplicas(f, shares))
 }
 
 func sharesOf(f forest, paths map[uint64]string, used map[uint64]int64) []Share {

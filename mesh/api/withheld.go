@@ -13,11 +13,14 @@ import (
 	"btrmesh/state"
 )
 
-// withheldNotes returns a note about the system subvolumes that policies leave out.
+// withheldNotes returns notes about the system subvolumes and Rockstor replicas that policies leave out.
 func (a *API) withheldNotes() (notes []control.Condition) {
 	var system []placement.Skipped
 	var names []string
 	for _, s := range a.svc.Policies.Withheld() {
+		if s.Reason == placement.RockstorReplica {
+			notes = append(notes, rockstorReplicaNote(s.Share))
+		}
 		if s.Reason == placement.System {
 			system = append(system, s)
 			names = append(names, s.Share.Name)
@@ -29,6 +32,13 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 			"the subvolumes of the operating system are left out: %s.", btrfs.Some(names)))
 	}
 	return notes
+}
+
+func rockstorReplicaNote(s placement.Share) control.Condition {
+	subject := s.PoolName + ":" + s.Name
+	hint := shell.Command("sudo btrmesh protect %s  # if that replication has ended and you use the share", subject)
+	return view.Condition("share.rockstor_replica", subject, control.Note, []string{hint},
+		"%s is left out: %s.", s.Name, view.SkipReason(placement.RockstorReplica))
 }
 
 // keysWarnings warns if a task would put the keys into a readable copy.

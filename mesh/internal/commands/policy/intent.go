@@ -37,7 +37,7 @@ func (svc *Service) ByProducts() []ByProduct {
 	})
 }
 
-// Withheld returns the system subvolumes and the shares with keys that the last reconciliation left without a copy.
+// Withheld returns the system subvolumes, shares with keys and Rockstor replicas that the last reconciliation left without a copy.
 func (svc *Service) Withheld() []placement.Skipped {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
@@ -60,7 +60,9 @@ func (svc *Service) publish(r records, result placement.Result) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.byProducts = byProducts(r, skipped, svc.byProducts)
-	svc.withheld = seq.Filter(skipped, func(s placement.Skipped) bool { return s.Reason == placement.System || s.Reason == placement.HoldsKeys })
+	svc.withheld = seq.Filter(skipped, func(s placement.Skipped) bool {
+		return s.Reason == placement.System || s.Reason == placement.HoldsKeys || s.Reason == placement.RockstorReplica
+	})
 	svc.untrusted = nil
 	for _, g := range result.Goals {
 		if g.Shortage.Cause == placement.Untrusted && !slices.Contains(svc.untrusted, g.Shortage.Holder) {

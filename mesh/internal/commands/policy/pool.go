@@ -196,6 +196,7 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 			}
 		}
 		share.System = s.System
+		share.RockstorReplica = s.RockstorReplica && !c.hasTaskFor(s.Name) // Rockstor keeps replacing the subvolume
 		share.HasKeys = s.hasKeys
 		share.ByProduct = h.byProduct(s)
 		share.WasRestored = !s.original.IsZero() || s.promoted
@@ -211,6 +212,10 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		list = append(list, share)
 	}
 	return list
+}
+
+func (c poolContents) hasTaskFor(name string) bool {
+	return slices.ContainsFunc(c.tasks, func(t boundTask) bool { return t.Share == name && t.Phase != task.Archived })
 }
 
 // swapFiles returns the paths of the active swap areas.

@@ -60,6 +60,8 @@ func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 		return HoldsKeys
 	case s.System && len(p.Shares) == 0 && !slices.ContainsFunc(tasks, isOwn):
 		return System
+	case s.RockstorReplica && len(p.Shares) == 0:
+		return RockstorReplica
 	case isSwap && !Names(p, s) && len(tasks) == 0:
 		return Swap
 	case isOnVaultDisk(p, s) && !Names(p, s) && !slices.ContainsFunc(tasks, func(t Task) bool { return t.Stored && isOwn(t) }):

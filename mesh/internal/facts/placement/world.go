@@ -46,6 +46,8 @@ type Share struct {
 	ByProduct SkipReason
 	// OnReplacement is set if its disk can still take the place of a missing pool. A task on that disk would prevent it.
 	OnReplacement bool
+	// RockstorReplica is set if Rockstor's replication receives into it, and no task copies a share of its name.
+	RockstorReplica bool
 	// WasRestored is set for any share that btrmesh made from a snapshot, even one that is live now.
 	WasRestored bool
 	// Original is the name of the replicated share that it is a restored copy of, if there is one.
@@ -189,6 +191,7 @@ const (
 	OnVaultDisk     // it is on the disk of the vault or pool that would receive it
 	System          // it belongs to the operating system
 	HoldsKeys       // a readable copy would expose the keys in it
+	RockstorReplica // see Share.RockstorReplica
 	Transient       // a container tool creates and deletes it
 	Restored        // a copy beside the original
 	Promoted        // it awaits the task that sends it back

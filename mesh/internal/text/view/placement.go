@@ -148,6 +148,8 @@ func SkipReason(r placement.SkipReason) string {
 		return "it belongs to the operating system"
 	case placement.HoldsKeys:
 		return "it contains the keys of btrmesh, which a readable copy would expose"
+	case placement.RockstorReplica:
+		return "it is a copy that Rockstor's replication keeps replacing"
 	case placement.Transient:
 		return "it is a container layer"
 	case placement.Restored:
