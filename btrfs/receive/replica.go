@@ -39,12 +39,12 @@ type Received struct {
 	Modified bool   // the data changed after the commit; see Problem
 	Problem  string // why the snapshot is unusable; empty if it is intact
 
-	privateName string // of the data subvolume, if "data" is a link to it
+	PrivateName string // of the data subvolume, if "data" is a link to it
 }
 
 // DataPath returns the absolute path of the subvolume of one of r's snapshots. Its last element is not a link.
 func (r Replica) DataPath(s Received) string {
-	return r.Path + "/" + s.Dir + "/" + cmp.Or(s.privateName, dataName)
+	return r.Path + "/" + s.Dir + "/" + cmp.Or(s.PrivateName, dataName)
 }
 
 // Replicas lists the replicas on disk, sorted by path. The error names those that
@@ -252,7 +252,7 @@ func (r *Received) read(replica *os.File) error {
 		return err
 	}
 	if data.Name() != dataName {
-		r.privateName = data.Name()
+		r.PrivateName = data.Name()
 	}
 	r.ID, r.UUID, r.ReadOnly = have.ID, have.UUID, have.ReadOnly
 	if sidecarErr != nil {

@@ -143,7 +143,7 @@ func (r *renaming) snapshots(at place) error {
 
 func (r *renaming) snapshot(replica *os.File, name string) error {
 	found := readReceived(replica, name)
-	if found.UUID.IsZero() || found.privateName != "" { // listings report why data cannot be read
+	if found.UUID.IsZero() || found.PrivateName != "" { // listings report why data cannot be read
 		return nil
 	}
 	dir, err := openDir(replica, name)
