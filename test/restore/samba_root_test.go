@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -69,6 +70,27 @@ func startSamba(a *lab.Appliance, dir, shares string) func(share, command string
 
 //test:full
 func TestSamba_ServesPreviousVersions(t *testing.T) {
+	testPreviousVersions(t, func(*lab.Appliance) {})
+}
+
+//test:full
+func TestSamba_ServesVersionsRenamedForRockstor(t *testing.T) {
+	testPreviousVersions(t, func(a *lab.Appliance) {
+		a.Kill(syscall.SIGTERM)
+		c := a.Daemon()
+		c.Wrapper = append(c.Wrapper, "unshare", "--mount", "--propagation", "slave",
+			"sh", "-ec", `mount -t tmpfs opt /opt; mkdir /opt/rockstor; exec "$@"`, "sh")
+		a.StartWith(c)
+		a.Eventually(lab.Patience, "the snapshots are renamed", func() bool {
+			listing, err := exec.CommandContext(t.Context(), "btrfs", "subvolume", "list", "-r", a.Pool.Path()).Output()
+			return err == nil && strings.HasSuffix(string(listing), "..\n")
+		})
+	})
+}
+
+// testPreviousVersions applies a change to both appliances between the two versions that it reads.
+func testPreviousVersions(t *testing.T, change func(*lab.Appliance)) {
+	t.Helper()
 	a, b, share := lab.TwoPaired(t)
 	root := t.TempDir()
 	openToAll(t, root)
@@ -98,11 +120,15 @@ func TestSamba_ServesPreviousVersions(t *testing.T) {
 			t.Errorf("%s has the modules %q, %v; want %q", name, got, err, want)
 		}
 	}
-	for _, version := range []string{"2", "3"} {
+	save := func(version string) {
 		time.Sleep(time.Second) // Previous Versions have a resolution of one second
 		a.Stamp(version, "photos")
 		a.RunAll()
 	}
+	save("2")
+	change(b)
+	change(a)
+	save("3")
 	var versions []string
 	for _, name := range []string{"photos", "photos-nas-a"} {
 		a.Eventually(3*time.Minute, name+" lists two versions", func() bool {
