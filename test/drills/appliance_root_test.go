@@ -82,6 +82,10 @@ func (a *appliance) start() {
 		a.hanging = false
 		return
 	}
+	if a.system != nil && a.tank.manager == nil { // the machine was off, not only the daemon
+		a.tank.giveTo(a.system)
+		a.lab.must(a.system.Restart())
+	}
 	process, err := daemon.Start(a.lab.t.Context(), a.config)
 	a.lab.must(err)
 	a.process = process
@@ -111,6 +115,41 @@ func (a *appliance) stop(sig syscall.Signal) {
 func (a *appliance) destroy() {
 	a.kill()
 	a.tank.destroy()
+}
+
+// createSubvolume leaves a share to Rockstor, if the appliance runs it.
+func (a *appliance) createSubvolume(name string) {
+	if a.system == nil || strings.Contains(name, "/") {
+		a.lab.system("btrfs", "subvolume", "create", a.path(name))
+		return
+	}
+	a.lab.must(a.system.Refresh())
+	a.lab.must(a.system.CreateShare(a.tank.label, name))
+}
+
+// deleteSubvolume uses the shell, so the snapshots stay.
+func (a *appliance) deleteSubvolume(name string) {
+	a.unmountShare(name)
+	a.lab.system("btrfs", "subvolume", "delete", a.path(name))
+}
+
+// unmountShare removes Rockstor's mount of a share, if there is one.
+func (a *appliance) unmountShare(name string) {
+	if a.system != nil {
+		a.system.UnmountShare(name)
+	}
+}
+
+// paste runs a shell command that btrmesh has printed.
+func (a *appliance) paste(line string) {
+	a.lab.note("%s$ %s", a.name, line)
+	if a.system == nil {
+		a.lab.system("sh", "-c", strings.ReplaceAll(line, "sudo ", ""))
+		return
+	}
+	if out, err := a.system.Shell(line); err != nil {
+		a.lab.t.Fatalf("%s: %v\n%s", line, err, out)
+	}
 }
 
 // A result is the outcome of a btrmesh command.

@@ -25,6 +25,7 @@ func (d *drill) runChecks() {
 	d.checkNothingVanished()
 	if d.onRockstor {
 		d.checkRockstorListing()
+		d.checkRockstorRestarts()
 	}
 
 	d.powerOff()
@@ -104,23 +105,6 @@ func (d *drill) checkEveryPlaceIsCurrent(protected []liveShare, restored map[*pl
 			if !share.isAmong(restored[p]) {
 				d.fail(hintsLeadHome, "no warning is left, but %s does not restore the current %s after %s", p, share.name, d.lastSync)
 			}
-		}
-	}
-}
-
-// checkRockstorListing checks that Rockstor lists the live shares, and that the owner was warned of each live
-// subvolume that it lists as a snapshot.
-func (d *drill) checkRockstorListing() {
-	listing := d.live.system.ListAsRockstor(d.live.tank.dir)
-	for _, s := range d.subvolumes {
-		name, exists := s.nameOn(d.live)
-		warns := func(r result) bool { return strings.Contains(r.output(), "Rockstor may list") }
-		switch {
-		case !exists:
-		case !strings.Contains(name, "/") && !slices.Contains(listing.Shares, name):
-			d.fail(nothingVanishes, "Rockstor does not list the share %s", name)
-		case slices.Contains(listing.Snapshots, name) && !slices.ContainsFunc(d.outputs, warns):
-			d.fail(nothingVanishes, "Rockstor lists the live %s as a snapshot, and no command said so", name)
 		}
 	}
 }

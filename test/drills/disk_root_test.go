@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs/image"
+	"btrmesh/test/internal/distro"
 )
 
 const diskSize = 512 << 20 // sparse
@@ -20,6 +21,8 @@ type disk struct {
 	label string
 	image string
 	dir   string // where it is mounted; empty while it is unplugged
+
+	manager *distro.System // the Rockstor that has also mounted it, if any
 }
 
 func (l *lab) newDisk(label string) *disk {
@@ -49,10 +52,20 @@ func (k *disk) plug(dir string) {
 	k.dir = dir
 }
 
+// giveTo makes a mounted disk a pool of Rockstor until it is unplugged.
+func (k *disk) giveTo(rockstor *distro.System) {
+	rockstor.MountPool(k.label, k.dir)
+	k.manager = rockstor
+}
+
 // unplug unmounts the disk as soon as it is not busy.
 func (k *disk) unplug() {
 	if k.dir == "" {
 		return
+	}
+	if k.manager != nil {
+		k.manager.UnmountPool(k.label)
+		k.manager = nil
 	}
 	var err error
 	eventually(hangTimeout, func() bool {

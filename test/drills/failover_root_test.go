@@ -9,7 +9,12 @@ func (d *drill) failBackAndCleanUp() {
 		return
 	}
 	d.pastePrintedRestores()
+	d.unmountPromotedShares()
 	d.deletePromotedShares()
+	d.deleteReverseReplicas()
+}
+
+func (d *drill) deleteReverseReplicas() {
 	for _, r := range d.source.replicas() {
 		if r.Source == d.target().name {
 			d.do(d.source, "replica", "delete", r.Address)
@@ -78,6 +83,7 @@ func (d *drill) undoFailover() {
 
 func (d *drill) deleteStandIn() {
 	d.tryFailover()
+	d.unmountPromotedShares()
 	d.deletePromotedShares()
 }
 
@@ -150,6 +156,12 @@ func (d *drill) failBack(selections ...string) bool {
 	d.live = d.source
 	d.work()
 	return true
+}
+
+func (d *drill) unmountPromotedShares() {
+	for _, share := range d.shares() {
+		d.target().unmountShare(share)
+	}
 }
 
 func (d *drill) deletePromotedShares() {

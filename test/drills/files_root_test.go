@@ -54,7 +54,7 @@ func (d *drill) shares() []string {
 
 func (d *drill) createSubvolumes(names ...string) {
 	for _, name := range names {
-		d.system("btrfs", "subvolume", "create", d.live.path(name))
+		d.live.createSubvolume(name)
 		s := &subvolume{names: []string{name}}
 		d.subvolumes = append(d.subvolumes, s)
 		for range initialFiles {

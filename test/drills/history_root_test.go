@@ -46,6 +46,7 @@ func (d *drill) reuseName() {
 	d.createSubvolumes(name)
 	writeMarker(archive)
 	d.subvolume(name).names = []string{archive}
+	d.live.unmountShare(name)
 	d.must(os.Rename(d.live.path(name), d.live.path(archive)))
 	d.syncEverywhere()
 	d.createSubvolumes(name)

@@ -69,6 +69,10 @@ const (
 	diskCloned        trouble = "disk-cloned"
 	machineImaged     trouble = "machine-imaged"
 	vaultEdited       trouble = "vault-edited"
+	awkwardNames      trouble = "awkward-names"
+	nameTaken         trouble = "name-taken"
+	secondFailover    trouble = "second-failover"
+	shareRetired      trouble = "share-retired"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -83,7 +87,7 @@ var (
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
-		diskCloned, machineImaged, vaultEdited,
+		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired,
 	}
 )
 
@@ -135,6 +139,11 @@ var impossibilities = []impossibility{
 		troubles: []trouble{targetJoinsLate},
 		reason:   "it needs both a vault and a second appliance",
 	},
+	{
+		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay},
+		troubles: []trouble{awkwardNames, nameTaken, secondFailover, shareRetired},
+		reason:   "the trouble comes from Rockstor's handling of shares",
+	},
 }
 
 // whyImpossible returns the reason why a combination or pair cannot occur, or "" if it can.
@@ -182,5 +191,8 @@ var (
 		{quickStart, excluded, standInAttacked},
 		{rockstor, plain, mountsDiffer},
 		{rotatingDisks, plain, placeFull},
+		{rockstor, plain, awkwardNames},
+		{rockstor, plain, secondFailover},
+		{rockstor, plain, shareRetired},
 	}
 )

@@ -5,7 +5,6 @@ package drills
 import (
 	"os"
 	"slices"
-	"strings"
 )
 
 // useMounts lets clients see other files than those of a share: first in a folder, and then through an export.
@@ -42,9 +41,13 @@ func (d *drill) swapExportedShare() {
 	d.syncEverywhere()
 	path := d.live.path(share)
 	export := d.live.config.Dir + "/export"
-	d.must(os.Mkdir(export, 0o755))
-	d.system("mount", "--bind", path, export)
-	defer d.system("umount", export)
+	if d.onRockstor {
+		export = d.live.system.Mnt2(share)
+	} else {
+		d.must(os.Mkdir(export, 0o755))
+		d.system("mount", "--bind", path, export)
+		defer d.system("umount", export)
+	}
 	d.system("btrfs", "subvolume", "snapshot", path, path+".new")
 	d.must(os.Rename(path, path+".old"))
 	d.must(os.Rename(path+".new", path))
@@ -53,7 +56,7 @@ func (d *drill) swapExportedShare() {
 	if !found {
 		return
 	}
-	d.system("sh", "-c", strings.ReplaceAll(warning.Hints[0], "sudo ", ""))
+	d.live.paste(warning.Hints[0])
 	d.work()
 	if lacking := without(d.subvolume(share).files, d.readTree(export).goodFiles()); len(lacking) > 0 {
 		d.fail(hintsLeadHome, "after %s, the export lacks %q", warning.Hints[0], lacking)

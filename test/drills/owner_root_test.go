@@ -18,10 +18,16 @@ func (d *drill) try(a *appliance, args ...string) result {
 		d.outputs = append(d.outputs, r)
 		return r
 	}
+	var r result
 	if d.disturb != nil && slices.Contains(dataCommands, args[0]) {
-		return d.disturb(a, command)
+		r = d.disturb(a, command)
+	} else {
+		r = command()
 	}
-	return command()
+	if a.system != nil {
+		d.returnToRockstor(r)
+	}
+	return r
 }
 
 // do types a command from the manual, and reports whether it succeeded in the end. After a failure, the owner

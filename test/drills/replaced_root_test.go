@@ -16,11 +16,11 @@ func (d *drill) replaceShare() {
 	path := d.live.path(share)
 	for _, s := range slices.Backward(d.subvolumes) {
 		if name, exists := s.nameOn(d.live); exists && !s.isDirectory && strings.HasPrefix(name+"/", share+"/") {
-			d.system("btrfs", "subvolume", "delete", d.live.path(name))
+			d.live.deleteSubvolume(name)
 		}
 	}
 	d.writeOffLosses()
-	d.system("btrfs", "subvolume", "create", path)
+	d.live.createSubvolume(share)
 	d.must(os.WriteFile(path+"/new", []byte(contentOf("new")), 0o644))
 	d.try(d.live, "sync")
 
@@ -32,7 +32,8 @@ func (d *drill) replaceShare() {
 	if !found {
 		return
 	}
-	d.system("sh", "-c", strings.ReplaceAll(swap, "sudo ", ""))
+	d.live.paste(swap)
+	d.checkMounted(d.live, swap)
 	if d.readTree(path + "-new")["new"] != contentOf("new") {
 		d.fail(nothingVanishes, "the file of the new share is gone after %s", swap)
 	}
@@ -69,6 +70,7 @@ func (d *drill) rollBackByHand() {
 			d.moveBack(s)
 		}
 	}
+	d.remountSwappedShare(share)
 }
 
 // moveBack pastes the hint that returns a part to its share.

@@ -41,6 +41,10 @@ var troubleScripts = map[trouble]func(*drill){
 	targetJoinsLate:   (*drill).recoverBeforePairing,
 	mountsDiffer:      (*drill).useMounts,
 	placeFull:         (*drill).fillPlace,
+	awkwardNames:      (*drill).useAwkwardNames,
+	nameTaken:         (*drill).reachForTakenName,
+	secondFailover:    (*drill).failOverTwice,
+	shareRetired:      (*drill).retireShareInRockstor,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

@@ -40,6 +40,7 @@ func (d *drill) renameSubvolumes() {
 	for _, name := range twisted {
 		s := d.subvolume(name)
 		s.names = slices.Insert(s.names, 0, name+"-renamed")
+		d.live.unmountShare(name)
 		d.must(os.Rename(d.live.path(name), d.live.path(s.name())))
 	}
 }
@@ -102,7 +103,7 @@ func (d *drill) flattenPart() {
 func (d *drill) deleteSubvolumes() []task {
 	tasks := d.live.status().Tasks
 	for _, name := range twisted {
-		d.system("btrfs", "subvolume", "delete", d.live.path(name))
+		d.live.deleteSubvolume(name)
 	}
 	d.subvolumes = slices.DeleteFunc(d.subvolumes, func(s *subvolume) bool { return slices.Contains(twisted, s.name()) })
 	return slices.DeleteFunc(tasks, func(t task) bool { return !slices.Contains(twisted, t.Share) })

@@ -14,9 +14,10 @@ const (
 	nothingVanishes check = "nothing vanishes"
 	safeIsTrue      check = "safe is true"
 	hintsLeadHome   check = "hints lead home"
+	hostIsUnharmed  check = "the host is unharmed"
 )
 
-var checks = []check{nothingVanishes, safeIsTrue, hintsLeadHome}
+var checks = []check{nothingVanishes, safeIsTrue, hintsLeadHome, hostIsUnharmed}
 
 // findings holds the first failure of each check that failed. Later ones usually follow from it.
 type findings map[check]string
