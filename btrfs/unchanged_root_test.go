@@ -152,3 +152,33 @@ func BenchmarkGeneration_AfterRead(b *testing.B) {
 		})
 	}
 }
+
+// A short btrfs receive ends in the transaction that created the subvolume, and its data reaches the disk later.
+func TestIsAsMade_ReceivedInOneTransaction(t *testing.T) {
+	p := newPool(t, "")
+	must(t, p.SyncFS())
+	path := p.Path() + "/received"
+	run(t, "btrfs", "subvolume", "create", path)
+	dir, err := os.Open(path)
+	must(t, err)
+	t.Cleanup(func() { must(t, dir.Close()) })
+	write := func() {
+		time.Sleep(20 * time.Millisecond) // file times advance in ticks
+		must(t, os.WriteFile(path+"/data", make([]byte, 1<<20), 0o600))
+	}
+	wantAsMade := func(want bool) {
+		t.Helper()
+		must(t, p.SyncFS())
+		info, err := btrfs.Info(dir)
+		must(t, err)
+		if got, err := btrfs.IsAsMade(dir, info); got != want || err != nil {
+			t.Errorf("IsAsMade() = %v, %v, want %v", got, err, want)
+		}
+	}
+	write()
+	_, err = btrfs.SetReceived(dir, btrfs.UUID{1}, 1, time.Time{})
+	must(t, err)
+	wantAsMade(true)
+	write()
+	wantAsMade(false)
+}
