@@ -224,7 +224,7 @@ var owners = map[string][]string{
 	"golang.org/x/sys/unix": {
 		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
-		"internal/vault/backend", "internal/vault/repo", "internal/ptytest",
+		"internal/vault/backend", "internal/vault/repo", "internal/ptytest", "btrfs/internal/alias",
 	},
 }
 

@@ -51,7 +51,8 @@ type Set struct {
 
 	Mounts *stall.Mounts // notices file systems that hang, including those of vaults
 
-	indexes indexes
+	indexes    indexes
+	onRockstor bool
 
 	mu      sync.Mutex
 	scans   uint64 // number of Decide calls started
@@ -69,8 +70,8 @@ func New(want []Place, log *slog.Logger) *Set {
 		Targets: func() []Target { return nil }, usages: map[btrfs.UUID]*poolUsage{},
 	}
 	set.See = set.listMounts
-	onRockstor := rockstor.IsInstalled()
-	set.Open = func(at Place) (*Pool, error) { return openPool(at, onRockstor, &set.indexes, log) }
+	set.onRockstor = rockstor.IsInstalled()
+	set.Open = func(at Place) (*Pool, error) { return openPool(at, set.onRockstor, &set.indexes, log) }
 	return set
 }
 
@@ -161,7 +162,8 @@ func (p *Set) Scan(ctx context.Context) {
 	}
 	for _, v := range p.List() {
 		p.release(v)
-		if v.State != control.PoolOpen || v.There.Owner != p.Me {
+		needsPreparing := v.There.Owner == p.Me || (p.onRockstor && isBackupDisk(v))
+		if v.State != control.PoolOpen || !needsPreparing {
 			continue // never write to a pool before a task or grant refers to it
 		}
 		if _, leave, err := p.Use(stall.Hurry(ctx), v, func(error) {}); err == nil {

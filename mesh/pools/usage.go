@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"btrmesh/btrfs"
@@ -21,7 +22,7 @@ import (
 // Its lock is held for the same time, so that a second daemon cannot sweep away work in progress.
 type poolUsage struct {
 	preparing chan struct{} // held by a writer that claims or sweeps the pool; taken before turn
-	renamed   bool          // the result of renameForRockstor; guarded by preparing
+	renamed   atomic.Bool   // converted for Rockstor since the pool last became writable
 
 	turn  chan struct{} // lock held to open or close the pool; guards the fields below
 	open  *opened       // nil while unused
@@ -171,6 +172,9 @@ func (p *Set) admit(ctx context.Context, l *poolUsage, v View, user *context.Can
 		p.leave(l, open, user)
 		return nil, cmp.Or[error](context.Cause(ctx), &Error{v.Failed(err.Error())})
 	}
+	if p.onRockstor && !l.renamed.Load() && p.mayRename(ctx, open.Pool, v) {
+		l.renamed.Store(renameForRockstor(ctx, open.Pool, p.Log))
+	}
 	return open, nil
 }
 
@@ -228,15 +232,10 @@ func (p *Set) prepare(ctx context.Context, l *poolUsage, open *opened, v View) e
 	if !claimed && !isReferenced(v.UUID, p.Meant()) {
 		return nil
 	}
-	if err := open.Claim(p.Me); err != nil {
+	if err := open.Claim(p.Me); err != nil || swept {
 		return err
 	}
-	if swept {
-		l.renamed = l.renamed || renameForRockstor(ctx, open.Pool, p.Log) // a full pool may have space by now
-		return nil
-	}
 	sweep(ctx, open.Pool, p.Log)
-	l.renamed = renameForRockstor(ctx, open.Pool, p.Log)
 	p.Ready(ctx, open.Pool)
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
@@ -260,7 +259,10 @@ func (p *Set) release(v View) {
 
 // dropIfUnmounted cancels the pool's users if its mount is gone. The last user to leave closes the pool.
 func (p *Set) dropIfUnmounted(l *poolUsage, v View) {
-	l.swept = l.swept && (v.State == control.PoolOpen || v.IsSilent())
+	if v.State != control.PoolOpen && !v.IsSilent() {
+		l.swept = false
+		l.renamed.Store(false)
+	}
 	if l.open == nil || l.open.is(v.There) {
 		return
 	}

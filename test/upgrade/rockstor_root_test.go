@@ -8,9 +8,20 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/test/internal/distro"
 	"btrmesh/test/internal/lab"
 )
+
+var beforeRockstorNames = lab.Release{Commit: "09c29e16"}
+
+// installRockstor gives an appliance a system on which it can also run that release.
+func installRockstor(a *lab.Appliance) {
+	a.T.Helper()
+	a.Install(distro.Rockstor)
+	programs := filepath.Dir(beforeRockstorNames.Binary(a.T))
+	a.System.Bind(programs, programs)
+}
 
 // undoRockstorNames runs the manual's script for going back to an earlier release.
 func undoRockstorNames(a *lab.Appliance) {
@@ -26,14 +37,11 @@ func undoRockstorNames(a *lab.Appliance) {
 //test:full
 func TestUpgrade_RepairsNamesOnRockstor(t *testing.T) {
 	t.Parallel()
-	release := lab.Release{Commit: "09c29e16"}
 	l := lab.New(t, "nas-a", "nas-b")
 	source, target := l.Nodes[0], l.Nodes[1]
 	for _, a := range l.Nodes {
-		a.Install(distro.Rockstor)
-		programs := filepath.Dir(release.Binary(t))
-		a.System.Bind(programs, programs)
-		a.StartRelease(release)
+		installRockstor(a)
+		a.StartRelease(beforeRockstorNames)
 	}
 	lab.Pair(source, target)
 	const task, name = "family", "Family Photos"
@@ -59,8 +67,37 @@ func TestUpgrade_RepairsNamesOnRockstor(t *testing.T) {
 	for _, a := range l.Nodes {
 		a.Kill(syscall.SIGTERM)
 		undoRockstorNames(a)
-		a.StartRelease(release)
+		a.StartRelease(beforeRockstorNames)
 	}
 	l.WaitUntilOnline()
 	lab.WantIncrement(t, source, target, task, share)
+}
+
+//test:full
+func TestUpgrade_RepairsOnlyOwnBackupDiskOnRockstor(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	owner, host := l.Nodes[0], l.Nodes[1]
+	disk := btrfstest.NewPool(t, btrfstest.PoolOptions{})
+	isRenamed := func() bool {
+		found, err := filepath.Glob(disk.Path() + "/.btrmesh/replicas/nas-a/photos/*/btrmesh-*")
+		return err == nil && len(found) > 0
+	}
+	for _, a := range l.Nodes {
+		installRockstor(a)
+		a.System.MountPool("usb", disk.Path())
+	}
+	owner.StartRelease(beforeRockstorNames)
+	owner.Share("photos")
+	owner.Must("protect", "photos", "--to", "/mnt2/usb", "--every", "1h")
+	owner.Must("sync")
+
+	host.Start()
+	host.Must("replica", "list")
+	host.Kill(syscall.SIGTERM)
+	if isRenamed() {
+		t.Fatal("a visiting disk was changed")
+	}
+	owner.Upgrade()
+	owner.Eventually(lab.Patience, "the replica is renamed", isRenamed)
 }
