@@ -81,6 +81,39 @@ func TestMountInsideShare_EndsWhenItsShareIsProtected(t *testing.T) {
 	lab.WantShares("safe safe", a, b)
 }
 
+func TestMountInsideShare_BackupDiskWithOtherFiles(t *testing.T) {
+	t.Parallel()
+	a, _, share := lab.TwoPaired(t)
+	disk := lab.MountExt4(t, "400M")
+	bind(t, disk, share+"/usb")
+	a.Must("vault", "add", "usb", disk+"/vault", "--key-file", filepath.Join(t.TempDir(), "key"))
+	a.Must("protect", "--to", "usb", "--to", "nas-b")
+	a.Must("sync")
+	lab.WantShares("safe", a)
+
+	a.InPool("mkdir photos/usb/films; echo only > photos/usb/films/wedding")
+	lab.WantShares("uncovered", a)
+	a.InPool("mv photos/usb/films/wedding photos/usb/vault")
+	lab.WantShares("uncovered", a)
+	a.InPool("rm photos/usb/vault/wedding")
+	lab.WantShares("safe", a)
+}
+
+func TestMountInsideShare_SkippedIsNotExcluded(t *testing.T) {
+	t.Parallel()
+	a, _, share := lab.TwoPaired(t)
+	a.Must("protect")
+	a.Must("sync")
+	a.Must("task", "restore", "photos", "--as", "photos/restored")
+	a.Must("protect")
+	bind(t, share+"/restored", share+"/work")
+	a.Must("sync")
+	lab.WantShares("uncovered", a)
+
+	a.Must("protect", "--exclude", "photos/restored", "--yes")
+	lab.WantShares("safe", a)
+}
+
 func TestOverwrite_RefusesFilesThatNoSnapshotWouldHave(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)

@@ -88,8 +88,9 @@ type Machine struct {
 	Subvolumes map[string]Subvolume // by mount point, for the mounts of pools
 	Shares     []Share
 	StateDir   string                // the owner may mount something there to keep the keys out of a share
-	Places     []mounts.Location     // the pools and vault directories to which its tasks copy
 	Changed    map[btrfs.UUID]uint64 // by replaced subvolume, a checksum of the files saved in it since; zero if none
+
+	BackupDisks []string // the mount points that show a pool or vault, and no files without a copy
 }
 
 // NewMachine returns a machine without mounts or shares.

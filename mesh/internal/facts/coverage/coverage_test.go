@@ -70,7 +70,7 @@ func TestCompare(t *testing.T) {
 			share("photos-old", Share{}),
 		}
 		m.Mounts = mounts.Table{{Path: "/", Shows: tank.Join("@")}, c.mount, c.mount}
-		m.Places = []mounts.Location{usb.Join("vault")}
+		m.BackupDisks = []string{"/tank/photos/usb"}
 		if c.changed {
 			m.Changed[uuid("photos-old")] = 1
 		}

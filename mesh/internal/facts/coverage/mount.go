@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/mounts"
+	"btrmesh/internal/seq"
 )
 
 // staleMount reports whether a mount that is meant to show a share shows something else.
@@ -57,6 +58,14 @@ func (m Machine) mountInside(mount mounts.Mount) (Finding, bool) {
 	return Finding{Kind: MountInside, Share: share, Mount: mount, Folder: folder, Other: other}, true
 }
 
+// MountsInside returns the mounts that put files without a copy into a copied share.
+func (m Machine) MountsInside() []mounts.Mount {
+	return seq.Filter(m.Mounts, func(mount mounts.Mount) bool {
+		_, isInside := m.mountInside(mount)
+		return isInside
+	})
+}
+
 // isRoot reports whether s is the root file system, in which every other is mounted.
 func (m Machine) isRoot(s Share) bool { return m.Mounts.Locate("/") == s.At }
 
@@ -71,10 +80,10 @@ func hasOwnersFiles(mount mounts.Mount, in Share) bool {
 	return !isScratch && !slices.Contains(derivedTypes, mount.Type) && !model.IsTransient(mount.Shows.Path)
 }
 
-// showsCopies reports whether a mount is a backup disk, or puts snapshots on display.
+// showsCopies reports whether a mount has nothing but backups, or puts snapshots on display.
 func (m Machine) showsCopies(mount mounts.Mount) bool {
 	isSnapshot := IsPrivate(mount.Shows) || strings.Contains(mount.Shows.Path+"/", ".snapshots/") || path.Base(mount.Path) == ".snapshots"
-	return isSnapshot || slices.ContainsFunc(m.Places, mount.Shows.Contains)
+	return isSnapshot || slices.Contains(m.BackupDisks, mount.Path)
 }
 
 // IsPrivate reports whether a directory belongs to the snapshots and replicas of a pool.

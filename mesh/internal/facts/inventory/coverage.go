@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/internal/mounts"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
@@ -28,6 +29,9 @@ func (svc *Service) Findings(ctx context.Context, planned []string) ([]coverage.
 		return nil, fmt.Errorf("read shares: %w", err)
 	}
 	report := Report{Skipped: svc.currentIntent().Skipped}
+	if report.Policies, err = state.Read(svc.Store, (*state.Tx).Policies); err != nil {
+		return nil, fmt.Errorf("read policies: %w", err)
+	}
 	for _, t := range table.Tasks {
 		report.Tasks = append(report.Tasks, svc.Task(t).Of(table.Of(t)))
 	}
@@ -101,18 +105,20 @@ func describeShares(listed []btrfs.Share, poolName string, at mounts.Location, r
 		if share.Elsewhere {
 			s.At = at.Top().Join(share.Name)
 		}
-		s.IsLeftOut = !isCopied && report.isLeftOut(share.UUID)
+		s.IsLeftOut = !isCopied && report.isLeftOut(s)
 		all = append(all, s)
 	}
 	return all
 }
 
-// isLeftOut reports whether the owner has disabled the task of a subvolume or has excluded it. Policies also skip a
-// replaced subvolume, but without being asked.
-func (r Report) isLeftOut(subvolume btrfs.UUID) bool {
-	isDisabled := func(t Task) bool { return t.Share.Subvolume == subvolume && t.Phase == task.Disabled }
-	hasReplaced := func(t Task) bool { return slices.Contains(t.Former, subvolume) }
-	isExcluded := slices.Contains(r.Skipped, subvolume) && !slices.ContainsFunc(r.Tasks, hasReplaced)
+// isLeftOut reports whether the owner has disabled the task of a subvolume or has excluded it. Policies also skip
+// by-products, system subvolumes and shares with keys, but without being asked.
+func (r Report) isLeftOut(s coverage.Share) bool {
+	isDisabled := func(t Task) bool { return t.Share.Subvolume == s.UUID && t.Phase == task.Disabled }
+	hasReplaced := func(t Task) bool { return slices.Contains(t.Former, s.UUID) }
+	excludes := func(p state.Policy) bool { return !p.Disabled && model.MatchesShare(p.Exclude, s.PoolName, s.Name) }
+	isSkippedOnRequest := slices.Contains(r.Skipped, s.UUID) && slices.ContainsFunc(r.Policies, excludes)
+	isExcluded := isSkippedOnRequest && !slices.ContainsFunc(r.Tasks, hasReplaced)
 	return isExcluded || slices.ContainsFunc(r.Tasks, isDisabled)
 }
 
@@ -162,12 +168,7 @@ func (svc *Service) unsavedFiles(ctx context.Context, pool *pools.Pool, old btrf
 // compare returns the findings for an observed machine.
 func (svc *Service) compare(m coverage.Machine, report Report) ([]coverage.Finding, error) {
 	m.StateDir = path.Clean(svc.StateDir)
-	for _, place := range svc.Pools.Places() {
-		isWriter := func(t Task) bool { return t.Target == svc.Me && t.TargetPool == place.Name }
-		if path.IsAbs(place.Path) && slices.ContainsFunc(report.Tasks, isWriter) {
-			m.Places = append(m.Places, m.Mounts.Locate(place.Path))
-		}
-	}
+	m.BackupDisks = svc.backupDisks(m, report)
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err != nil {
 		return nil, fmt.Errorf("read appliance: %w", err)

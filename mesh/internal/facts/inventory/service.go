@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/internal/mounts"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/shares"
@@ -79,6 +80,7 @@ type Service struct {
 	changes   map[string]changeCheck       // by task
 	replaced  map[btrfs.UUID]unsavedCheck
 	usedDisks map[btrfs.FileSystem]bool // see hasFiles
+	dedicated map[mounts.Mount]bool     // see isDedicated
 	intent    Intent
 	scanned   *scanned // see lastScan
 	work      Work
@@ -119,7 +121,7 @@ func New(d Deps) *Service {
 		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
 		saving: make(chan struct{}, 1), changed: make(chan struct{}, 1), fetched: make(chan struct{}, 1),
 		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{}, unsaved: map[certs.ID]bool{}, fetchedAt: map[certs.ID]stamp{},
-		replaced: map[btrfs.UUID]unsavedCheck{}, usedDisks: map[btrfs.FileSystem]bool{},
+		replaced: map[btrfs.UUID]unsavedCheck{}, usedDisks: map[btrfs.FileSystem]bool{}, dedicated: map[mounts.Mount]bool{},
 	}
 }
 
