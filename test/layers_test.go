@@ -20,7 +20,7 @@ import (
 var layers = map[string][]string{
 	"cmd/btrmesh/demo": {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
 	"cmd/btrmesh": {
-		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs",
+		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "internal/mounts",
 		"btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers",
 		"mesh/plan", "mesh/pools", "mesh/say", "internal/browse", "internal/vault/recoverykey", "stream", "stream/transfer", "stream/wire",
 	},
@@ -69,7 +69,7 @@ var layers = map[string][]string{
 	"certs":                   {},
 	"internal/fail":           {"mesh/control"},
 	"internal/seq":            {},
-	"internal/rockstor":       {},
+	"internal/rockstor":       {"internal/mounts"},
 	"internal/input":          {"mesh/control", "mesh/plan", "state/task"},
 	"internal/setting":        {"mesh/control", "mesh/plan", "state/task"},
 	"internal/parse":          {},

@@ -102,7 +102,12 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if len(a.Value.Shares) == 0 {
 		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)
 	}
-	return s.block(s.recoveryResult(a.Value, done)...)
+	return s.block(withNext(s.recoveryResult(a.Value, done), done.Next.Commands())...)
+}
+
+// withNext adds the commands that may follow to the lines of a result.
+func withNext(lines, next []string) []string {
+	return append(lines, each(next, func(command string) string { return "  " + command })...)
 }
 
 // recoveryResult describes a recovery whose plan has just been printed.

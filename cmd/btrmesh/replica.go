@@ -163,7 +163,7 @@ func runReplicaRestore(s *session) error {
 		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: s.dry,
 	}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
-		return []string{"✓ " + say.Restored(r)}
+		return withNext([]string{"✓ " + say.Restored(r)}, r.Next.Commands())
 	})
 }
 
@@ -211,7 +211,7 @@ func runReplicaPromote(s *session) error {
 		default:
 			live += fmt.Sprintf(" When %s is back: %s", r.Source, reverse)
 		}
-		return []string{live}
+		return withNext([]string{live}, r.Next.Commands())
 	})
 	if back == 0 || s.dry.DryRun {
 		return err

@@ -101,6 +101,9 @@ func (s *session) restoreReplicaFromDisk() error {
 	if !path.IsAbs(s.text(flagAs)) || s.has(flagTest) {
 		return control.Usage("with --from or --from-disk, give the absolute path of the new share with --as, and omit --test.")
 	}
+	if err := checkNameOnRockstor(path.Clean(s.text(flagAs))); err != nil {
+		return err
+	}
 	req := control.RestoreFile{
 		Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(), Dry: s.dry,
 	}

@@ -23,7 +23,8 @@ func runSync(s *session) error {
 	case !last.Done && !s.dry.DryRun:
 		return control.Errorf(control.CodeDaemonUnreachable, "the daemon stopped before everything was copied.")
 	case !s.json:
-		if err := s.block(s.Synced(last)...); err != nil {
+		lines := append(s.Synced(last), restoreWarningLines(last.Warnings)...)
+		if err := s.block(withNext(lines, last.Next)...); err != nil {
 			return err
 		}
 	}

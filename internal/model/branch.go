@@ -123,4 +123,7 @@ type Restoration struct {
 	Forks    Forks      `json:"forks,omitempty"`
 	Promoted bool       `json:"promoted,omitempty"` // the share was made to be the live one
 	InPlace  bool       `json:"in_place,omitempty"` // a rollback made it as a part of a live share
+
+	// ClonedFrom is the local UUID of the snapshot, if the share got its files as reflinks and so has no parent in btrfs.
+	ClonedFrom btrfs.UUID `json:"cloned_from,omitzero"`
 }

@@ -61,7 +61,17 @@ func (a *API) deleteHint(s control.Share) []string {
 		paths = append(paths, path.Join(s.Path, nested))
 	}
 	slices.Reverse(paths)
-	return []string{"when you no longer need it: sudo btrfs subvolume delete " + shell.Words(paths)}
+	return a.unmountAndDeleteHint(s.Path, "sudo btrfs subvolume delete "+shell.Words(paths))
+}
+
+// unmountAndDeleteHint completes the command that deletes the subvolume at dir. It returns nothing if the mounts are unknown.
+func (a *API) unmountAndDeleteHint(dir, command string) []string {
+	mountPoints, err := inventory.MountsOf(dir)
+	if err != nil {
+		a.Log.Warn("mounts not listed", "err", err)
+		return nil
+	}
+	return []string{view.DeleteHint(mountPoints, command)}
 }
 
 // enclosesReplicated reports whether a running task copies a subvolume inside a local share.

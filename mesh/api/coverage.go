@@ -13,14 +13,14 @@ import (
 	"btrmesh/mesh/internal/text/view"
 )
 
-// coverageWarnings looks at the mounts again, and describes the selected findings for the result of a command.
-func (a *API) coverageWarnings(ctx context.Context, selects func(coverage.Finding) bool, planned ...string) (warnings []string) {
+// coverageWarnings looks at the mounts again, and describes the findings that the owner has not accepted.
+func (a *API) coverageWarnings(ctx context.Context, planned ...string) (warnings []string) {
 	found, err := a.svc.Inventory.Findings(ctx, planned)
 	if err != nil {
 		return []string{"the mounts were not checked: " + err.Error()}
 	}
 	for _, f := range found {
-		if selects(f) {
+		if !f.Accepted && f.Kind != coverage.NotMounted {
 			warnings = append(warnings, view.FindingText(f))
 		}
 	}
@@ -38,15 +38,67 @@ func appendWarnings(o *control.Operation, warnings []string) {
 	o.Warning = strings.Join(warnings, "; ")
 }
 
-func isUnaccepted(f coverage.Finding) bool { return !f.Accepted }
+// checkMounts describes the mounts that keep clients from seeing some shares, even if the owner has accepted them. It also
+// returns the commands that correct them. The shares are given as POOL:NAME.
+func (a *API) checkMounts(ctx context.Context, shares ...string) (warnings, hints []string) {
+	return a.describeMounts(ctx, shares, func(f coverage.Finding) bool {
+		return slices.ContainsFunc(shares, func(share string) bool { return nesting.Contains(share, f.Share.Address()) })
+	})
+}
 
-// hidesResult selects the mounts that keep clients from seeing the result of changes, even if the owner has accepted them.
-func hidesResult(changes []control.ShareChange) func(coverage.Finding) bool {
-	return func(f coverage.Finding) bool {
-		return f.Kind != coverage.ReplacedChanged && slices.ContainsFunc(changes, func(c control.ShareChange) bool {
-			return c.Pool == f.Share.PoolName && nesting.Contains(c.Share, f.Share.Name)
-		})
+// staleMounts is like checkMounts for the mounts that a swap has left behind, unless the owner has accepted them.
+func (a *API) staleMounts(ctx context.Context, scope syncScope) (warnings, hints []string) {
+	return a.describeMounts(ctx, nil, func(f coverage.Finding) bool {
+		isStale := f.Kind != coverage.MountInside && f.Kind != coverage.NotMounted
+		return isStale && !f.Accepted && scope.has(f.Share.PoolName, f.Share.Name)
+	})
+}
+
+func (a *API) describeMounts(ctx context.Context, planned []string, selects func(coverage.Finding) bool) (warnings, hints []string) {
+	found, err := a.svc.Inventory.Findings(ctx, planned)
+	if err != nil {
+		return []string{"the mounts were not checked: " + err.Error()}, nil
 	}
+	for _, f := range found {
+		if !selects(f) || f.Kind == coverage.ReplacedChanged {
+			continue
+		}
+		if f.Kind != coverage.NotMounted {
+			warnings = append(warnings, view.FindingText(f))
+		}
+		if f.Kind != coverage.MountInside {
+			hints = append(hints, view.MountHint(f))
+		}
+	}
+	return warnings, hints
+}
+
+// withMounts adds the result of checkMounts to an operation that has ended.
+func (a *API) withMounts(ctx context.Context, o control.Operation, shares ...string) control.Operation {
+	if o.EndedAt.IsZero() {
+		return o
+	}
+	warnings, hints := a.checkMounts(ctx, shares...)
+	appendWarnings(&o, warnings)
+	o.Next = control.NextOf(hints)
+	if o.Error != nil { // clients show only the error
+		o.Error.Hints = slices.Concat(o.Error.Hints, hints)
+	}
+	return o
+}
+
+// restoredWithMounts is like withMounts for a share that was made from a replica.
+func (a *API) restoredWithMounts(ctx context.Context, r control.RestoredShare) control.RestoredShare {
+	if r.Plan != nil {
+		return r
+	}
+	warnings, hints := a.checkMounts(ctx, r.Pool+":"+r.Share)
+	if r.Warning != "" {
+		warnings = slices.Insert(warnings, 0, r.Warning)
+	}
+	r.Warning = strings.Join(warnings, "; ")
+	r.Next = control.NextOf(hints)
+	return r
 }
 
 // mountsBelow describes the known mounts that a restore into a directory does not enter.
@@ -103,7 +155,7 @@ func (a *API) uncopiedBy(ctx context.Context, p control.Policy, disks []string) 
 	for _, s := range p.Selected {
 		selected = append(selected, s.Pool+":"+s.Share)
 	}
-	sentences := a.coverageWarnings(ctx, isUnaccepted, selected...)
+	sentences := a.coverageWarnings(ctx, selected...)
 	found, err := a.svc.Inventory.Uncopied(slices.Concat(a.vaultDirectories(), disks))
 	if err != nil {
 		return append(sentences, "the other disks were not checked: "+err.Error())

@@ -25,7 +25,7 @@ func (a *API) frozenNotes(ctx context.Context) []control.Condition {
 		for _, s := range frozen {
 			var hints []string
 			if !a.enclosesReplicated(p.Name, s.Name) {
-				hints = thawAndDeleteHint(s)
+				hints = a.thawAndDeleteHint(s)
 			}
 			notes = append(notes, view.Condition("share.by_product", p.Name+":"+s.Name, control.Note, hints,
 				"%s is read-only and is not replicated: %s.", s.Name, view.SkipReason(placement.MovedAside)))
@@ -40,7 +40,7 @@ func (a *API) frozenNotes(ctx context.Context) []control.Condition {
 
 // thawAndDeleteHint returns the command that deletes a read-only share, or nothing if it is not mounted.
 // btrfs deletes a subvolume only if it has no others inside it and the one around it is writable.
-func thawAndDeleteHint(s btrfs.Share) []string {
+func (a *API) thawAndDeleteHint(s btrfs.Share) []string {
 	if s.Path == "" {
 		return nil
 	}
@@ -57,5 +57,5 @@ func thawAndDeleteHint(s btrfs.Share) []string {
 	}
 	slices.Reverse(operands)
 	commands = append(commands, "sudo btrfs subvolume delete "+strings.Join(operands, " "))
-	return []string{"when you no longer need it: " + strings.Join(commands, " && ")}
+	return a.unmountAndDeleteHint(s.Path, strings.Join(commands, " && "))
 }

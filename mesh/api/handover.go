@@ -78,6 +78,9 @@ func (a *API) TakeBack(ctx context.Context, req control.TaskRequest) (control.Ta
 	if err != nil {
 		return control.TaskChange{}, err
 	}
+	if err := a.svc.Recovery.CheckTakeBack(ctx, t); err != nil {
+		return control.TaskChange{}, err
+	}
 	h, err := a.svc.Tasks.TakeBack(ctx, t, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err

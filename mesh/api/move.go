@@ -186,6 +186,9 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 		switch {
 		case kind == control.KindFailback:
 		case a.Members.Has(source.ID):
+			if len(shares) > 0 { // they may have other names here
+				which = shell.Words(shareNames(o.Shares))
+			}
 			o.Next = append(o.Next, "to go back: sudo btrmesh handover "+which+shell.Command(" --to %s", source.Name))
 		case slices.ContainsFunc(o.Shares, func(c control.ShareChange) bool { return len(c.Targets) == 0 }):
 			o.Next = append(o.Next, "once there is a place for copies: sudo btrmesh protect "+shell.Words(shareNames(o.Shares)))
@@ -199,6 +202,14 @@ func shareNames(changes []control.ShareChange) []string {
 		names[i] = c.Share
 	}
 	return names
+}
+
+func shareAddresses(changes []control.ShareChange) []string {
+	addresses := make([]string, len(changes))
+	for i, c := range changes {
+		addresses[i] = c.Pool + ":" + c.Share
+	}
+	return addresses
 }
 
 // selection returns the arguments that select some shares, or all if there are none.
@@ -286,8 +297,10 @@ func (a *API) doShareWork(
 	sendStatus := func(status operation.Status, result recovery.Changes) error {
 		shown := describeShareOperation(status, result)
 		if !status.EndedAt.IsZero() {
-			shown.Warnings = append(shown.Warnings, a.coverageWarnings(ctx, hidesResult(shown.Shares))...)
+			warnings, hints := a.checkMounts(ctx, shareAddresses(shown.Shares)...)
+			shown.Warnings = append(shown.Warnings, warnings...)
 			complete(&shown, result)
+			shown.Next = append(hints, shown.Next...)
 		}
 		if dry.DryRun {
 			shown.Next = nil

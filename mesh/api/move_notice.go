@@ -98,6 +98,8 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		return fmt.Sprintf("%s also kept copies of %s, but gets none from here: %s", n.Appliance, subject, n.Problem), true
 	case recovery.RockstorSeesSnapshot:
 		return "Rockstor may list " + n.Names[0] + " as a snapshot. It is live data, so do not delete it there", true
+	case recovery.RockstorNeedsName:
+		return fmt.Sprintf("%q is called %s here, because Rockstor cannot read that name or already uses it", n.Names[0], n.Names[1]), true
 	case recovery.RockstorForgets:
 		return "Rockstor forgets " + n.Names[0] + " once it is read-only, with its exports and Rock-on volumes, " +
 			"because it was made from a snapshot. Note those settings first", true

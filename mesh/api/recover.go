@@ -216,7 +216,10 @@ func (a *API) Recover(ctx context.Context, req control.Recover, send func(contro
 	if err != nil {
 		return err
 	}
-	return follow(ctx, o, describeOutcome, send)
+	describe := func(status operation.Status, result recovery.Outcome) control.Operation {
+		return a.withMounts(ctx, describeOutcome(status, result), result.Shares...)
+	}
+	return follow(ctx, o, describe, send)
 }
 
 // TestRecovery rehearses a recovery from each place, and keeps nothing. It continues if the client disconnects.
@@ -234,7 +237,7 @@ func (a *API) TestRecovery(ctx context.Context, req control.Recover, send func(c
 		shown := control.RecoveryTest{Operation: describeOperation(status)}
 		setWarnings(&shown.Operation, result.Notices)
 		if !status.EndedAt.IsZero() {
-			appendWarnings(&shown.Operation, a.coverageWarnings(ctx, isUnaccepted))
+			appendWarnings(&shown.Operation, a.coverageWarnings(ctx))
 		}
 		for _, p := range result.Places {
 			shown.Places = append(shown.Places, control.TestedPlace{

@@ -107,7 +107,14 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 	if err != nil {
 		return err
 	}
-	return follow(ctx, o, describeOutcome, sendWithHints)
+	describe := func(status operation.Status, result recovery.Outcome) control.Operation {
+		shown := describeOutcome(status, result)
+		if len(result.Plan.Parts) == 0 {
+			return shown
+		}
+		return a.withMounts(ctx, shown, result.Plan.Parts[0].Pool+":"+req.As)
+	}
+	return follow(ctx, o, describe, sendWithHints)
 }
 
 // selectorOf reads the name or time of a snapshot.
@@ -154,7 +161,7 @@ func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (c
 			{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "writable"},
 		}
 	}
-	return done, nil
+	return a.restoredWithMounts(ctx, done), nil
 }
 
 // withTolerance applies suggestTolerance to an error for users, and returns any other unchanged.
@@ -188,7 +195,7 @@ func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (c
 			{Do: control.ActionRefuse, Kind: "refused", Subject: "runs of " + done.Task + " on " + done.Source, Note: "from then on"},
 		}
 	}
-	return done, nil
+	return a.restoredWithMounts(ctx, done), nil
 }
 
 func (a *API) describeRestored(r inventory.Replica, as string, restored recovery.Restored) control.RestoredShare {

@@ -91,6 +91,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 		a.adviseOnMissing(result.Copies, assessed)
 		result.Copies = appendUnlisted(result.Copies, omittedParts(assessed))
+		result.Warnings, result.Next = a.staleMounts(ctx, scope)
 	}
 	for _, t := range slices.Concat(selected, retired) {
 		if !t.Enabled && t.Phase != task.Archived {

@@ -154,6 +154,7 @@ type RestoredShare struct {
 	HandedOver    bool `json:"handed_over,omitempty"`    // the source has stopped writes and sent its last changes
 
 	Restore *RestorePlan `json:"restore_plan,omitempty"`
+	Next    *Next        `json:"next,omitempty"`
 }
 
 // Conflicts lists the files of a share that changed since the newest common snapshot. Files may be truncated;
@@ -196,6 +197,26 @@ type Operation struct {
 	// WarningList has the warnings that Warning joins. Only restores and recoveries set it, and 1.0.0 does not.
 	// It is a pointer, so that Operation stays comparable.
 	WarningList *[]string `json:"warning_list,omitempty"`
+	Next        *Next     `json:"next,omitempty"`
+}
+
+// Next lists the commands that may follow a result. Fields point to it, so that their structs stay comparable.
+type Next []string
+
+// NextOf returns nil if there are no commands.
+func NextOf(commands []string) *Next {
+	if len(commands) == 0 {
+		return nil
+	}
+	return new(Next(commands))
+}
+
+// Commands returns the list. n may be nil.
+func (n *Next) Commands() []string {
+	if n == nil {
+		return nil
+	}
+	return *n
 }
 
 // Verification is the result of a successful verification. Its counts include the nested replicas.

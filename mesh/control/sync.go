@@ -20,6 +20,9 @@ type Sync struct {
 	Copies   []SyncCopy `json:"copies,omitempty"`
 	Disabled []string   `json:"disabled,omitempty"` // the tasks that were left out
 	Error    *Error     `json:"error,omitempty"`    // nil if everything was copied
+
+	Warnings []string `json:"warnings,omitempty"` // about mounts that do not show the copied shares
+	Next     []string `json:"next,omitempty"`     // the commands that correct those
 }
 
 // SyncCopy is the outcome for one share in one place.

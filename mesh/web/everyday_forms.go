@@ -34,7 +34,7 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 		if last.Error != nil {
 			return outcome{}, last.Error
 		}
-		result := outcome{Notice: "Everything was copied"}
+		result := outcome{Notice: "Everything was copied", Hints: slices.Concat(last.Warnings, last.Next)}
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
 		if len(last.Disabled) > 0 || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"

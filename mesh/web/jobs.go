@@ -66,7 +66,9 @@ func (j *job) Tone() tone {
 }
 
 // isPlainSuccess reports whether the job has ended and needs no further attention.
-func (j *job) isPlainSuccess() bool { return j.Tone() == good && j.Operation().Warning == "" }
+func (j *job) isPlainSuccess() bool {
+	return j.Tone() == good && j.Operation().Warning == "" && j.Operation().Next == nil
+}
 
 // follow records the progress of an operation and returns its error.
 func (j *job) follow(o control.Operation) error {
@@ -129,6 +131,7 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error
 		if warning := j.Operation().Warning; warning != "" {
 			out.Details = append(out.Details, "Warning: "+warning)
 		}
+		out.Hints = append(out.Hints, j.Operation().Next.Commands()...)
 		result := &jobResult{outcome: out}
 		if err != nil {
 			result.Error = control.AsError(cmp.Or(context.Cause(own), err))

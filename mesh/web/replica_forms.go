@@ -58,7 +58,7 @@ func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 	restore := func(ctx context.Context, _ *job) (outcome, error) {
 		made, err := s.API.RestoreReplica(ctx, req)
 		made.Snapshot = "the restore point of " + s.locale().When(made.TakenAt) // its name is in UTC
-		return outcome{Notice: say.Restored(made)}, err
+		return outcome{Notice: say.Restored(made), Hints: made.Next.Commands()}, err
 	}
 	f := &form{
 		Title: "Restore " + s.locale().CopyName(replica.Name), Button: "Restore",
@@ -97,7 +97,7 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 				req.As = "" // the original name need not follow the rules for new names
 			}
 			made, err := s.API.PromoteReplica(ctx, req)
-			return outcome{Notice: s.plain(say.Promoted(made))}, err
+			return outcome{Notice: s.plain(say.Promoted(made)), Hints: made.Next.Commands()}, err
 		},
 	}
 	would, err := s.API.PromoteReplica(r.Context(), control.PromoteReplica{Replica: replica.Address, Dry: dryRun})
@@ -108,7 +108,7 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 	case control.AsError(err).Code == control.CodeShareExists:
 		f.Intro = []string{"Later changes on " + replica.Source + " will not be in it, and its runs will be refused."}
 		name.Help = "The original name is taken. Choose another, or rename the existing share first."
-	case slices.Contains([]string{control.CodePartMissing, control.CodeSnapshotDamaged}, control.AsError(err).Code):
+	case slices.Contains([]string{control.CodePartMissing, control.CodeSnapshotDamaged, control.CodeBadName}, control.AsError(err).Code):
 		f.Intro = s.locale().plainEach(append([]string{control.AsError(err).Msg}, control.AsError(err).Facts...))
 	default:
 		return nil, err

@@ -135,7 +135,7 @@ func New(a Appliance) *Set {
 	s.Inventory = inventory.New(inventory.Deps{
 		Catalog: s.Catalog, Clock: s.Clock, Keys: a.Machine.Keys, StateDir: a.Machine.StateDir, Runs: a.Runs, Steps: a.Steps,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
-		Contact: s.Contact, Log: a.Log, Now: a.Now,
+		Contact: s.Contact, Log: a.Log, Now: a.Now, Rockstor: a.Machine.Rockstor,
 		InheritedTasks: func(pool string) []inventory.Task { return s.Vaults.InheritedTasks(pool) }, // it is built later
 		LegacyTasks:    places.Reader[control.Task](s.Contact, places.Tasks),
 		LegacyReplicas: places.Reader[control.Replica](s.Contact, places.Replicas),

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 )
 
@@ -21,7 +22,23 @@ func (a *Appliance) LogIn() string {
 // its headers.
 func (a *Appliance) Page(path, cookie string) string {
 	a.T.Helper()
-	request := fmt.Sprintf("GET %s HTTP/1.0\r\nHost: 127.0.0.1\r\nCookie: %s\r\n\r\n", path, cookie)
+	return a.askWeb(fmt.Sprintf("GET %s HTTP/1.0\r\nHost: 127.0.0.1\r\nCookie: %s\r\n\r\n", path, cookie))
+}
+
+// Submit is like Page, but posts a form and follows a redirection.
+func (a *Appliance) Submit(path, cookie string, form url.Values) string {
+	a.T.Helper()
+	body := form.Encode()
+	answer := a.askWeb(fmt.Sprintf("POST %s HTTP/1.0\r\nHost: 127.0.0.1\r\nCookie: %s\r\n"+
+		"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\n%s", path, cookie, len(body), body))
+	if _, location, isRedirected := strings.Cut(answer, "\r\nLocation: "); isRedirected {
+		return a.Page(strings.Fields(location)[0], cookie)
+	}
+	return answer
+}
+
+func (a *Appliance) askWeb(request string) string {
+	a.T.Helper()
 	const script = `exec 3<>/dev/tcp/127.0.0.1/8485; printf %s "$0" >&3; cat <&3`
 	answer, err := a.Inside("bash", "-c", script, request).Output()
 	if err != nil {

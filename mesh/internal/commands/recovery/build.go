@@ -22,6 +22,8 @@ type placed struct {
 	copy     storedCopy
 	madeFrom btrfs.UUID // zero if its files were copied
 	uuid     btrfs.UUID
+
+	clonedFrom btrfs.UUID // see model.Restoration
 }
 
 // built describes a new share.
@@ -37,7 +39,7 @@ var errChooseAgain = errors.New("a chosen snapshot is damaged")
 
 // planNew is like plan for a share that does not exist yet.
 func (o *order) planNew(ctx context.Context) (planned, error) {
-	if err := makeShare(ctx, o.pool, o.As, func() error { return checkParent(o.pool, o.As) }); err != nil {
+	if err := o.underName(ctx, func() error { return checkParent(o.pool, o.As) }); err != nil {
 		return planned{}, err
 	}
 	return o.plan(ctx)
@@ -121,7 +123,7 @@ func (a *assembling) publish(ctx context.Context) error {
 	if err := a.noteRestorations(); err != nil {
 		return err
 	}
-	return makeShare(ctx, a.pool, a.As, func() error { return a.assembly.Publish(ctx, a.As) })
+	return a.underName(ctx, func() error { return a.assembly.Publish(ctx, a.As) })
 }
 
 func (a *assembling) addRoot(ctx context.Context) error {
@@ -213,11 +215,15 @@ func (a *assembling) addCopy(ctx context.Context, c storedCopy, subvolume receiv
 
 // snapshot creates a subvolume of the share from one in the pool.
 func (a *assembling) snapshot(ctx context.Context, c storedCopy, from receive.Received, at string) error {
-	uuid, err := a.assembly.Add(ctx, from, at)
+	name := path.Join(a.As, at)
+	if a.isDiscarded {
+		name = path.Join(btrfs.DirName, at)
+	}
+	uuid, clonedFrom, err := a.addSubvolume(ctx, a.pool, a.assembly, from, at, name)
 	if err != nil {
 		return err
 	}
-	a.placed = append(a.placed, placed{path: at, snapshot: c.Snapshot, copy: c, madeFrom: from.UUID, uuid: uuid})
+	a.placed = append(a.placed, placed{path: at, snapshot: c.Snapshot, copy: c, madeFrom: from.UUID, uuid: uuid, clonedFrom: clonedFrom})
 	return nil
 }
 
@@ -230,7 +236,7 @@ func (a *assembling) noteRestorations() error {
 		}
 		restoration := model.Restoration{
 			ID: one.snapshot.ShareID(), Of: one.snapshot.Share, Lineage: one.snapshot.Lineage,
-			Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.purpose != forCopy,
+			Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.purpose != forCopy, ClonedFrom: one.clonedFrom,
 		}
 		if err := a.Catalog.In(a.pool).NoteRestore(one.uuid, restoration); err != nil {
 			return err

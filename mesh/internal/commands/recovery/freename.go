@@ -6,35 +6,33 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"strconv"
 	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/rockstor"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
-// maxNameTries limits the search for an unused name.
-const maxNameTries = 1000
-
 // shareExists returns the error for a name that is taken. Its hints use names that are not.
-func shareExists(ctx context.Context, pool *pools.Pool, name string) error {
-	aside := name + ".old"
-	if !isUnused(ctx, pool, aside) {
-		aside = numbered(ctx, pool, aside)
+func (svc *Service) shareExists(ctx context.Context, pool *pools.Pool, name string) error {
+	names, err := svc.namespace(ctx, pool, name)
+	if err != nil {
+		return err
 	}
-	return fail.ShareExists(pool.Name, name, pool.Path+"/"+name, pool.Path+"/"+aside, numbered(ctx, pool, name))
+	aside := freeName(ctx, pool, names, name+".old")
+	return fail.ShareExists(pool.Name, name, pool.Path+"/"+name, pool.Path+"/"+aside, freeName(ctx, pool, names, name))
 }
 
-// withoutOtherName adapts an error of shareExists to a command that has no --as. The hint moves to the command
+// withoutOtherName adapts an error about the name of a new share to a command that has no --as. The hint moves to the command
 // instead, unless that is empty.
 func withoutOtherName(err error, instead string) error {
 	e, isKnown := errors.AsType[*control.Error](err)
-	if !isKnown || e.Code != control.CodeShareExists {
+	if !isKnown || (e.Code != control.CodeShareExists && e.Code != control.CodeBadName) {
 		return err
 	}
 	adapted := *e
@@ -50,13 +48,18 @@ func withoutOtherName(err error, instead string) error {
 	return &adapted
 }
 
-// numbered returns the first unused one of name-2, name-3 and so on.
-func numbered(ctx context.Context, pool *pools.Pool, name string) string {
-	n := 2
-	for n < maxNameTries && !isUnused(ctx, pool, name+"-"+strconv.Itoa(n)) {
-		n++
+// withTaskRestore is withoutOtherName for a command that brings back the share of a task under its own name.
+func withTaskRestore(err error, t state.Task, which Selector) error {
+	command := shell.Command("to use another name: sudo btrmesh task restore %s", t.Name)
+	if !which.IsNewest() {
+		command += shell.Command(" --snapshot %s", which.Text)
 	}
-	return name + "-" + strconv.Itoa(n)
+	return withoutOtherName(err, command)
+}
+
+// freeName returns the first of name, name-2, name-3 and so on that a new share can have.
+func freeName(ctx context.Context, pool *pools.Pool, names rockstor.Namespace, name string) string {
+	return names.Pick(name, func(candidate string) bool { return isUnused(ctx, pool, candidate) })
 }
 
 func isUnused(ctx context.Context, pool *pools.Pool, name string) bool {
@@ -66,7 +69,7 @@ func isUnused(ctx context.Context, pool *pools.Pool, name string) bool {
 
 // makeShare calls do to create a share if its name is free. It converts errors about the name
 // to user errors.
-func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error) error {
+func (svc *Service) makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error) error {
 	_, err := pool.Share(ctx, as)
 	entries, _ := os.ReadDir(path.Join(pool.Path, as)) // an empty directory may be replaced
 	isDirectory := errors.Is(err, btrfs.ErrNotSubvolume)
@@ -78,13 +81,23 @@ func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error
 	}
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return shareExists(ctx, pool, as)
+		return svc.shareExists(ctx, pool, as)
 	case errors.Is(err, fs.ErrInvalid):
 		return control.Usage("%q cannot be a share.", as)
 	case errors.Is(err, fs.ErrNotExist):
 		return control.Usage("the parent directory of share %q does not exist in pool %s.", as, pool.Name)
 	}
 	return err
+}
+
+// underName is makeShare for the share of o, with the rules of the system for its name.
+func (o *order) underName(ctx context.Context, do func() error) error {
+	return o.makeShare(ctx, o.pool, o.As, func() error {
+		if err := o.checkNamespace(ctx); err != nil {
+			return err
+		}
+		return do()
+	})
 }
 
 // checkParent spares the transfer for a share whose parent directory is missing. Other faults show later.

@@ -89,6 +89,7 @@ const (
 
 	RockstorSeesSnapshot // Rockstor takes the new subvolume Names[0] for a snapshot
 	RockstorForgets      // Rockstor drops the share Names[0] once it is read-only
+	RockstorNeedsName    // the share Names[0] is called Names[1] here
 )
 
 // Notice is a fact that the owner should know about a restore.

@@ -45,6 +45,8 @@ type order struct {
 	subject string // names the original in errors
 	folder  string // of a rollback: see model.Reversion
 
+	isDiscarded bool // the tree never leaves the staging area
+
 	// Exactly one of these has the history to choose from.
 	task    *state.Task        // all places of its share
 	replica *inventory.Replica // a local replica, which is the first shelf of the finder

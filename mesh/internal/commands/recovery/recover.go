@@ -40,7 +40,7 @@ func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Ha
 		defer svc.Inventory.Expire()
 		r := &recovering{Service: svc, plan: p, operation: o}
 		err = r.run(ctx)
-		return Outcome{Plan: p.describe(), Notices: r.notices}, err
+		return Outcome{Plan: p.describe(), Notices: r.notices, Shares: r.live}, err
 	})
 }
 
@@ -84,6 +84,7 @@ type recovering struct {
 	plan      *recoveryPlan
 	operation *operation.Operation
 
+	live    []string // see Outcome.Shares
 	notices []Notice
 	skipped browse.Skipped
 }
@@ -104,6 +105,7 @@ func (r *recovering) run(ctx context.Context) error {
 			failed = append(failed, s)
 		} else {
 			recovered = append(recovered, s)
+			r.live = append(r.live, s.pool.Name+":"+s.localName())
 		}
 	}
 	if ctx.Err() != nil {
@@ -232,6 +234,13 @@ func Reason(problem error) string {
 	return strings.Join(append([]string{strings.TrimSuffix(e.Msg, ".")}, e.Facts...), "; ")
 }
 
+// withHintsAsFacts makes Reason include the hints of a problem.
+func withHintsAsFacts(problem error) error {
+	e := *control.AsError(problem)
+	e.Facts = slices.Concat(e.Facts, e.Hints)
+	return &e
+}
+
 // recoverShare stores the tasks of s, disabled, restores the share, and gives each task a parent.
 func (r *recovering) recoverShare(ctx context.Context, s *lostShare) error {
 	if disk, isReplaced := r.replacementOf(ctx, s.pool); isReplaced {
@@ -296,6 +305,7 @@ func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*l
 			member.salvaged = one.madeFrom.IsZero()
 		}
 	}
+	r.notices = append(r.notices, renamedNotices(s.name, s.localName())...)
 	for _, notice := range result.notices {
 		notice.Share = s.name
 		r.notices = append(r.notices, notice)
@@ -355,7 +365,7 @@ func (r *recovering) bind(members []*lostShare, subvolumes []placed) error {
 					continue
 				}
 				var err error
-				if t.Task, err = shares.Bind(tx, t.Name, shares.Successor(btrfs.Share{UUID: one.uuid, Name: member.name})); err != nil {
+				if t.Task, err = shares.Bind(tx, t.Name, shares.Successor(btrfs.Share{UUID: one.uuid, Name: member.localName()})); err != nil {
 					return fmt.Errorf("update task %s: %w", t.Name, err)
 				}
 			}

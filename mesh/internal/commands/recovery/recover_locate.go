@@ -26,6 +26,7 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare) e
 	fallback := p.options.Pool
 	if s.outer = p.restorerOf(s); s.outer != nil {
 		s.pool = s.outer.pool
+		s.as = s.nameIn(s.outer)
 		return nil
 	}
 	if returned, found := svc.returnedCopy(s); found {
@@ -52,7 +53,7 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare) e
 	}
 	for _, name := range seq.Filter(names, func(name string) bool { return indexOf(name) >= 0 }) {
 		s.pool = candidates[indexOf(name)]
-		err := svc.findPresent(ctx, s)
+		err := svc.findPresent(ctx, p, s)
 		isRedirected := name != fallback && fallback != "" && p.isNamed(s) && s.present.IsZero()
 		if !isRedirected {
 			return err
@@ -88,13 +89,16 @@ func (p *recoveryPlan) restorerOf(s *lostShare) *lostShare {
 	return nil
 }
 
-func (svc *Service) findPresent(ctx context.Context, s *lostShare) error {
+func (svc *Service) findPresent(ctx context.Context, p *recoveryPlan, s *lostShare) error {
 	pool, leave, err := svc.lookAt(ctx, s.pool)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	named, nameErr := pool.Share(ctx, s.name)
+	if s.as, err = svc.recoveredName(ctx, p, s, pool); err != nil {
+		return err
+	}
+	named, nameErr := pool.Share(ctx, s.as)
 	s.elsewhere = nameErr == nil && named.Elsewhere
 	if nameErr == nil && len(s.tasks) > 0 {
 		id, err := svc.Catalog.In(pool).ShareID(ctx, named.UUID)

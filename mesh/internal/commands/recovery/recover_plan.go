@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs"
@@ -85,6 +86,7 @@ type lostShare struct {
 	shelves []*shelf         // best first
 	history []model.Snapshot // oldest first
 	name    string
+	as      string // its name here, if that may differ; see localName
 	pool    pools.View
 	present btrfs.UUID // the subvolume, if it is already here
 	vacant  bool       // an empty share has its name, and receives it in place
@@ -98,6 +100,14 @@ type lostShare struct {
 
 	elsewhere bool // the subvolume with its name is outside the pool's path, like @/home on a system disk
 	salvaged  bool // its files were copied, so it descends from no snapshot
+}
+
+// localName returns the name that s has in its new pool.
+func (s *lostShare) localName() string { return cmp.Or(s.as, s.name) }
+
+// nameIn returns the local name of s, which lies in outer.
+func (s *lostShare) nameIn(outer *lostShare) string {
+	return outer.localName() + strings.TrimPrefix(s.name, outer.name)
 }
 
 // Plan returns the work that Recover would do.
@@ -127,7 +137,7 @@ func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) 
 func (svc *Service) describeShare(s *lostShare) PlannedShare {
 	one := PlannedShare{Name: s.name, Pool: s.pool.Name, Taken: s.chosen.Taken, Problem: s.problem, Newer: s.newer}
 	rows := cmp.Or(s.outer, s).planned.plan.Parts
-	if i := slices.IndexFunc(rows, func(row PlannedPart) bool { return row.Name == s.name }); i >= 0 {
+	if i := slices.IndexFunc(rows, func(row PlannedPart) bool { return row.Name == s.localName() }); i >= 0 {
 		one.From = rows[i].From
 		one.Taken = rows[i].Taken
 		one.Bytes = rows[i].Bytes
@@ -316,6 +326,12 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 	if err != nil {
 		return err
 	}
+	if s.task != nil && !s.vacant { // its tasks would not follow it to another name
+		if err := o.checkNamespace(ctx); err != nil {
+			return withHintsAsFacts(withTaskRestore(err, *s.task, o.Snapshot))
+		}
+	}
+	s.notices = append(s.notices, renamedNotices(s.name, s.localName())...)
 	s.planned, err = o.plan(ctx)
 	if rows := s.planned.plan.Parts; s.vacant && len(rows) > 0 {
 		rows[0].Action = Revert
@@ -335,7 +351,7 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 
 // orderOf returns the order that brings s into its pool.
 func (svc *Service) orderOf(ctx context.Context, p *recoveryPlan, s *lostShare, pool *pools.Pool, pr progress) (*order, error) {
-	req := Request{As: s.name, Accept: p.options.Accept}
+	req := Request{As: s.localName(), Accept: p.options.Accept}
 	f := p.finder
 	if s.task != nil {
 		f = p.ofTasks[s.task.Pool]

@@ -31,7 +31,9 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 	best := s.shelves[0]
 	add := func(old inventory.Task, at *shelf, t state.Task) {
 		i := slices.IndexFunc(known, func(k state.Task) bool {
-			return k.Target == t.Target && k.TargetPool == t.TargetPool && k.Replica() == cmp.Or(t.ReplicaName, s.name)
+			// A local-only task has no replica that would keep the former name of its share.
+			isSibling := t.LocalOnly && len(s.tasks) > 0 && k.ShareUUID == s.tasks[0].ShareUUID
+			return k.Target == t.Target && k.TargetPool == t.TargetPool && (isSibling || k.Replica() == cmp.Or(t.ReplicaName, s.name))
 		})
 		if i < 0 {
 			taken := func(name string) bool {
@@ -102,7 +104,7 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 			t.PoolName = pool.Name
 			t.Created = svc.Now()
 			t.NextRun = max(t.NextRun, 1)
-			t.Share = s.name
+			t.Share = s.localName()
 			t.ShareUUID = cmp.Or(s.present, t.ShareUUID)
 			if err := tasks.StoreRecovered(tx, t, s.chosen.ShareID(), s.elsewhere); err != nil {
 				return fmt.Errorf("store task %s: %w", t.Name, err)

@@ -25,7 +25,7 @@ func TestMakeShare_NeverOverwrites(t *testing.T) {
 		"new": "", "photos": control.CodeShareExists, "../out": control.CodeUsage, ".btrmesh/x": control.CodeUsage,
 	} {
 		created, code := false, ""
-		if err := makeShare(t.Context(), pool, name, func() error { created = true; return nil }); err != nil {
+		if err := New(Deps{}).makeShare(t.Context(), pool, name, func() error { created = true; return nil }); err != nil {
 			code = control.AsError(err).Code
 		}
 		if code != want || created != (want == "") {

@@ -16,6 +16,7 @@ import (
 // rehearse plans and assembles the share of o, and discards it. It never fills the pool, which may be in use. The plan
 // accompanies an error.
 func (o *order) rehearse(ctx context.Context) (built, error) {
+	o.isDiscarded = true
 	p, err := o.plan(ctx)
 	if err != nil {
 		return built{planned: p}, err

@@ -64,7 +64,7 @@ func (o *order) confirm(ctx context.Context, dryRun bool) (built, error) {
 			return built{}, err
 		}
 		if !isEqual {
-			return built{}, shareExists(ctx, o.pool, o.As)
+			return built{}, o.shareExists(ctx, o.pool, o.As)
 		}
 	}
 	return built{planned: c}, nil

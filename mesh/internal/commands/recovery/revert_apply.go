@@ -200,7 +200,7 @@ func (svc *Service) revertPart(ctx context.Context, a *attempt, part model.Rever
 		return nil
 	}
 	if a.Kind.IsTakeover() && live.Name != name { // see followRenames
-		if err := a.pool.RenameShare(live.Name, name); err != nil { // something may be mounted there
+		if err := svc.renamePart(a.pool, live, name); err != nil { // something may be mounted there
 			a.unmoved = append(a.unmoved, Notice{Kind: PartNotMoved, Part: part.Path, Names: []string{live.Name}, Problem: err.Error()})
 		}
 		if live, err = a.pool.ShareByUUID(ctx, part.Share); err != nil {
@@ -235,13 +235,14 @@ func (svc *Service) createPart(ctx context.Context, pool *pools.Pool, r model.Re
 		return err
 	}
 	defer func() { err = errors.Join(err, assembly.Close()) }()
-	created, err := assembly.Add(ctx, receive.Received{ID: from.ID, UUID: from.UUID, Dir: r.Snapshot}, ".")
+	snapshot := receive.Received{ID: from.ID, UUID: from.UUID, Dir: r.Snapshot}
+	created, clonedFrom, err := svc.addSubvolume(ctx, pool, assembly, snapshot, ".", name)
 	if err != nil {
 		return err
 	}
 	restoration := model.Restoration{
 		ID: part.ID, Of: part.Rollback.Share, Lineage: part.Lineage, Forks: part.Forks,
-		Promoted: r.Kind.IsTakeover(), InPlace: !r.Kind.IsTakeover(),
+		Promoted: r.Kind.IsTakeover(), InPlace: !r.Kind.IsTakeover(), ClonedFrom: clonedFrom,
 	}
 	if err := svc.Catalog.In(pool).NoteRestore(created, restoration); err != nil {
 		return err

@@ -1,13 +1,19 @@
 package recovery
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/rockstor"
+	"btrmesh/mesh/pools"
 )
 
-// Rockstor takes a btrfs snapshot for a share only while it is writable and at the top of its pool. Every restored
-// subvolume is a btrfs snapshot, because that keeps the next run incremental. So plans warn where Rockstor differs.
+// Rockstor takes a btrfs snapshot for a share only while it is writable and at the top of its pool. A restored
+// subvolume is usually a btrfs snapshot, because that keeps the next run incremental. So plans warn where Rockstor differs.
 
 // systemPrefix begins the names of the subvolumes on the system disk of Rockstor and openSUSE, such as @/home.
 const systemPrefix = "@/"
@@ -16,7 +22,7 @@ func isAtTop(name string) bool { return !strings.Contains(strings.TrimPrefix(nam
 
 // createNotices warns if Rockstor will mistake the subvolume that a restore creates under a name.
 func (svc *Service) createNotices(name string) []Notice {
-	if !svc.Rockstor || isAtTop(name) {
+	if !svc.Rockstor || isAtTop(name) || svc.mustBePlain(name) {
 		return nil
 	}
 	return []Notice{{Kind: RockstorSeesSnapshot, Names: []string{name}}}
@@ -30,12 +36,40 @@ func (svc *Service) FreezeNotices(s btrfs.Share) []Notice {
 	return []Notice{{Kind: RockstorForgets, Names: []string{s.Name}}}
 }
 
-// standInName returns the name that a share gets in a failover. A data pool has no "@", so @/home becomes @home.
-// Rockstor allows only one share called home.
-func (o *order) standInName() string {
-	rest, isOfSystemDisk := strings.CutPrefix(o.As, systemPrefix)
-	if !isOfSystemDisk || checkParent(o.pool, o.As) == nil {
-		return o.As
+// mustBePlain reports whether a btrfs snapshot at a path would end Rockstor's start-up. Rockstor opens each snapshot by the
+// path that it has parsed, but no other subvolume.
+func (svc *Service) mustBePlain(name string) bool {
+	return svc.Rockstor && !rockstor.CanParse(name)
+}
+
+// addSubvolume calls assembly.Add for a subvolume that will have the given name. If that mustBePlain, it fills a new
+// subvolume with reflinks instead, and also returns the value for model.Restoration.ClonedFrom.
+func (svc *Service) addSubvolume(
+	ctx context.Context, pool *pools.Pool, assembly receive.Assembly, from receive.Received, at, name string,
+) (created, clonedFrom btrfs.UUID, err error) {
+	if !svc.mustBePlain(name) {
+		created, err = assembly.Add(ctx, from, at)
+		return created, btrfs.UUID{}, err
 	}
-	return "@" + strings.ReplaceAll(rest, "/", "-")
+	created, err = assembly.AddEmpty(at)
+	if err != nil {
+		return btrfs.UUID{}, btrfs.UUID{}, err
+	}
+	empty, err := pool.Subvolume(created)
+	if err != nil {
+		return btrfs.UUID{}, btrfs.UUID{}, fmt.Errorf("find the new subvolume %s: %w", name, err)
+	}
+	_, err = pool.Revert(ctx, btrfs.RevertRequest{Share: btrfs.Share{Name: name, ID: empty.ID, UUID: created}, To: from.UUID})
+	return created, from.UUID, err
+}
+
+var errUnreadablePath = errors.New("its new path would keep Rockstor from mounting its shares")
+
+// renamePart moves a nested subvolume, unless that could put a btrfs snapshot at a path that mustBePlain.
+func (svc *Service) renamePart(pool *pools.Pool, part btrfs.Share, to string) error {
+	mayHaveSnapshot := !part.MadeFrom.IsZero() || len(part.Nested) > 0
+	if mayHaveSnapshot && svc.mustBePlain(strings.TrimPrefix(to, systemPrefix)) {
+		return errUnreadablePath
+	}
+	return pool.RenameShare(part.Name, to)
 }

@@ -55,6 +55,6 @@ func (r *rollingBack) recreate(ctx context.Context, o *order) Change {
 	return Change{
 		Share: o.As, Pool: o.pool.Name, Path: path.Join(o.pool.Path, o.As), Nested: countFound(result.parts),
 		Snapshot: result.root.Name, Taken: result.root.Taken, Plan: result.plan, Notices: result.notices,
-		Err: cmp.Or(withoutOtherName(err, ""), result.incomplete(o.As)),
+		Err: cmp.Or(withTaskRestore(err, *o.task, o.Snapshot), result.incomplete(o.As)),
 	}
 }

@@ -154,11 +154,15 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (Change,
 	case hadShare:
 		return t.inPlace(ctx, o, c, shares, former)
 	}
-	o.As = o.standInName()
+	name, renamed, err := t.standInName(ctx, o)
+	if err != nil {
+		return Change{}, err
+	}
+	o.As = name
 	promoted, err := o.promote(ctx, t.dry)
 	change := Change{
 		Share: o.As, Path: path.Join(pool.Path, o.As), Nested: countFound(c.parts),
-		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Plan: promoted.Plan, Notices: promoted.Notices,
+		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Plan: promoted.Plan, Notices: slices.Concat(renamed, promoted.Notices),
 	}
 	return change, withoutOtherName(err, shell.Command("to use another name: sudo btrmesh replica promote %s", r.Address))
 }
@@ -224,6 +228,9 @@ func (t *takingOver) promotionOf(own state.Task) inventory.Promotion {
 // inPlace gives the former share the state c of the replica of o.
 func (t *takingOver) inPlace(ctx context.Context, o *order, c choice, shares map[string]boundShare, former boundShare) (Change, error) {
 	r := *o.replica
+	if err := t.checkThaw(ctx, o.pool, former.Share); err != nil {
+		return Change{}, err
+	}
 	o.As = former.Name
 	o.Accept.Damage = false // salvaged files cannot be restored in place
 	if err := o.finder.check(c, r.Address, o.Accept); err != nil {

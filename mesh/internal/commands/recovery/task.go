@@ -29,6 +29,7 @@ type Outcome struct {
 	Snapshot string // that a task restore used
 	Plan     Plan
 	Notices  []Notice
+	Shares   []string // that a recovery has completed, as POOL:NAME
 }
 
 // RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.
@@ -53,7 +54,7 @@ func (svc *Service) Recreate(ctx context.Context, t state.Task, snapshot string,
 	for _, part := range outcome.Plan.Parts {
 		bytes += part.Bytes
 	}
-	return bytes, err
+	return bytes, withTaskRestore(err, t, req.Snapshot)
 }
 
 // PreviewTaskRestore returns what RestoreTask would do.
@@ -86,7 +87,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		return Outcome{}, err
 	}
 	if !exists {
-		if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
+		if err := svc.makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
 			return Outcome{}, err
 		}
 	}

@@ -21,6 +21,8 @@ const (
 	ReplacedMounted Kind = "replaced_mounted" // a mount shows the subvolume that the share has replaced
 	DeletedMounted  Kind = "deleted_mounted"  // a mount shows a deleted subvolume instead of the share
 	ReplicaMounted  Kind = "replica_mounted"  // the share's mount point shows a replica
+	OtherMounted    Kind = "other_mounted"    // Rockstor's mount point of the share shows an unrelated subvolume
+	NotMounted      Kind = "not_mounted"      // Rockstor has not mounted the share; see [Machine.Unmounted]
 	ReplacedChanged Kind = "replaced_changed" // files were saved in the subvolume that the share has replaced
 )
 
@@ -49,6 +51,8 @@ type Finding struct {
 	Folder string       // for MountInside, the path of the mount point in Share
 	Other  Share        // that has the files in use; zero if they are in no writable share
 	Files  uint64       // for ReplacedChanged; see Machine.Changed
+
+	Snapshots []string // the mount points of the snapshots on display in Mount, which keep it busy
 
 	Accepted bool // the owner has dismissed its warning
 }
@@ -87,6 +91,7 @@ type Machine struct {
 	Mounts     mounts.Table
 	Subvolumes map[string]Subvolume // by mount point, for the mounts of pools
 	Shares     []Share
+	Rockstor   bool                  // it mounts the shares
 	StateDir   string                // the owner may mount something there to keep the keys out of a share
 	Changed    map[btrfs.UUID]uint64 // by replaced subvolume, a checksum of the files saved in it since; zero if none
 
@@ -109,6 +114,11 @@ func Compare(m Machine) (found []Finding) {
 	for _, mount := range m.Mounts {
 		f, differs := m.staleMount(mount)
 		if !differs {
+			f, differs = m.wrongMount(mount)
+		}
+		if differs {
+			f.Snapshots = snapshotsIn(m.Mounts, mount)
+		} else {
 			f, differs = m.mountInside(mount)
 		}
 		// A mount propagates to every mount of the share.

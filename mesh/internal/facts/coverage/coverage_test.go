@@ -86,3 +86,36 @@ func TestCompare(t *testing.T) {
 		}
 	}
 }
+
+func TestCompare_OnRockstor(t *testing.T) {
+	root := mounts.Location{Minor: 29, Path: "/@/.snapshots/1/snapshot"}
+	tank := mounts.Location{Minor: 30, Path: "/"}
+	other := mounts.Location{Minor: 31, Path: "/"}
+	const at = "/mnt2/photos"
+	for name, c := range map[string]struct {
+		mount mounts.Mount
+		want  string
+	}{
+		"live share":              {mounts.Mount{Path: at, Shows: tank.Join("photos")}, ""},
+		"path with the same end":  {mounts.Mount{Path: at, Shows: tank.Join("docs/photos")}, "other_mounted"},
+		"renamed in another pool": {mounts.Mount{Path: at, Shows: other.Join("pictures")}, "other_mounted"},
+		"deleted in another pool": {mounts.Mount{Path: at, Shows: other.Join("photos"), Deleted: true}, "deleted_mounted"},
+		"pool of that name":       {mounts.Mount{Path: at, Shows: other}, ""},
+		"folder of the system": {
+			mounts.Mount{Path: "/mnt2/tank/photos/scans", On: tank.Join("photos/scans"), Shows: root.Join("scans")}, "mount_inside not_mounted",
+		},
+	} {
+		c.mount.Type = "btrfs"
+		m := Machine{
+			Rockstor: true, Shares: []Share{{Share: btrfs.Share{Name: "photos"}, At: tank.Join("photos"), IsCopied: true}},
+			Mounts: mounts.Table{{Path: "/", Shows: root, Type: "btrfs"}, {Path: "/mnt2/tank", Shows: tank, Type: "btrfs"}, c.mount},
+		}
+		var got []string
+		for _, f := range append(Compare(m), m.Unmounted()...) {
+			got = append(got, string(f.Kind))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s: found %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -82,8 +82,38 @@ func hasOwnersFiles(mount mounts.Mount, in Share) bool {
 
 // showsCopies reports whether a mount has nothing but backups, or puts snapshots on display.
 func (m Machine) showsCopies(mount mounts.Mount) bool {
-	isSnapshot := IsPrivate(mount.Shows) || strings.Contains(mount.Shows.Path+"/", ".snapshots/") || path.Base(mount.Path) == ".snapshots"
-	return isSnapshot || slices.Contains(m.BackupDisks, mount.Path)
+	return showsSnapshots(m.Mounts, mount) || slices.Contains(m.BackupDisks, mount.Path)
+}
+
+func showsSnapshots(table mounts.Table, mount mounts.Mount) bool {
+	shown := mount.Shows.Path
+	if rel, isInRoot := table.Locate("/").Rel(mount.Shows); isInRoot { // openSUSE's live root is itself in .snapshots
+		shown = rel
+	}
+	return IsPrivate(mount.Shows) || strings.Contains(shown+"/", ".snapshots/") || path.Base(mount.Path) == ".snapshots"
+}
+
+// snapshotsIn returns the mount points of the snapshots that are on display below a mount, latest mount first.
+func snapshotsIn(table mounts.Table, outer mounts.Mount) (paths []string) {
+	for _, mount := range slices.Backward(table) {
+		if strings.HasPrefix(mount.Path, outer.Path+"/") && showsSnapshots(table, mount) {
+			paths = append(paths, mount.Path)
+		}
+	}
+	return paths
+}
+
+// MountsOf returns the mount points that would be stale if the subvolume at dir were deleted, in an order in which they
+// can be unmounted. It omits those through which dir is reached.
+func MountsOf(table mounts.Table, dir string) (paths []string) {
+	at := table.Locate(dir)
+	for _, mount := range slices.Backward(table) {
+		leadsToIt := mounts.Location{Path: mount.Path}.Contains(mounts.Location{Path: dir})
+		if at.Contains(mount.Shows) && !mount.Deleted && !leadsToIt {
+			paths = slices.Concat(paths, snapshotsIn(table, mount), []string{mount.Path})
+		}
+	}
+	return paths
 }
 
 // IsPrivate reports whether a directory belongs to the snapshots and replicas of a pool.

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/mounts"
+	"btrmesh/internal/rockstor"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/internal/facts/coverage"
@@ -22,7 +23,7 @@ import (
 )
 
 // Findings compares the mounts with the shares now, without the cost of a whole report. The planned shares, given as
-// POOL:NAME, count as copied.
+// POOL:NAME, count as copied. Unlike a report, the result includes coverage.NotMounted.
 func (svc *Service) Findings(ctx context.Context, planned []string) ([]coverage.Finding, error) {
 	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
@@ -35,13 +36,30 @@ func (svc *Service) Findings(ctx context.Context, planned []string) ([]coverage.
 	for _, t := range table.Tasks {
 		report.Tasks = append(report.Tasks, svc.Task(t).Of(table.Of(t)))
 	}
-	m := coverage.NewMachine()
+	m := svc.newMachine()
 	// Status reports the pools that cannot be read.
 	svc.Pools.Each(stall.Hurry(ctx), func(p *pools.Pool) error { return svc.observeMounts(ctx, p, report, &m) })
 	for i, s := range m.Shares {
 		m.Shares[i].IsCopied = s.IsCopied || slices.Contains(planned, s.Address())
 	}
-	return svc.compare(m, report)
+	found, err := svc.compare(m, report)
+	return append(found, m.Unmounted()...), err
+}
+
+func (svc *Service) newMachine() coverage.Machine {
+	m := coverage.NewMachine()
+	m.StateDir = path.Clean(svc.StateDir)
+	m.Rockstor = svc.Rockstor
+	return m
+}
+
+// MountsOf calls [coverage.MountsOf] with the present mounts.
+func MountsOf(dir string) ([]string, error) {
+	table, err := mounts.Read()
+	if err != nil {
+		return nil, err
+	}
+	return coverage.MountsOf(table, dir), nil
 }
 
 // observeMounts adds the shares and mounts of one pool to m.
@@ -62,7 +80,8 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 	ofPool := seq.Filter(m.Mounts, func(mount mounts.Mount) bool { return mount.Shows.Top() == at.Top() && mount.Path != dir })
 	isSource := slices.ContainsFunc(report.Tasks, func(t Task) bool { return t.Pool == pool.UUID })
 	hasMountPoints := slices.ContainsFunc(m.Mounts, func(mount mounts.Mount) bool { return mount.On.Top() == at.Top() })
-	if !isSource && !hasMountPoints && len(ofPool) == 0 { // a backup disk needs no listing
+	isServed := len(ofPool) > 0 || (m.Rockstor && rockstor.Manages(m.Mounts, at))
+	if !isSource && !hasMountPoints && !isServed { // a backup disk needs no listing
 		return nil
 	}
 	for _, mount := range ofPool {
@@ -167,7 +186,6 @@ func (svc *Service) unsavedFiles(ctx context.Context, pool *pools.Pool, old btrf
 
 // compare returns the findings for an observed machine.
 func (svc *Service) compare(m coverage.Machine, report Report) ([]coverage.Finding, error) {
-	m.StateDir = path.Clean(svc.StateDir)
 	m.BackupDisks = svc.backupDisks(m, report)
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err != nil {

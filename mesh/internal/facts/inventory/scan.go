@@ -10,7 +10,6 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
-	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/contact"
@@ -67,7 +66,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	}
 	svc.markFirstCopies(report.Tasks, tasks)
 	inspected := map[btrfs.UUID]bool{}
-	machine := coverage.NewMachine()
+	machine := svc.newMachine()
 	svc.Pools.Each(ctx, func(p *pools.Pool) error {
 		svc.inspectShares(ctx, p, table, &report)
 		if err := svc.addAlarms(ctx, p, tasks, &report); err != nil {

@@ -56,6 +56,7 @@ type Deps struct {
 	InheritedTasks func(pool string) []Task
 
 	StateDir string
+	Rockstor bool // it manages the shares of this machine
 
 	// These read the status lists of a member that cannot send a report.
 	LegacyTasks    func(context.Context, certs.ID) (model.Listing[control.Task], error)

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -145,7 +146,11 @@ func (s *sending) generation(ctx context.Context) (uint64, error) {
 // ancestors returns the unmodified snapshots of the replica that the share was made from, newest first. For
 // an incremental restore, those are the other snapshots of its replica.
 func (s *sending) ancestors(ctx context.Context) ([]catalog.Entry, error) {
-	member := s.share.MadeFrom
+	restoration, _, err := s.svc.Catalog.In(s.pool).Restoration(s.share)
+	if err != nil {
+		return nil, err
+	}
+	member := cmp.Or(s.share.MadeFrom, restoration.ClonedFrom)
 	if s.task.ReturnsIncrement {
 		member = s.received.Local
 	}

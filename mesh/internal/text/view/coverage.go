@@ -3,7 +3,6 @@ package view
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -36,13 +35,14 @@ func FindingText(f coverage.Finding) string {
 		return fmt.Sprintf("%s still shows a deleted subvolume instead of %s", at, share)
 	case coverage.ReplicaMounted:
 		return fmt.Sprintf("%s shows a replica instead of the share %s", at, share)
+	case coverage.OtherMounted:
+		return fmt.Sprintf("%s shows %s instead of the share %s", at, cmp.Or(control.Plain(f.Other.Name), "another subvolume"), share)
 	default:
 		return fmt.Sprintf("%s has replaced %s, which has newer files that have no copy", share, at)
 	}
 }
 
 func findingHints(f coverage.Finding) []string {
-	inspect := shell.Command("findmnt %s", f.Mount.Path)
 	protect := shell.Command("sudo btrmesh protect %s  # copies it as a share of its own", f.Other.Address())
 	switch {
 	case f.Kind == coverage.ReplacedChanged && f.Other.Path != "" && f.Share.Path != "":
@@ -50,18 +50,9 @@ func findingHints(f coverage.Finding) []string {
 	case f.Kind == coverage.ReplacedChanged, f.Kind == coverage.MountInside && f.Other.Name != "":
 		return []string{protect}
 	case f.Kind == coverage.MountInside:
-		return []string{inspect + "  # to have its files copied, move them into a share"}
-	case f.Mount.Path == "/":
-		return []string{inspect + "  # the next start of the system ends this"}
-	case f.Share.Path == "" || f.Mount.Folder == "":
-		return []string{inspect + "  # unmount it, and mount the share there again"}
+		return []string{shell.Command("findmnt %s  # to have its files copied, move them into a share", f.Mount.Path)}
 	}
-	bind := "sudo mount --bind "
-	if f.Mount.ReadOnly {
-		bind += "-o ro "
-	}
-	operands := shell.Words([]string{path.Join(f.Share.Path, f.Mount.Folder), f.Mount.Path})
-	return []string{shell.Command("sudo umount %s && ", f.Mount.Path) + bind + operands + "  # stop its clients first"}
+	return []string{MountHint(f)}
 }
 
 // UncopiedText describes the data that is in no share, in a sentence without its full stop. It is empty if there is none.
