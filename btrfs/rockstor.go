@@ -19,7 +19,7 @@ import (
 // Rockstor tells snapshots apart only by their base names, and those of one round are all called TIME. On Rockstor, a
 // source snapshot therefore has a private name, and TIME is a link to it. Every Pool reads both forms.
 //
-// The private name does not begin with the time, because Samba would list it as a second Previous Version.
+// The private name is hidden, so that neither scripts nor Samba's Previous Versions list the snapshot twice.
 
 // UseRockstorNames gives new subvolumes below .btrmesh names that do not confuse Rockstor. Call it before any other method.
 func (p *Pool) UseRockstorNames() { p.rockstorNames = true }
@@ -27,7 +27,9 @@ func (p *Pool) UseRockstorNames() { p.rockstorNames = true }
 // UsesRockstorNames reports whether [Pool.UseRockstorNames] was called.
 func (p *Pool) UsesRockstorNames() bool { return p.rockstorNames }
 
-func privateSnapshotName(share, name string) string { return rockstor.PrivateName(name + "-" + share) }
+func privateSnapshotName(share, name string) string {
+	return "." + rockstor.PrivateName(name+"-"+share)
+}
 
 // privatePath converts a [Snapshot.Path].
 func privatePath(at string) string {
@@ -37,7 +39,7 @@ func privatePath(at string) string {
 
 // usualName undoes privateSnapshotName, and returns any other name unchanged.
 func usualName(entry string) string {
-	label, isPrivate := rockstor.Label(entry)
+	label, isPrivate := rockstor.Label(strings.TrimPrefix(entry, "."))
 	if !isPrivate {
 		return entry
 	}

@@ -111,6 +111,9 @@ func TestRockstor_NewNamesAreSafeAndLeaveNothing(t *testing.T) {
 	replicas := s.pool.Path() + "/.btrmesh/replicas/" + sourceName
 	wantFileIn(t, replicas+"/Family Photos/latest", "first")
 	wantFileIn(t, s.at(snap), "first")
+	if listed := runTool(t, "ls", filepath.Dir(s.at(snap))); listed != snap.Name+"\n" {
+		t.Errorf("ls lists the source snapshots %q", listed)
+	}
 
 	for _, r := range s.wantReplicas(t, len(names), 1) {
 		must(t, s.target.Try(t.Context(), r.Snapshots[0], func(*os.File) error { s.wantRockstorNames(t); return nil }))
@@ -164,7 +167,7 @@ func TestRockstor_RenamingCompletesAfterKill(t *testing.T) {
 	first := s.replicateAs(t, names, "first", btrfs.Snapshot{})
 	r := s.wantReplicas(t, 1, 1)[0]
 	for entry, to := range map[string]string{
-		s.at(first):                "btrmesh-v1-" + first.Name + "-" + first.ShareUUID.String() + "..",
+		s.at(first):                ".btrmesh-v1-" + first.Name + "-" + first.ShareUUID.String() + "..",
 		r.DataPath(r.Snapshots[0]): "btrmesh-v1-data-" + r.Snapshots[0].UUID.String() + "..",
 		r.Path:                     "Family%20Photos",
 	} {
