@@ -17,11 +17,11 @@ import (
 var (
 	// moveCommands make shares live on the appliance on which they run.
 	moveCommands = []string{"failover", "failback", "recover"}
-	mountCommand = regexp.MustCompile(`sudo (umount|mount|mkdir) .*`)
+	mountCommand = regexp.MustCompile(`sudo (umount|mount|mountpoint) .*`)
 )
 
-// returnToRockstor follows each command on Rockstor. The owner pastes the mount commands of a successful result, and
-// an open page of Rockstor refreshes.
+// returnToRockstor follows each command on Rockstor. The owner pastes the mount commands of a successful result, which
+// must suffice. Only then does an open page of Rockstor refresh.
 func (d *drill) returnToRockstor(r result) {
 	a := r.appliance
 	if r.ok() && r.args[0] != "sync" { // nobody reads the output of the schedule
@@ -29,11 +29,11 @@ func (d *drill) returnToRockstor(r result) {
 			a.paste(line)
 		}
 	}
-	if err := a.system.Refresh(); err != nil {
-		d.fail(hostIsUnharmed, "Rockstor cannot refresh: %v, after %s", err, r)
-	}
 	if r.ok() && slices.Contains(moveCommands, r.args[0]) {
 		d.checkMounted(a, r.String())
+	}
+	if err := a.system.Refresh(); err != nil {
+		d.fail(hostIsUnharmed, "Rockstor cannot refresh: %v, after %s", err, r)
 	}
 }
 

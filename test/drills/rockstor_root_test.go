@@ -105,8 +105,8 @@ func (d *drill) failOverTwice() {
 func (d *drill) retireShareInRockstor() {
 	const name = "retired"
 	d.createSubvolumes(name)
-	d.work()
 	d.sync()
+	d.work()
 	d.snapshotShares() // in quick succession, and the new share last
 	d.subvolumes = slices.DeleteFunc(d.subvolumes, func(s *subvolume) bool { return s.name() == name })
 	tasks := d.live.status().Tasks
