@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// regroupSnapshots repairs inconsistent quotas after they were switched off and on in Rockstor, which then puts only
-// the shares back into their groups. While an older snapshot shares data with such a group from outside, the kernel
-// marks quotas as inconsistent at each new snapshot. regroupSnapshots adds the older ones and starts a rescan.
+// regroupSnapshots repairs inconsistent quotas after Rockstor has given its shares new groups, which it does at a restart
+// and when quotas are switched on. It leaves the older snapshots out, and the share in its former group too. In either case
+// the kernel marks quotas as inconsistent at each new snapshot. regroupSnapshots completes the move and starts a rescan.
 //
 // It covers the whole pool, because a snapshot of any share that it left out would cancel the rescan.
 func (p *Pool) regroupSnapshots(ctx context.Context) error {
@@ -20,8 +20,8 @@ func (p *Pool) regroupSnapshots(ctx context.Context) error {
 	if err != nil || status&quotaInconsistent == 0 || !kernelAccountsForSnapshots() {
 		return err
 	}
-	strays, err := p.straySnapshots(ctx)
-	if err != nil || len(strays) == 0 {
+	changes, err := p.planRegrouping(ctx)
+	if err != nil || len(changes) == 0 {
 		return err
 	}
 	p.index.regrouping.Lock()
@@ -30,14 +30,13 @@ func (p *Pool) regroupSnapshots(ctx context.Context) error {
 		return err
 	}
 	hasChanged := false
-	for id, group := range strays {
-		args := struct{ assign, member, group uint64 }{1, id, uint64(group)} // struct btrfs_ioctl_qgroup_assign_args
+	for _, args := range changes {
 		switch err := ioctl(p.dir, iocQgroupAssign, unsafe.Pointer(&args)); {
 		case err == nil:
 			hasChanged = true
-		case errors.Is(err, unix.EEXIST), errors.Is(err, unix.ENOENT): // added or deleted meanwhile
+		case errors.Is(err, unix.EEXIST), errors.Is(err, unix.ENOENT): // changed or deleted meanwhile
 		default:
-			return failIoctl("add a snapshot to quota group "+group.String()+" of", p.path, err)
+			return failIoctl("change quota group "+args.group.String()+" of", p.path, err)
 		}
 	}
 	if !hasChanged {
@@ -46,9 +45,36 @@ func (p *Pool) regroupSnapshots(ctx context.Context) error {
 	return failIoctl("rescan quotas of", p.path, ioctl(p.dir, iocRescan, unsafe.Pointer(new(rescanArgs))))
 }
 
-// straySnapshots returns, by subvolume ID, the group of its share for each snapshot that is in no group. It considers
-// the snapshots that join this group when they are taken: source snapshots and those of Rockstor.
-func (p *Pool) straySnapshots(ctx context.Context) (map[uint64]qgroupID, error) {
+// qgroupAssignment is struct btrfs_ioctl_qgroup_assign_args.
+type qgroupAssignment struct {
+	assign uint64 // 1 adds the member, and 0 removes it
+	member uint64
+	group  qgroupID
+}
+
+// shareQgroups lists the groups that Rockstor has made for one share, in ascending order. It uses only the last.
+type shareQgroups []qgroupID
+
+// move returns the changes that put a subvolume into the last group only. It leaves one that is in any other group alone.
+func (groups shareQgroups) move(id uint64, parents []qgroupID) (changes []qgroupAssignment) {
+	current := groups[len(groups)-1]
+	if !slices.Contains(parents, current) {
+		changes = append(changes, qgroupAssignment{1, id, current})
+	}
+	for _, parent := range parents {
+		if !slices.Contains(groups, parent) {
+			return nil
+		}
+		if parent != current {
+			changes = append(changes, qgroupAssignment{0, id, parent})
+		}
+	}
+	return changes
+}
+
+// planRegrouping returns the changes for source snapshots and those of Rockstor, and then for the shares. The shares come
+// last, because after an interruption their groups tell what is left to do.
+func (p *Pool) planRegrouping(ctx context.Context) ([]qgroupAssignment, error) {
 	version, err := p.Version()
 	if err != nil {
 		return nil, err
@@ -65,17 +91,25 @@ func (p *Pool) straySnapshots(ctx context.Context) (map[uint64]qgroupID, error) 
 	if err != nil {
 		return nil, err
 	}
-	strays := map[uint64]qgroupID{}
+	var ofSnapshots, ofShares []qgroupAssignment
 	for id, t := range f {
-		group, hasGroup := groups[t.ParentUUID]
-		if !hasGroup || !t.linked {
+		if !t.linked {
+			continue
+		}
+		if ofShare, isShare := groups[t.UUID]; isShare {
+			ofShares = append(ofShares, ofShare.move(id, ofShare)...)
+			continue
+		}
+		ofOrigin, hasOrigin := groups[t.ParentUUID]
+		if !hasOrigin {
 			continue
 		}
 		parents, err := parentQgroups(p.dir, id)
 		if err != nil {
 			return nil, err
 		}
-		if len(parents) > 0 {
+		changes := ofOrigin.move(id, parents)
+		if len(changes) == 0 {
 			continue
 		}
 		dir, err := findDir(p.dir)(inode{t.ParentID, t.dir})
@@ -83,15 +117,15 @@ func (p *Pool) straySnapshots(ctx context.Context) (map[uint64]qgroupID, error) 
 			return nil, err
 		}
 		if inSnapshotStore(dir) || slices.ContainsFunc(own, func(s Snapshot) bool { return s.ID == id }) {
-			strays[id] = group
+			ofSnapshots = append(ofSnapshots, changes...)
 		}
 	}
-	return strays, nil
+	return slices.Concat(ofSnapshots, ofShares), nil
 }
 
 // groupsByOrigin returns the groups of Rockstor's shares, by the parent UUID that their snapshots have. After a rollback
 // in Rockstor, the older snapshots have that of the deleted subvolume from which the share was made.
-func (p *Pool) groupsByOrigin(ctx context.Context, f forest) (map[UUID]qgroupID, error) {
+func (p *Pool) groupsByOrigin(ctx context.Context, f forest) (map[UUID]shareQgroups, error) {
 	shares, err := p.Shares(ctx)
 	if err != nil {
 		return nil, err
@@ -100,30 +134,35 @@ func (p *Pool) groupsByOrigin(ctx context.Context, f forest) (map[UUID]qgroupID,
 	for _, t := range f {
 		exists[t.UUID] = t.linked
 	}
-	groups := map[UUID]qgroupID{}
+	groups := map[UUID]shareQgroups{}
 	for _, s := range shares {
-		group, found, err := unlimitedShareQgroup(p.dir, s.ID)
+		found, err := unlimitedShareQgroups(p.dir, s.ID)
 		if err != nil {
 			return nil, err
 		}
-		if !found {
+		if len(found) == 0 {
 			continue
 		}
-		groups[s.UUID] = group
+		groups[s.UUID] = found
 		if !s.MadeFrom.IsZero() && !exists[s.MadeFrom] {
-			groups[s.MadeFrom] = group
+			groups[s.MadeFrom] = found
 		}
 	}
 	return groups, nil
 }
 
-// unlimitedShareQgroup returns the only group of a subvolume, if Rockstor made it and it has no limit. Older snapshots
-// could take a group over its limit, and clients could then no longer write.
-func unlimitedShareQgroup(fs *os.File, id uint64) (group qgroupID, found bool, err error) {
+// unlimitedShareQgroups returns the groups of a subvolume, if Rockstor made all of them and none has a limit. Leaving a
+// group would lift its limit. Older snapshots could take a group over its limit, and clients could then no longer write.
+func unlimitedShareQgroups(fs *os.File, id uint64) (shareQgroups, error) {
 	parents, err := parentQgroups(fs, id)
-	if err != nil || len(parents) != 1 || !parents[0].isForOneShare() {
-		return 0, false, err
+	if err != nil {
+		return nil, err
 	}
-	isLimited, err := hasQgroupLimit(fs, parents[0], parents[0])
-	return parents[0], !isLimited, err
+	for _, group := range parents {
+		isLimited, err := hasQgroupLimit(fs, group, group)
+		if err != nil || isLimited || !group.isForOneShare() {
+			return nil, err
+		}
+	}
+	return parents, nil
 }

@@ -71,3 +71,29 @@ func TestQgroups_OlderSnapshotsStayOutOfALimitedGroup(t *testing.T) {
 	rescan(t, p)
 	must(t, os.WriteFile(share.Path+"/new", make([]byte, 1<<20), 0o600))
 }
+
+// addSecondGroup does to a share what a restart of Rockstor does.
+func addSecondGroup(t *testing.T, p *btrfs.Pool, share btrfs.Share) {
+	t.Helper()
+	run(t, "btrfs", "qgroup", "create", "2015/2", p.Path())
+	run(t, "btrfs", "qgroup", "assign", fmt.Sprint("0/", share.ID), "2015/2", p.Path())
+	rescan(t, p)
+}
+
+func TestQgroups_ValidAfterRockstorRestarts(t *testing.T) {
+	p, share := quotaShare(t, "2015/1")
+	snapshot(t, p, share, "share")
+	addSecondGroup(t, p, share)
+	wantValidQuotasAfterSnapshots(t, p, share)
+}
+
+func TestQgroups_ShareStaysInAnOlderGroupWithALimit(t *testing.T) {
+	p, share := quotaShare(t, "2015/1")
+	run(t, "btrfs", "qgroup", "limit", "8M", "2015/1", p.Path())
+	addSecondGroup(t, p, share)
+	snapshot(t, p, share, "share")
+	rescan(t, p)
+	if os.WriteFile(share.Path+"/large", make([]byte, 16<<20), 0o600) == nil {
+		t.Error("the limit no longer applies")
+	}
+}
