@@ -101,6 +101,20 @@ func (a *API) restoredWithMounts(ctx context.Context, r control.RestoredShare) c
 	return r
 }
 
+// wrongMountsOf is like checkMounts for a restored path that is a whole share, and joins both results.
+func (a *API) wrongMountsOf(ctx context.Context, restored string) []string {
+	for _, pool := range a.Engine.Pools.List() {
+		if pool.Path != path.Dir(restored) {
+			continue
+		}
+		share := pool.Name + ":" + path.Base(restored)
+		return slices.Concat(a.describeMounts(ctx, []string{share}, func(f coverage.Finding) bool {
+			return f.Share.Address() == share && f.Kind != coverage.MountInside // see mountsBelow
+		}))
+	}
+	return nil
+}
+
 // mountsBelow describes the known mounts that a restore into a directory does not enter.
 func (a *API) mountsBelow(dir string) (warnings []string) {
 	for _, f := range a.svc.Inventory.ReportOf(a.Me).Findings {

@@ -43,6 +43,7 @@ func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send fun
 		return b.Restore(ctx, req, func(r control.FileRestore) error {
 			r.Warnings = slices.Concat(r.Warnings, a.mountsBelow(control.UnescapePath(r.To)))
 			if r.Done {
+				r.Warnings = append(r.Warnings, a.wrongMountsOf(ctx, control.UnescapePath(r.To))...)
 				a.Log.Info("file restored", "to", r.To, "snapshot", r.Snapshot, "from", r.Locations, "warnings", r.Warnings)
 			}
 			return send(r)

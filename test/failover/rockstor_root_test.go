@@ -311,3 +311,19 @@ func TestRockstor_HintsMountTheLiveShare(t *testing.T) {
 	pasteCommands(a, "sudo umount", a.Must("status"))
 	inShell(a, "! mountpoint /mnt2/photos-old && test ! -e /mnt2/tank/photos-old")
 }
+
+//test:full
+func TestRockstor_RestoreOfDeletedShareGivesMountCommand(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b := l.Nodes[0], l.Nodes[1]
+	startRockstor(a)
+	b.Start()
+	a.MakeShares("photos")
+	restartRockstor(a)
+	protectOn(a, b)
+	inShell(a, "btrfs subvolume delete /mnt2/tank/photos")
+	stdout, stderr, _ := a.Run("restore", "photos", "--to", "/mnt2/tank/photos")
+	pasteCommands(a, "sudo umount", stdout+stderr)
+	wantServed(a, "photos", "photos 1")
+}
