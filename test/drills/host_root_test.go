@@ -39,9 +39,6 @@ func (d *drill) returnToRockstor(r result) {
 
 // checkMounted checks that /mnt2/NAME is the subvolume itself, for each of the owner's shares that is live on a Rockstor.
 func (d *drill) checkMounted(a *appliance, after string) {
-	if a.system == nil {
-		return
-	}
 	for _, s := range d.subvolumes {
 		name, _ := s.nameOn(a)
 		isLiveShare := !strings.Contains(name, "/") && isWritableSubvolume(a.path(name))
@@ -51,12 +48,13 @@ func (d *drill) checkMounted(a *appliance, after string) {
 	}
 }
 
-// remountSwappedShare pastes the hint of status after a swap by hand, which leaves Rockstor's mount on the old subvolume.
-func (d *drill) remountSwappedShare(share string) {
+// remountSwappedShare pastes the hint of a warning after a swap with mv, which leaves Rockstor's mount on the old subvolume.
+func (d *drill) remountSwappedShare(share, code string) {
 	if !d.onRockstor {
 		return
 	}
-	if warning, found := d.awaitUnsafe(share, "share.replaced_mounted"); found {
+	d.sync()
+	if warning, found := d.awaitUnsafe(share, code); found {
 		d.live.paste(warning.Hints[0])
 		d.checkMounted(d.live, warning.Hints[0])
 	}

@@ -33,7 +33,7 @@ func (d *drill) replaceShare() {
 		return
 	}
 	d.live.paste(swap)
-	d.checkMounted(d.live, swap)
+	d.remountSwappedShare(share, "share.other_mounted")
 	if d.readTree(path + "-new")["new"] != contentOf("new") {
 		d.fail(nothingVanishes, "the file of the new share is gone after %s", swap)
 	}
@@ -70,7 +70,7 @@ func (d *drill) rollBackByHand() {
 			d.moveBack(s)
 		}
 	}
-	d.remountSwappedShare(share)
+	d.remountSwappedShare(share, "share.replaced_mounted")
 }
 
 // moveBack pastes the hint that returns a part to its share.
