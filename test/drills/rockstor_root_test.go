@@ -98,6 +98,7 @@ func (d *drill) failOverTwice() {
 	d.deletePromotedShares()
 	d.deleteReverseReplicas()
 	d.sync()
+	clear(d.pasted) // the second outage may need the same hints as the first
 	d.failOverAndBack()
 }
 
