@@ -119,6 +119,18 @@ func (p *Pool) RenameForRockstor(ctx context.Context) (renamed int, err error) {
 	return renamed, errors.Join(err, failed)
 }
 
+// SnapshotBaseNames returns the last element of the path of every btrfs snapshot in the file system, whoever made it.
+func (p *Pool) SnapshotBaseNames(ctx context.Context) (names []string, err error) {
+	defer wrapError("list subvolumes of", p.path, &err)
+	f, err := readForest(ctx, p.dir)
+	for _, t := range f {
+		if t.linked && !t.ParentUUID.IsZero() {
+			names = append(names, t.name)
+		}
+	}
+	return names, err
+}
+
 // withUsualName returns a send stream that calls its snapshot by its usual name. The name is part of the stream's
 // fingerprint, so a transfer that began before the snapshot was renamed could otherwise not resume.
 func withUsualName(stream io.Reader) io.Reader {

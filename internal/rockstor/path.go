@@ -5,6 +5,8 @@ package rockstor
 import (
 	"crypto/sha256"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -69,4 +71,11 @@ func Label(name string) (label string, isPrivate bool) {
 		return name, false
 	}
 	return label, true
+}
+
+// MayMistake reports whether Rockstor, asked to delete a new snapshot with the given base name, could delete an older one.
+func MayMistake(name string, older []string) bool {
+	pattern, err := regexp.Compile(name + "$")
+	matchesItself := err == nil && pattern.MatchString(name)
+	return !matchesItself || slices.ContainsFunc(older, pattern.MatchString)
 }

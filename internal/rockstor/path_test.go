@@ -54,3 +54,12 @@ func TestPrivateName_MatchesNoShare(t *testing.T) {
 		}
 	}
 }
+
+func TestMayMistake(t *testing.T) {
+	older := []string{"raw", "appdata", "v102", PrivateName("data-1")}
+	for name, want := range map[string]bool{"raw": true, "data": true, "v1.2": true, "c++": true, "app": false, "1": false, "straw": false} {
+		if got := MayMistake(name, older); got != want {
+			t.Errorf("MayMistake(%q) = %t, want %t", name, got, want)
+		}
+	}
+}

@@ -42,3 +42,12 @@ func renameForRockstor(ctx context.Context, pool *Pool, log *slog.Logger) bool {
 	}
 	return err == nil
 }
+
+// SnapshotBaseNames calls [btrfs.Pool.SnapshotBaseNames].
+func (p *Pool) SnapshotBaseNames(ctx context.Context) ([]string, error) {
+	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return disk.SnapshotBaseNames(ctx)
+}

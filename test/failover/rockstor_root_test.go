@@ -327,3 +327,73 @@ func TestRockstor_RestoreOfDeletedShareGivesMountCommand(t *testing.T) {
 	pasteCommands(a, "sudo umount", stdout+stderr)
 	wantServed(a, "photos", "photos 1")
 }
+
+// rockstorWithParts returns a Rockstor that has copied photos, with an image in each part, to two other appliances.
+func rockstorWithParts(t *testing.T, parts ...string) (a *lab.Appliance, targets []*lab.Appliance) {
+	t.Helper()
+	l := lab.New(t, "nas-a", "nas-b", "nas-c")
+	a, targets = l.Nodes[0], l.Nodes[1:]
+	startRockstor(a)
+	a.MakeShares(append([]string{"photos"}, parts...)...)
+	for _, part := range parts {
+		lab.WriteRandom(t, filepath.Join(a.Pool.Path(), part, "image"), imageBytes)
+	}
+	for _, target := range targets {
+		target.Start()
+		lab.Pair(a, target)
+		a.Must("task", "add", "photos", "--recursive", "--to", target.Name, "--every", "1h")
+		a.Must("sync")
+		a.Stamp(target.Name, parts...)
+	}
+	return a, targets
+}
+
+// wantContinued checks that the next runs copy photos exactly, and send no image again.
+func wantContinued(a *lab.Appliance, targets []*lab.Appliance) {
+	a.T.Helper()
+	a.Must("sync")
+	for _, task := range lab.Items[control.Task](a, "task", "list") {
+		for _, run := range a.Sends(task.Name) {
+			if run.Number > 1 && run.WireBytes > imageBytes/2 {
+				a.T.Errorf("run %d of %s sent %d bytes", run.Number, task.Name, run.WireBytes)
+			}
+		}
+	}
+	for _, target := range targets {
+		target.Must("replica", "restore", "photos", "--as", "check")
+		lab.WantDigest(a.T, target.Name, target.Pool.Path()+"/check", lab.DigestOf(a.T, a.Pool.Path()+"/photos"))
+	}
+}
+
+//test:full
+func TestRockstor_RecoveredPlainPartContinuesItsCopies(t *testing.T) {
+	t.Parallel()
+	a, targets := rockstorWithParts(t, "photos/My VMs")
+	a.InPool(`btrfs subvolume delete "photos/My VMs" photos .btrmesh/snapshots/*/*`)
+	a.Must("recover", "--yes")
+	a.Stamp("2", "photos", "photos/My VMs")
+	wantContinued(a, targets)
+}
+
+//test:full
+func TestRockstor_RestoredPartsDoNotLookAlike(t *testing.T) {
+	t.Parallel()
+	a, targets := rockstorWithParts(t, "photos/raw", "photos/raw/raw", "photos/data")
+	a.InPool("btrfs subvolume snapshot photos/data appdata")
+	for _, name := range []string{"first", "second", "third"} {
+		a.Must("task", "restore", "photos-nas-c", "--as", name)
+	}
+	restartRockstor(a)
+	for _, share := range []string{"second", "first"} {
+		for _, listed := range a.System.Snapshots(share) {
+			deleted, err := a.System.DeleteSnapshot(share, filepath.Base(listed)) // it fails if there are nested subvolumes
+			if deleted != listed {
+				t.Errorf("Rockstor takes %s for %q: %v", listed, deleted, err)
+			}
+		}
+	}
+	a.InPool("mv photos photos-old; mv third photos")
+	restartRockstor(a)
+	a.Stamp("2", "photos", "photos/raw", "photos/raw/raw", "photos/data")
+	wantContinued(a, targets)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -22,7 +23,7 @@ func isAtTop(name string) bool { return !strings.Contains(strings.TrimPrefix(nam
 
 // createNotices warns if Rockstor will mistake the subvolume that a restore creates under a name.
 func (svc *Service) createNotices(name string) []Notice {
-	if !svc.Rockstor || isAtTop(name) || svc.mustBePlain(name) {
+	if !svc.Rockstor || isAtTop(name) || svc.isUnparsable(name) {
 		return nil
 	}
 	return []Notice{{Kind: RockstorSeesSnapshot, Names: []string{name}}}
@@ -36,10 +37,23 @@ func (svc *Service) FreezeNotices(s btrfs.Share) []Notice {
 	return []Notice{{Kind: RockstorForgets, Names: []string{s.Name}}}
 }
 
-// mustBePlain reports whether a btrfs snapshot at a path would end Rockstor's start-up. Rockstor opens each snapshot by the
+// isUnparsable reports whether a btrfs snapshot at a path would end Rockstor's start-up. Rockstor opens each snapshot by the
 // path that it has parsed, but no other subvolume.
-func (svc *Service) mustBePlain(name string) bool {
+func (svc *Service) isUnparsable(name string) bool {
 	return svc.Rockstor && !rockstor.CanParse(name)
+}
+
+// mustBePlain reports whether a new subvolume would do harm as a btrfs snapshot. Rockstor deletes a share only after the
+// snapshots in it, and would take copy/raw for an older photos/raw.
+func (svc *Service) mustBePlain(ctx context.Context, pool *pools.Pool, name string) (bool, error) {
+	if svc.isUnparsable(name) {
+		return true, nil
+	}
+	if !svc.Rockstor || isAtTop(name) {
+		return false, nil
+	}
+	older, err := pool.SnapshotBaseNames(ctx)
+	return rockstor.MayMistake(path.Base(name), older), err
 }
 
 // addSubvolume calls assembly.Add for a subvolume that will have the given name. If that mustBePlain, it fills a new
@@ -47,7 +61,11 @@ func (svc *Service) mustBePlain(name string) bool {
 func (svc *Service) addSubvolume(
 	ctx context.Context, pool *pools.Pool, assembly receive.Assembly, from receive.Received, at, name string,
 ) (created, clonedFrom btrfs.UUID, err error) {
-	if !svc.mustBePlain(name) {
+	isPlain, err := svc.mustBePlain(ctx, pool, name)
+	if err != nil {
+		return btrfs.UUID{}, btrfs.UUID{}, err
+	}
+	if !isPlain {
 		created, err = assembly.Add(ctx, from, at)
 		return created, btrfs.UUID{}, err
 	}
@@ -65,10 +83,10 @@ func (svc *Service) addSubvolume(
 
 var errUnreadablePath = errors.New("its new path would keep Rockstor from mounting its shares")
 
-// renamePart moves a nested subvolume, unless that could put a btrfs snapshot at a path that mustBePlain.
+// renamePart moves a nested subvolume, unless that could put a btrfs snapshot at a path that isUnparsable.
 func (svc *Service) renamePart(pool *pools.Pool, part btrfs.Share, to string) error {
 	mayHaveSnapshot := !part.MadeFrom.IsZero() || len(part.Nested) > 0
-	if mayHaveSnapshot && svc.mustBePlain(strings.TrimPrefix(to, systemPrefix)) {
+	if mayHaveSnapshot && svc.isUnparsable(strings.TrimPrefix(to, systemPrefix)) {
 		return errUnreadablePath
 	}
 	return pool.RenameShare(part.Name, to)

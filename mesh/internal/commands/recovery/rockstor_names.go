@@ -52,7 +52,7 @@ func (o *order) checkNamespace(ctx context.Context) error {
 	if holder, isTaken := names.Holder(o.As); isTaken {
 		return fail.NameTakenOnRockstor(o.As, holder, freeName(ctx, o.pool, names, o.As))
 	}
-	isAsBefore := o.task != nil && o.As == o.task.Share && o.mustBePlain(o.As) // Rockstor has lived with that subvolume
+	isAsBefore := o.task != nil && o.As == o.task.Share && o.isUnparsable(o.As) // Rockstor has lived with that subvolume
 	if !names.CanRead(o.As) && !isAsBefore {
 		return fail.NameUnreadableOnRockstor(o.As, freeName(ctx, o.pool, names, o.As))
 	}

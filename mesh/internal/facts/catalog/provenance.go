@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -69,7 +70,8 @@ func (r reading) restoredState(ctx context.Context, snap btrfs.Snapshot) (local 
 	if err != nil {
 		return btrfs.UUID{}, model.Point{}, err
 	}
-	copies, err := r.disk.SnapshotsOf(ctx, share.ParentUUID)
+	restored, _ := r.stored.restorationOf(share.UUID)
+	copies, err := r.disk.SnapshotsOf(ctx, cmp.Or(share.ParentUUID, restored.ClonedFrom))
 	if err != nil || len(copies) == 0 {
 		return btrfs.UUID{}, model.Point{}, err
 	}

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -97,7 +98,7 @@ func lastTaken(ctx context.Context, pool *pools.Pool, share btrfs.UUID) (last bt
 
 // hasLastState reports whether a restored copy is no older than last, which may be zero.
 func hasLastState(restored btrfs.Share, origin model.Restoration, last btrfs.Snapshot) bool {
-	if last.UUID.IsZero() || restored.MadeFrom == last.UUID {
+	if last.UUID.IsZero() || cmp.Or(restored.MadeFrom, origin.ClonedFrom) == last.UUID {
 		return true
 	}
 	choseOlder := slices.ContainsFunc(origin.Forks, func(f model.Fork) bool { return f.Share == last.ShareUUID && f.DeclinedFrom != 0 })

@@ -273,14 +273,15 @@ func (p Pool) ancestryOf(uuid btrfs.UUID) ([]ancestor, error) {
 			return nil, err
 		}
 		link := ancestor{uuid: uuid, isLast: isDeleted || !info.ReceivedUUID.IsZero()}
-		if isSalvaged := !isDeleted && info.ParentUUID.IsZero(); isRestored && !isSalvaged {
+		parent := cmp.Or(info.ParentUUID, restored.ClonedFrom)
+		if isSalvaged := !isDeleted && parent.IsZero(); isRestored && !isSalvaged {
 			link.restored = &restored
 		}
 		chain = append(chain, link)
 		if link.isLast {
 			break
 		}
-		uuid = info.ParentUUID
+		uuid = parent
 	}
 	return chain, nil
 }

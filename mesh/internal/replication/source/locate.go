@@ -35,6 +35,11 @@ func (s *sending) locate(ctx context.Context) error {
 		return err
 	}
 	s.share = found.Subvolume
+	restoration, _, err := s.svc.Catalog.In(s.pool).Restoration(s.share)
+	if err != nil {
+		return err
+	}
+	s.share.MadeFrom = cmp.Or(s.share.MadeFrom, restoration.ClonedFrom)
 	if err := s.svc.checkNotReverting(s.pool, s.share); err != nil {
 		return err
 	}
@@ -146,11 +151,7 @@ func (s *sending) generation(ctx context.Context) (uint64, error) {
 // ancestors returns the unmodified snapshots of the replica that the share was made from, newest first. For
 // an incremental restore, those are the other snapshots of its replica.
 func (s *sending) ancestors(ctx context.Context) ([]catalog.Entry, error) {
-	restoration, _, err := s.svc.Catalog.In(s.pool).Restoration(s.share)
-	if err != nil {
-		return nil, err
-	}
-	member := cmp.Or(s.share.MadeFrom, restoration.ClonedFrom)
+	member := s.share.MadeFrom
 	if s.task.ReturnsIncrement {
 		member = s.received.Local
 	}
