@@ -80,6 +80,7 @@ type newTask struct {
 	remote   wire.PoolInfo
 	given    Request
 	replicas []inventory.Copy        // of this appliance in the target pool
+	parent   btrfs.UUID              // see parentOf
 	madeFrom receive.Received        // the received snapshot that the share was made from, if any
 	id       btrfs.UUID              // that the pool has for the share, or zero
 	resumes  *state.Task             // the earlier task that it takes over, or nil
@@ -306,7 +307,10 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	}
 	context.AfterFunc(ctx, leave) // when the request is answered
 	nt.pool = pool
-	if nt.madeFrom, err = receivedParent(ctx, pool, nt.share); err != nil {
+	if nt.parent, err = svc.parentOf(pool, nt.share); err != nil {
+		return nt, err
+	}
+	if nt.madeFrom, err = receivedParent(ctx, pool, nt.parent); err != nil {
 		return nt, err
 	}
 	if nt.id, err = svc.Catalog.In(pool).ShareID(ctx, nt.share.UUID); err != nil {

@@ -112,14 +112,23 @@ func (svc *Service) findRelated(ctx context.Context, batch *Batch, nt *newTask) 
 	return nil
 }
 
-// receivedParent returns the received snapshot that share was made from, or the zero value.
-func receivedParent(ctx context.Context, pool *pools.Pool, share btrfs.Share) (receive.Received, error) {
-	if share.MadeFrom.IsZero() {
+// parentOf returns the subvolume that share was made from, as a snapshot or with reflinks, or zero.
+func (svc *Service) parentOf(pool *pools.Pool, share btrfs.Share) (btrfs.UUID, error) {
+	restoration, _, err := svc.Catalog.In(pool).Restoration(share)
+	if err != nil {
+		return btrfs.UUID{}, fmt.Errorf("read the origin of %s: %w", share.Name, err)
+	}
+	return cmp.Or(share.MadeFrom, restoration.ClonedFrom), nil
+}
+
+// receivedParent returns the received snapshot whose local UUID is parent, or the zero value.
+func receivedParent(ctx context.Context, pool *pools.Pool, parent btrfs.UUID) (receive.Received, error) {
+	if parent.IsZero() {
 		return receive.Received{}, nil
 	}
 	replicas, err := pool.Replicas.Replicas(ctx)
 	for _, r := range replicas {
-		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.UUID == share.MadeFrom }); i >= 0 {
+		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.UUID == parent }); i >= 0 {
 			return r.Snapshots[i], nil
 		}
 	}
@@ -139,7 +148,7 @@ func (nt *newTask) isFailbackOf(old state.Task) bool {
 // predecessorAmong returns the name of the task that the new one takes over, or "". That is the task whose
 // share a failback has replaced, or else a stopped one under whose replica's name a copy has appeared.
 func (nt *newTask) predecessorAmong(tx *state.Tx, all []state.Task) (string, error) {
-	if nt.share.MadeFrom.IsZero() {
+	if nt.parent.IsZero() {
 		return "", nil
 	}
 	namesake := ""
