@@ -36,9 +36,28 @@ func Resolve(kind, given string, names []string) (string, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return "", Fail(kind+"_not_found", kind, given, "near", Nearest(given, names), "known", names)
+		return "", Fail(kind+"_not_found", kind, given, "near", Nearest(given, suggestible(kind, given, names)), "known", names)
 	}
 	return "", Fail(CodeAmbiguous, "name", given, "kind", kind, "found", strings.Join(found, ", "))
+}
+
+// suggestible returns the names that given may be a mistake for. If it names a source that has replicas, those of other
+// sources are left out: a namesake among them may be the only backup.
+func suggestible(kind, given string, names []string) []string {
+	if kind != "replica" {
+		return names
+	}
+	ofSource := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return sourceIn(name) != sourceIn(given) })
+	if len(ofSource) == 0 {
+		return names
+	}
+	return ofSource
+}
+
+// sourceIn returns the source in an address of the form SHARE@SOURCE[:POOL].
+func sourceIn(address string) string {
+	source, _, _ := strings.Cut(address[strings.LastIndexByte(address, '@')+1:], ":")
+	return source
 }
 
 // Find returns the element of all whose name matches given, by the rules of Resolve.

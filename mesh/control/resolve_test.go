@@ -1,6 +1,7 @@
 package control_test
 
 import (
+	"strings"
 	"testing"
 
 	"btrmesh/mesh/control"
@@ -48,6 +49,22 @@ func TestNearest_ToleratesTypos(t *testing.T) {
 	} {
 		if got := control.Nearest(given, names); got != want {
 			t.Errorf("nearest to %q is %q, want %q", given, got, want)
+		}
+	}
+}
+
+func TestResolve_SuggestsReplicasOfTheGivenSource(t *testing.T) {
+	names := []string{"docs@nas-a", "docs-2@nas-b", "@/home@nas-a", "@/home-2@nas-b", "music@nas-c"}
+	for given, want := range map[string]string{
+		"docs@nas-b":      "docs-2@nas-b?",
+		"docs@nas-b:tank": "docs-2@nas-b?",
+		"@/home@nas-b":    "@/home-2@nas-b?",
+		"docs@nas-c":      "",
+		"docs@nsa-a":      "docs@nas-a?",
+	} {
+		_, err := control.Resolve("replica", given, names)
+		if _, got, _ := strings.Cut(wantCode(t, err, control.CodeReplicaNotFound).Msg, "Did you mean "); got != want {
+			t.Errorf("the suggestion for %s is %q, want %q", given, got, want)
 		}
 	}
 }
