@@ -56,7 +56,7 @@ func TestPolicy_RollbackWorksAtAnyPace(t *testing.T) {
 					return
 				}
 				if !strings.Contains(c.steps, "delete") {
-					a.WantMention("photos-old")
+					a.WantMention("photos-old is not replicated: another subvolume has taken its place")
 					meshtest.WantProtection("safe safe", a, b)
 					steps["delete"]()
 					time.Sleep(6 * time.Minute)

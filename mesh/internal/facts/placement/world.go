@@ -195,7 +195,7 @@ const (
 	Transient       // a container tool creates and deletes it
 	Restored        // a copy beside the original
 	Promoted        // it awaits the task that sends it back
-	MovedAside      // replaced by a rollback or failback
+	MovedAside      // replaced by a rollback, a failback or a manual swap
 	InsideByProduct // nested in a share of the four kinds above
 )
 

@@ -157,7 +157,7 @@ func SkipReason(r placement.SkipReason) string {
 	case placement.Promoted:
 		return "it was promoted and has no task yet"
 	case placement.MovedAside:
-		return "a rollback or failback has replaced it"
+		return "another subvolume has taken its place"
 	case placement.InsideByProduct:
 		return "it is inside a share that is skipped"
 	default:
