@@ -28,6 +28,7 @@ func TestCompare(t *testing.T) {
 		return mounts.Mount{Path: "/mnt2/" + name, Shows: tank.Join(subvolume), Folder: "."}
 	}
 	const replica = ".btrmesh/replicas/nas-b/docs/1/data"
+	const renamed = ".btrmesh/replicas/nas-b/docs/1/btrmesh-v1-data-1.."
 	for name, c := range map[string]struct {
 		mount   mounts.Mount
 		deleted bool
@@ -58,6 +59,8 @@ func TestCompare(t *testing.T) {
 		"deleted namesake":           {mount: export("pictures", "photos"), deleted: true, want: "deleted_mounted photos"},
 		"deleted stranger":           {mount: export("music", "music"), deleted: true},
 		"replica for a share":        {mount: export("data", replica), want: "replica_mounted data"},
+		"renamed by an upgrade":      {mount: export("data", renamed), want: "replica_mounted data"},
+		"renamed and on display":     {mount: export("photos", renamed)},
 		"replica on display":         {mount: export("photos", replica)},
 	} {
 		m := NewMachine()

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/mounts"
+	"btrmesh/internal/rockstor"
 	"btrmesh/internal/seq"
 )
 
@@ -24,9 +25,11 @@ func (m Machine) staleMount(mount mounts.Mount) (Finding, bool) {
 	var found bool
 	switch {
 	case IsPrivate(mount.Shows):
-		// Rockstor mounts the first subvolume whose path ends in the share's name.
+		// Rockstor mounts the first subvolume whose path ends in the share's name. The mount outlasts the upgrade that renames it.
+		label, isRenamed := rockstor.Label(path.Base(mount.Shows.Path))
+		hadName := keepsItsName || (isRenamed && strings.HasPrefix(label, name+"-"))
 		f.Kind = ReplicaMounted
-		f.Share, found = m.find(func(s Share) bool { return keepsItsName && isNamedAfter(s) && !s.Mounted })
+		f.Share, found = m.find(func(s Share) bool { return hadName && isNamedAfter(s) && !s.Mounted })
 	case shown.Deleted:
 		f.Kind = DeletedMounted
 		f.Share, found = m.find(func(s Share) bool { return s.IsCopied && slices.Contains(s.Former, shown.UUID) })
