@@ -100,6 +100,55 @@ func TestStatus_OffersToArchiveADeletedShareLast(t *testing.T) {
 	})
 }
 
+// Rockstor deletes a share only after its snapshots.
+func deletePhotosWithSnapshots(a *meshtest.Member) {
+	snapshots, err := a.Fake.Snapshots(a.Ctx())
+	a.Check(err)
+	for _, snap := range snapshots {
+		if snap.HeldBy("photos-nas-b") || snap.HeldBy("photos-raw-nas-b") {
+			a.Check(a.Fake.DeleteSubvolume(snap.Path()))
+		}
+	}
+	a.DeleteShares("photos/raw", "photos")
+}
+
+func TestStatus_OffersToArchiveAShareDeletedWithItsSnapshots(t *testing.T) {
+	hints := []string{
+		"sudo btrmesh recover", "sudo btrmesh task restore photos-nas-b --as photos",
+		"sudo btrmesh task archive photos-nas-b && sudo btrmesh task archive photos-raw-nas-b" +
+			"  # if you deleted or moved it on purpose; the copies stay",
+	}
+	for name, begin := range map[string]func(*meshtest.Member){
+		"first disk": func(*meshtest.Member) {},
+		"after a recovery": func(a *meshtest.Member) {
+			a.ReplaceDisk()
+			a.MustRecover(control.RecoveryScope{})
+			settle()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+				begin(a)
+				deletePhotosWithSnapshots(a)
+				a.Restart()
+				settle()
+				wantCause(a, "local snapshots", hints...)
+				if got := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(got, hints) {
+					a.T.Errorf("the hints of sync are %q, want those of status", got)
+				}
+				for _, name := range []string{"photos-nas-b", "photos-raw-nas-b"} {
+					_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: name})
+					a.Check(err)
+				}
+				settle()
+				a.WantSynced()
+				a.WantQuiet()
+				b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "good")
+			})
+		})
+	}
+}
+
 func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
 	for name, begin := range map[string]func(*meshtest.Member){
 		"partial": func(*meshtest.Member) {},

@@ -26,7 +26,8 @@ const (
 
 // Absence describes a share that is gone, and how far its restore has come.
 type Absence struct {
-	Cause Cause `json:"cause,omitempty"`
+	Cause    Cause `json:"cause,omitempty"`
+	SameDisk bool  `json:"same_disk,omitempty"` // the pool is still the file system that had the share
 
 	// These are set only if an unrelated share has its name.
 	RestoreAs string `json:"restore_as,omitempty"` // a free name for a restored copy
@@ -48,7 +49,7 @@ func (svc *Service) absenceOf(
 	if err != nil {
 		return Absence{}, err
 	}
-	absence := Absence{Cause: Removed}
+	absence := Absence{Cause: Removed, SameDisk: t.OnFormerDisk != t.ShareUUID}
 	if last.UUID.IsZero() {
 		absence.Cause = Lost
 	}

@@ -203,7 +203,7 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	if svc.View.IsLostWithDisk(p) {
 		scope.Cause.Code = codeLost
 		scope.Summary = "shares of " + name + " are missing together with their local snapshots, and have not been recovered"
-		scope.CommonHints = []string{svc.View.On(source, "sudo btrmesh recover")}
+		scope.CommonHints = append([]string{svc.View.On(source, "sudo btrmesh recover")}, svc.View.GiveUpHints(p)...)
 	}
 	lacksParts := p.Status == health.Incomplete && len(p.Omits) == 0
 	if !lacksParts && !slices.Contains(symptoms, p.Status) {

@@ -30,7 +30,7 @@ func (svc *Service) goneHints(p health.Protection) []string {
 	}
 	hints := svc.undoHints(p.Tasks...)
 	if svc.IsLostWithDisk(p) {
-		return append(hints, svc.On(source, "sudo btrmesh recover"), svc.restoreHint(p))
+		return slices.Concat(hints, []string{svc.On(source, "sudo btrmesh recover"), svc.restoreHint(p)}, svc.GiveUpHints(p))
 	}
 	keepNew := svc.On(source, shell.Command("sudo btrmesh task run %s --full  # to replicate the new share instead", t.Name))
 	isRestorable := len(p.Copies) > 0 || slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
@@ -48,6 +48,15 @@ func (svc *Service) goneHints(p health.Protection) []string {
 	default:
 		return append(hints, svc.restoreHint(p))
 	}
+}
+
+// GiveUpHints returns the command that stops copying a share that IsLostWithDisk, if the owner may have deleted it
+// on purpose. Rockstor deletes a share only after its snapshots.
+func (svc *Service) GiveUpHints(p health.Protection) []string {
+	if !mainTask(p).Absence.SameDisk {
+		return nil
+	}
+	return []string{svc.On(p.Share.Appliance, svc.archiveHint(p))}
 }
 
 // archiveHint returns the command that archives the tasks of a deleted share, and of the parts that went with it.
