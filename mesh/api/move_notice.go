@@ -21,9 +21,8 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 	case recovery.PartIsNewer:
 		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
 	case recovery.PartUnrelated:
-		beside := strings.ReplaceAll(subject, "/", "-") + "-from-" + n.Appliance
 		return fmt.Sprintf("%s stays as it is. To get the files that %s saved in its place, run: ", subject, n.Appliance) +
-			shell.Command("sudo btrmesh replica restore %s --as %s", n.Names[0], beside), true
+			shell.Command("sudo btrmesh replica restore %s --as %s", n.Names[0], n.Names[1]), true
 	case recovery.WritesPinned:
 		return "programs wrote to restored files meanwhile; their versions are pinned as snapshot " + strings.Join(n.Names, ", "), true
 	case recovery.WritesLeft:

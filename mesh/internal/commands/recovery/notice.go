@@ -65,7 +65,7 @@ const (
 	HolderUnavailable // Appliance cannot get a copy, because of Problem
 	PoolUnread        // Pool, because of Problem
 
-	PartUnrelated        // the files that Appliance saved in the place of Part stay in the replica Names[0]
+	PartUnrelated        // the files that Appliance saved in the place of Part stay in the replica Names[0]; Names[1] is a free name
 	WritesPinned         // the snapshots Names have the writes that arrived meanwhile and were overwritten
 	WritesLeft           // programs changed the paths Names meanwhile, so they were not restored
 	UnjudgedSnapshot     // Snapshot of Share is newer than the restored one, and may precede the mass change too

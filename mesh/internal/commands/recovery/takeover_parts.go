@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -130,6 +131,12 @@ func (t *takingOver) reportPlaceholder(ctx context.Context, p *revertPlan, root 
 		return control.Errorf(control.CodePartMissing, "%s never had the nested subvolume %s, and has saved other files in its place.",
 			root.From, name).Fact("with --allow-missing, %s stays as it is, and those files stay in the replica %s", name, address)
 	}
-	p.notices = append(p.notices, Notice{Kind: PartUnrelated, Part: part.Path, Appliance: root.From, Names: []string{address}})
+	beside := strings.ReplaceAll(name, "/", "-") + "-from-" + root.From
+	names, err := t.namespace(ctx, p.pool, beside)
+	if err != nil {
+		return err
+	}
+	beside = freeName(ctx, p.pool, names, beside)
+	p.notices = append(p.notices, Notice{Kind: PartUnrelated, Part: part.Path, Appliance: root.From, Names: []string{address, beside}})
 	return nil
 }
