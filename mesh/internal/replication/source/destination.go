@@ -38,7 +38,13 @@ func destinationOf(s *sending) destination {
 // toPool sends a stream to a btrfs pool, which may be one of this appliance.
 type toPool struct{ *sending }
 
-func (toPool) adapt(d plan.Decision) plan.Decision { return d }
+// adapt never refuses a restore. Its temporary replica may have an unrelated snapshot that an interrupted one has left.
+func (s toPool) adapt(d plan.Decision) plan.Decision {
+	if d.Action == plan.Refuse && s.isRestore() {
+		return plan.Decision{Action: plan.Full, Reason: d.Reason}
+	}
+	return d
+}
 
 func (s toPool) confirm(ctx context.Context, snapshot btrfs.UUID) (func(*state.Run), error) {
 	if err := s.out.Begin(ctx, wire.Begin{Snapshot: snapshot, Unchanged: true}); err != nil {
