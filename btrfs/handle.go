@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -42,12 +43,25 @@ func openInode(fs *os.File, tree, inode, created uint64, flags int) (int, error)
 	binary.NativeEndian.PutUint64(fid[0:], inode)
 	binary.NativeEndian.PutUint64(fid[8:], tree)
 	binary.NativeEndian.PutUint32(fid[16:], uint32(created))
-	fd, err := unix.OpenByHandleAt(int(fs.Fd()), unix.NewFileHandle(fileIDWithoutParent, fid), flags|unix.O_CLOEXEC)
-	runtime.KeepAlive(fs)
+	fd, err := openByHandle(fs, unix.NewFileHandle(fileIDWithoutParent, fid), flags|unix.O_CLOEXEC)
 	if errors.Is(err, unix.ESTALE) {
 		err = unix.ENOENT
 	}
 	return fd, err
+}
+
+// openByHandle waits for a file that another process is creating. Its inode item exists before it can be opened, and until
+// then btrfs answers ENOMEM.
+func openByHandle(fs *os.File, file unix.FileHandle, flags int) (int, error) {
+	const maxPause = 5 * time.Second
+	defer runtime.KeepAlive(fs)
+	for pause := time.Millisecond; ; pause *= 2 {
+		fd, err := unix.OpenByHandleAt(int(fs.Fd()), file, flags)
+		if !errors.Is(err, unix.ENOMEM) || pause > maxPause {
+			return fd, err
+		}
+		<-time.After(pause)
+	}
 }
 
 // readInode reads an inode item. It returns ENOENT if the inode or the tree does not exist.
