@@ -47,12 +47,13 @@ func (f *fixture) loadFiles(files []int, prepare func(*Reader)) (traffic backend
 
 func TestLoadEach_ReadsByPack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const runs = 5
+		// The order of the blobs in a pack is random, so each pack is smaller than the gap that would split a request.
+		const runs, lastSeed = 5, 1200
 		f := inMemory(t)
 		for run := range runs {
-			f.backup(seeds(2*run, 2000, 2*runs)...)
+			f.backup(seeds(2*run, lastSeed, 2*runs)...)
 		}
-		scattered := seeds(0, 2000, 2*19)
+		scattered := seeds(0, lastSeed, 2*19)
 		if got := f.loadFiles(scattered, func(*Reader) {}); got.Loads != runs {
 			t.Errorf("took %d requests for %d packs", got.Loads, runs)
 		}
