@@ -119,7 +119,7 @@ func (p *Pool) RenameForRockstor(ctx context.Context) (renamed int, err error) {
 	return renamed, errors.Join(err, failed)
 }
 
-// SnapshotBaseNames returns the last element of the path of every btrfs snapshot in the file system, whoever made it.
+// SnapshotBaseNames returns the base name of every btrfs snapshot in the file system, including those of other tools.
 func (p *Pool) SnapshotBaseNames(ctx context.Context) (names []string, err error) {
 	defer wrapError("list subvolumes of", p.path, &err)
 	f, err := readForest(ctx, p.dir)

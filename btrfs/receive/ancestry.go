@@ -48,7 +48,8 @@ func (t *Target) detach(dir *os.File, seedName, name string) (*os.File, error) {
 // it is a plain subvolume, as earlier releases made for a full stream. It skips data that is modified,
 // pinned or in use.
 func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bool, err error) {
-	replacementName := rockstor.PrivateName("replacement")                                                   // the lock allows only one at a time
+	// The lock allows only one replacement at a time.
+	replacementName := rockstor.PrivateName("replacement")
 	if err := errors.Join(t.discard(dir, replacementName), t.discard(dir, oldReplacementName)); err != nil { // left by a crash
 		return false, err
 	}
