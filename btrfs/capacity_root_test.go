@@ -13,7 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/mkfs"
+	"btrmesh/internal/machine/mkfs"
 )
 
 // raidPool mounts a pool on sparse disks with the given sizes in GiB.

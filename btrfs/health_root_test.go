@@ -15,7 +15,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/image"
-	"btrmesh/internal/mkfs"
+	"btrmesh/internal/machine/mkfs"
 )
 
 func health(t *testing.T, p *btrfs.Pool) btrfs.Health {

@@ -13,7 +13,7 @@ import (
 
 	"btrmesh/btrfs/internal/alias"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // Rockstor tells snapshots apart only by their base names, and those of one round are all called TIME. On Rockstor, a

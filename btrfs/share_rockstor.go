@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // markRockstorReplicas sets Share.RockstorReplica. The name alone does not decide, because Rockstor cannot rename a

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 // OpenSource opens a read-only subvolume for reading by inode. Both arguments are local UUIDs. parent is any other

@@ -3,7 +3,7 @@ package mesh
 import (
 	"context"
 
-	"btrmesh/internal/platform"
+	"btrmesh/internal/machine/platform"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/services"

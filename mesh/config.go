@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"

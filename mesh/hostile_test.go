@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/runs"

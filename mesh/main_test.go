@@ -3,7 +3,7 @@ package mesh_test
 import (
 	"testing"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 )
 
 func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/platform"
+	"btrmesh/internal/machine/platform"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
@@ -139,8 +139,8 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.pools.Moved = n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: n.now, Log: cfg.Log})
 	n.alerts = &alert.Teller{
-		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Causes: n.services.Monitor.Problems,
-		Stale: n.services.Monitor.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log, Now: n.now,
+		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Causes: n.services.Warnings.Problems,
+		Stale: n.services.Warnings.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log, Now: n.now,
 		Link: func() string { return n.web.RemoteURL() }, Names: n.services.View.Glossary,
 	}
 	n.api = api.Over(api.Engine{

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/state"
 )
 

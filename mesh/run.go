@@ -12,7 +12,7 @@ import (
 	"btrmesh/mesh/internal/commands/hosting"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/traffic"
-	"btrmesh/mesh/internal/text/monitor"
+	"btrmesh/mesh/internal/text/warning"
 )
 
 // run serves until ctx is done and waits for all of its goroutines before returning.
@@ -58,7 +58,7 @@ func (n *Node) work(ctx context.Context) error {
 	for _, part := range []func(context.Context) error{
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
 		n.services.Operations.Run, n.services.VaultJobs.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL, n.gateways.Run,
-		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
+		n.periodic(warning.Interval, "conditions", n.services.Warnings.Poll), n.services.Warnings.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
 		n.periodic(10*time.Second, "failovers", n.services.Tasks.ResumeSuperseded),
 		n.periodic(policy.Interval, "relays", n.services.Tasks.FollowParts),
@@ -68,7 +68,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(time.Minute, "setups", n.services.Recovery.SaveSetups),
 		n.periodic(hosting.ExpireInterval, "guests", n.services.Hosting.Expire),
 		n.periodic(time.Minute, "state", n.store.Compact),
-		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
+		n.periodic(api.LagInterval, "lags", n.services.Warnings.NoteLags),
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),
 		n.periodic(time.Minute, "verification", n.services.Verify.StartDue),
 		n.periodic(time.Minute, "guard", n.services.Guard.CatchUp),

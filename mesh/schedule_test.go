@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/source"
 )

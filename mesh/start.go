@@ -17,9 +17,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/platform"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/machine/platform"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"

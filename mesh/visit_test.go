@@ -10,7 +10,7 @@ import (
 
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state/task"
 )
 

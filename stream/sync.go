@@ -9,7 +9,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
-	"btrmesh/internal/jitter"
+	"btrmesh/internal/support/jitter"
 	"btrmesh/stream/wire"
 )
 

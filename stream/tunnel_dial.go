@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/jitter"
+	"btrmesh/internal/support/jitter"
 	"btrmesh/stream/wire"
 )
 

@@ -20,19 +20,19 @@ import (
 var layers = map[string][]string{
 	"cmd/btrmesh/demo": {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
 	"cmd/btrmesh": {
-		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "internal/mounts",
+		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "internal/machine/mounts",
 		"btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers",
-		"mesh/plan", "mesh/pools", "mesh/say", "internal/browse", "internal/vault/recoverykey", "stream", "stream/transfer", "stream/wire",
+		"mesh/plan", "mesh/pools", "mesh/say", "internal/files/browse", "internal/vault/recoverykey", "stream", "stream/transfer", "stream/wire",
 	},
 	"mesh": {
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control",
 		"mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools",
-		"mesh/runs", "mesh/web", "internal/platform", "state", "state/task", "stream", "stream/transfer", "stream/wire",
-		"internal/browse", "internal/vault/recoverykey",
+		"mesh/runs", "mesh/web", "internal/machine/platform", "state", "state/task", "stream", "stream/transfer", "stream/wire",
+		"internal/files/browse", "internal/vault/recoverykey",
 	},
 	"mesh/alert": {"mesh/control", "mesh/plan", "state"},
 	"mesh/api": {
-		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/browse", "internal/nesting", "mesh/alert", "mesh/control",
+		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/files/browse", "internal/snapshot/nesting", "mesh/alert", "mesh/control",
 		"mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state",
 		"stream", "stream/transfer", "stream/wire", "internal/vault/recoverykey", "internal/vault/repo", "internal/gateway",
 	},
@@ -54,48 +54,48 @@ var layers = map[string][]string{
 	},
 	"mesh/say": {"mesh/control"},
 	"mesh/web": {
-		"internal/browse", "internal/vault/s3",
+		"internal/files/browse", "internal/vault/s3",
 		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
 		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
 	},
-	"internal/gateway":        {"certs", "stream/transfer"},
-	"internal/platform":       {"certs", "mesh/control", "mesh/pools", "state"},
-	"internal/simtcp":         {},
-	"stream":                  {"btrfs", "certs", "internal/gateway", "stream/transfer", "stream/wire"},
-	"stream/transfer":         {"stream/wire"},
-	"stream/wire":             {"btrfs", "certs"},
-	"state":                   {"btrfs", "certs", "state/task"},
-	"state/task":              {},
-	"certs":                   {},
-	"internal/fail":           {"mesh/control"},
-	"internal/seq":            {},
-	"internal/rockstor":       {"internal/mounts"},
-	"internal/input":          {"mesh/control", "mesh/plan", "state/task"},
-	"internal/setting":        {"mesh/control", "mesh/plan", "state/task"},
-	"internal/parse":          {},
-	"internal/inodes":         {},
-	"internal/mounts":         {},
-	"internal/mkfs":           {},
-	"internal/caller":         {},
-	"internal/jitter":         {},
-	"internal/stall":          {},
-	"internal/wallclock":      {},
-	"internal/shell":          {},
-	"internal/model":          {"btrfs"},
-	"btrfs":                   {"btrfs/internal/alias", "btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream"},
-	"btrfs/internal/alias":    {},
-	"btrfs/internal/memo":     {},
-	"btrfs/internal/property": {},
-	"internal/nesting":        {"btrfs"},
-	"internal/wording":        {"internal/nesting"},
-	"internal/filetree":       {"btrfs"},
-	"internal/browse": {
-		"btrfs", "btrfs/receive", "certs", "internal/filetree", "internal/nesting", "mesh/control", "state/task",
+	"internal/gateway":           {"certs", "stream/transfer"},
+	"internal/machine/platform":  {"certs", "mesh/control", "mesh/pools", "state"},
+	"internal/testkit/simtcp":    {},
+	"stream":                     {"btrfs", "certs", "internal/gateway", "stream/transfer", "stream/wire"},
+	"stream/transfer":            {"stream/wire"},
+	"stream/wire":                {"btrfs", "certs"},
+	"state":                      {"btrfs", "certs", "state/task"},
+	"state/task":                 {},
+	"certs":                      {},
+	"internal/text/fail":         {"mesh/control"},
+	"internal/support/seq":       {},
+	"internal/machine/rockstor":  {"internal/machine/mounts"},
+	"internal/text/input":        {"mesh/control", "mesh/plan", "state/task"},
+	"internal/text/setting":      {"mesh/control", "mesh/plan", "state/task"},
+	"internal/text/parse":        {},
+	"internal/snapshot/inodes":   {},
+	"internal/machine/mounts":    {},
+	"internal/machine/mkfs":      {},
+	"internal/machine/caller":    {},
+	"internal/support/jitter":    {},
+	"internal/support/stall":     {},
+	"internal/support/wallclock": {},
+	"internal/text/shell":        {},
+	"internal/snapshot/model":    {"btrfs"},
+	"btrfs":                      {"btrfs/internal/alias", "btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream"},
+	"btrfs/internal/alias":       {},
+	"btrfs/internal/memo":        {},
+	"btrfs/internal/property":    {},
+	"internal/snapshot/nesting":  {"btrfs"},
+	"internal/text/glossary":     {"internal/snapshot/nesting"},
+	"internal/files/filetree":    {"btrfs"},
+	"internal/files/browse": {
+		"btrfs", "btrfs/receive", "certs", "internal/files/filetree", "internal/snapshot/nesting", "mesh/control", "state/task",
 		"internal/vault/format", "internal/vault/repo", "internal/vault/tree",
 	},
 	"btrfs/sendstream": {},
 	"btrfs/digest":     {"btrfs", "btrfs/internal/property"},
-	"btrfs/image":      {"internal/mkfs"},
+	"btrfs/image":      {"internal/machine/mkfs"},
 	"btrfs/receive":    {"btrfs", "btrfs/internal/alias", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
 	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
 	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper"},
@@ -113,7 +113,7 @@ var layers = map[string][]string{
 	"mesh/web/internal/timeline": {},
 
 	"internal/vault":                     {},
-	"internal/vault/backup":              {"btrfs", "internal/filetree", "internal/vault/format", "internal/vault/repo", "internal/vault/tree"},
+	"internal/vault/backup":              {"btrfs", "internal/files/filetree", "internal/vault/format", "internal/vault/repo", "internal/vault/tree"},
 	"internal/vault/backend":             {},
 	"internal/vault/backend/backendtest": {"internal/vault/backend"},
 	"internal/vault/rest":                {"internal/vault/backend"},
@@ -122,16 +122,16 @@ var layers = map[string][]string{
 	"internal/vault/repo":                {"internal/vault/backend", "internal/vault/format"},
 	"internal/vault/s3":                  {"internal/vault/backend"},
 	"internal/vault/s3/s3test":           {"internal/vault/s3"},
-	"internal/vault/tree":                {"btrfs", "btrfs/sendstream", "internal/filetree", "internal/vault/format", "internal/vault/repo"},
+	"internal/vault/tree":                {"btrfs", "btrfs/sendstream", "internal/files/filetree", "internal/vault/format", "internal/vault/repo"},
 
 	"internal/vault/recoverykey": {},
 
-	"test/internal/daemon":  {},
-	"test/internal/distro":  {"btrfs/image", "test/internal/daemon"},
-	"test/internal/runner":  {"test/internal/daemon"},
-	"test/internal/formats": {},
-	"test/internal/manual":  {},
-	"internal/ptytest":      {},
+	"test/internal/daemon":     {},
+	"test/internal/distro":     {"btrfs/image", "test/internal/daemon"},
+	"test/internal/runner":     {"test/internal/daemon"},
+	"test/internal/formats":    {},
+	"test/internal/manual":     {},
+	"internal/testkit/ptytest": {},
 	"test/internal/ownersim": {
 		"btrfs", "btrfs/btrfstest", "mesh/control",
 		"internal/vault/backend", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo", "internal/vault/tree",
@@ -143,7 +143,7 @@ var layers = map[string][]string{
 
 // fixtures build whole appliances for tests. Like tests, they may import any package. No line of layers
 // names them, so only tests can import them.
-var fixtures = []string{"internal/meshtest", "test/internal/lab"}
+var fixtures = []string{"internal/testkit/meshtest", "test/internal/lab"}
 
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
@@ -153,7 +153,7 @@ var serviceOrder = slices.Concat(
 	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
 	inFolder("commands", "recovery", "verify", "files", "space"),
-	inFolder("text", "view", "monitor", "doctor", "samba"),
+	inFolder("text", "apiview", "warning", "doctor", "samba"),
 	[]string{"services"},
 )
 
@@ -166,7 +166,7 @@ func inFolder(folder string, names ...string) []string {
 
 var foundation = []string{
 	"btrfs", "btrfs/digest", "btrfs/receive", "btrfs/sendstream", "certs", "state", "state/task",
-	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree", "internal/mounts", "internal/nesting",
+	"stream", "stream/transfer", "stream/wire", "internal/files/browse", "internal/files/filetree", "internal/machine/mounts", "internal/snapshot/nesting",
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
 	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway",
@@ -222,9 +222,9 @@ var owners = map[string][]string{
 	"github.com/minio/minio-go/v7":     {"internal/vault/s3", "internal/vault/s3/s3test"},
 	"github.com/restic/chunker":        {"internal/vault/format", "internal/vault/repo", "internal/vault/backup"},
 	"golang.org/x/sys/unix": {
-		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/filetree",
+		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/files/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
-		"internal/vault/backend", "internal/vault/repo", "internal/ptytest", "btrfs/internal/alias",
+		"internal/vault/backend", "internal/vault/repo", "internal/testkit/ptytest", "btrfs/internal/alias",
 	},
 }
 
@@ -270,10 +270,10 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		// Any package may use these.
-		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes",
-			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall", "internal/wording", "internal/caller", "internal/rockstor")
+		allowed = append(allowed, "internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
+			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/text/glossary", "internal/machine/caller", "internal/machine/rockstor")
 		if slices.Contains(allowed, "mesh/control") {
-			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
+			allowed = append(allowed, "internal/text/fail", "internal/text/input", "internal/text/setting", "state/task")
 		}
 		if strings.HasPrefix(p.name(), "mesh") {
 			allowed = append(allowed, "mesh/internal/support/event")

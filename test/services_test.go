@@ -14,7 +14,7 @@ import (
 // results to the layers above.
 func returnsValues(name string) bool {
 	i := slices.Index(serviceOrder, strings.TrimPrefix(name, "mesh/internal/"))
-	return i >= 0 && i < slices.Index(serviceOrder, "text/view")
+	return i >= 0 && i < slices.Index(serviceOrder, "text/apiview")
 }
 
 // controlForErrors is the part of package control that any service may use: errors, their codes, and the

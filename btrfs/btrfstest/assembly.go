@@ -13,7 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 )
 
 // assembly implements [receive.Assembly]. Add and Publish each count as one OpRestore.

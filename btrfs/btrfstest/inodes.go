@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 // fakeTime is the modification time of every file in a Fake, in seconds.

@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 )
 
 // Restore creates a share from a committed snapshot, like [receive.Target.Restore].

@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 )
 
 // staging is a receive that is in progress or was interrupted by a crash.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/mkfs"
+	"btrmesh/internal/machine/mkfs"
 )
 
 // Create writes a new image of size bytes to path, which must not exist yet. The

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // Rockstor imports every subvolume that is not a snapshot as a share, and mounts it outside the

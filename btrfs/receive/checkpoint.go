@@ -11,7 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // checkpointAge is how long Sweep keeps an unused checkpoint.

@@ -14,7 +14,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/internal/alias"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // Replica holds the committed snapshots of one share.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // Restore creates the writable share name from a received snapshot, in time independent of its

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/internal/alias"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // On Rockstor, the data of a snapshot has a private name, and the directory of a replica is escaped further. Their usual

@@ -15,7 +15,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/internal/alias"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // Receive applies the stream r and commits it as a snapshot of the replica

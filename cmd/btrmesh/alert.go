@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 )

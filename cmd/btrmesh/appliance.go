@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/control"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

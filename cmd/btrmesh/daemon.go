@@ -16,7 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"

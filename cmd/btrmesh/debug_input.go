@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

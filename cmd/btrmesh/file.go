@@ -10,9 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/browse"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

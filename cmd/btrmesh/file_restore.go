@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

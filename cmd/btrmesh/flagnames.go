@@ -3,8 +3,8 @@ package main
 import (
 	"slices"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/control"
 )
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 	"btrmesh/mesh/control"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/parse"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/parse"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
 )

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

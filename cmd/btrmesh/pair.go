@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/input"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

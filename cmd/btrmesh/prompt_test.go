@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/ptytest"
+	"btrmesh/internal/testkit/ptytest"
 	"btrmesh/mesh/control"
 )
 

@@ -4,8 +4,8 @@ import (
 	"regexp"
 
 	"btrmesh/certs"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 

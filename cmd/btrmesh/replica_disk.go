@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

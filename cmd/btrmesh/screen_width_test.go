@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"btrmesh/internal/ptytest"
+	"btrmesh/internal/testkit/ptytest"
 )
 
 func TestScreen_DetectsWidth(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"btrmesh/internal/ptytest"
+	"btrmesh/internal/testkit/ptytest"
 	"btrmesh/mesh/control"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"btrmesh/internal/browse"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -39,10 +39,10 @@ type session struct {
 	dry       control.Dry
 	say.Style
 
-	names  wording.Glossary // zero unless the output is a terminal
-	now    time.Time        // time of the last response; ages are relative to it
-	backup *browse.Backup   // the place of --from, once it is open
-	warned []string         // see warnOnce
+	names  glossary.Glossary // zero unless the output is a terminal
+	now    time.Time         // time of the last response; ages are relative to it
+	backup *browse.Backup    // the place of --from, once it is open
+	warned []string          // see warnOnce
 }
 
 // newSession reads the global flags. The caller must call stop to release the signal handler.

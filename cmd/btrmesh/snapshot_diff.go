@@ -3,7 +3,7 @@ package main
 import (
 	"slices"
 
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 	"btrmesh/mesh/control"
 )
 

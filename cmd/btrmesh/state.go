@@ -12,7 +12,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/cmd/btrmesh/internal/conf"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
 )

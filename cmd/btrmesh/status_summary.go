@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 	"btrmesh/state/task"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/parse"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/parse"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -171,7 +171,7 @@ func runVaultList(s *session) error {
 			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints, func(hint string) string { return "  hint: " + hint }))
 		}
 		shares := intCell(int64(len(v.Shares)))
-		shares.text = strconv.Itoa(len(wording.Shares(v.Shares)))
+		shares.text = strconv.Itoa(len(glossary.Shares(v.Shares)))
 		return row{false, []cell{
 			textCell(v.Name), textCell(v.Location), textCell(string(v.State)), shares, intCell(v.Snapshots),
 			intCell(v.DamagedSnapshots), s.bytes(&v.StoredBytes), s.bytes(v.FreeBytes), s.ago(v.CheckedAt),

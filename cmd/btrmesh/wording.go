@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -23,16 +23,16 @@ func (s *session) named(text string) string { return s.names.ForTerminal(text) }
 
 // learnNames lets named recognise the appliances and shares of a status.
 func (s *session) learnNames(st control.Status) {
-	s.names.Appliances = map[string]wording.Appliance{}
+	s.names.Appliances = map[string]glossary.Appliance{}
 	for _, a := range st.Appliances {
-		s.names.Appliances[a.Name] = wording.Appliance{}
+		s.names.Appliances[a.Name] = glossary.Appliance{}
 	}
 	shares := each(st.Protection, func(p control.Protection) string { return p.Share })
 	s.names.Shares = func() []string { return shares }
 }
 
 // places returns the owner's names for the addresses of places, if the output is a terminal.
-func (s *session) places(addresses ...string) []string { return wording.Addresses(s.Owner, addresses) }
+func (s *session) places(addresses ...string) []string { return glossary.Addresses(s.Owner, addresses) }
 
 // placeCell returns a cell for the addresses of places.
 func (s *session) placeCell(addresses ...string) cell {

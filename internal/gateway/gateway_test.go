@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/simtcp"
+	"btrmesh/internal/testkit/simtcp"
 )
 
 const address = "192.0.2.1:7945"

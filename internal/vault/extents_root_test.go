@@ -13,7 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 const block = 4 * kib

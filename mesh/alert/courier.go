@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -33,7 +33,7 @@ type courier struct {
 type pass struct {
 	ledger    *ledger
 	appliance string
-	names     wording.Glossary
+	names     glossary.Glossary
 	link      string
 	isHeld    func(Message) bool // selects the messages that wait for the end of quiet hours or of a snooze
 	deadline  time.Time

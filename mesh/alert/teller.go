@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/wallclock"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/support/wallclock"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -36,7 +36,7 @@ type Teller struct {
 	Link func() string
 
 	// Names, if not nil, returns the names in the mesh, with which alerts call vaults as their owner does.
-	Names func() wording.Glossary
+	Names func() glossary.Glossary
 
 	// Now is the wall clock. If it is nil, the clock of the system applies.
 	Now func() time.Time
@@ -128,7 +128,7 @@ func (t *Teller) runCouriers(ctx context.Context, c settings, isHeld func(Messag
 	})
 
 	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), isHeld: isHeld, deadline: time.Now().Add(passDuration), progress: notify}
-	p.names = wording.Glossary{Self: p.appliance}
+	p.names = glossary.Glossary{Self: p.appliance}
 	if t.Names != nil {
 		p.names = t.Names()
 	}

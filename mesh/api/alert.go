@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/text/monitor"
+	"btrmesh/mesh/internal/text/warning"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )
@@ -28,7 +28,7 @@ func (a *API) Alerts(context.Context, control.None) (control.Alerts, error) {
 	if err != nil {
 		return control.Alerts{}, err
 	}
-	snoozes, err := a.svc.Monitor.Snoozes()
+	snoozes, err := a.svc.Warnings.Snoozes()
 	if err != nil {
 		return control.Alerts{}, err
 	}
@@ -65,7 +65,7 @@ func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (contr
 		return control.SnoozeChange{}, control.Usage("ending a snooze takes no duration.")
 	case req.End:
 		return a.endSnoozes(req)
-	case req.Seconds <= 0 || req.Seconds > int64(monitor.MaxSnooze/time.Second):
+	case req.Seconds <= 0 || req.Seconds > int64(warning.MaxSnooze/time.Second):
 		return control.SnoozeChange{}, control.Usage("a snooze lasts between one second and 365 days.")
 	}
 	length := time.Duration(req.Seconds) * time.Second
@@ -82,7 +82,7 @@ func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (contr
 			return control.SnoozeChange{}, err
 		}
 	}
-	started, err := a.svc.Monitor.Snooze(snooze, req.DryRun)
+	started, err := a.svc.Warnings.Snooze(snooze, req.DryRun)
 	if err != nil {
 		return control.SnoozeChange{}, err
 	}
@@ -105,7 +105,7 @@ func (a *API) checkMonitored(ctx context.Context, share string) error {
 }
 
 func (a *API) endSnoozes(req control.SnoozeAlerts) (control.SnoozeChange, error) {
-	current, err := a.svc.Monitor.Snoozes()
+	current, err := a.svc.Warnings.Snoozes()
 	if err != nil {
 		return control.SnoozeChange{}, err
 	}
@@ -119,7 +119,7 @@ func (a *API) endSnoozes(req control.SnoozeAlerts) (control.SnoozeChange, error)
 		appliance = a.Peers.NameOf(p.ID)
 	}
 	endsAll := appliance == "" && req.Share == ""
-	ended, err := a.svc.Monitor.EndSnoozes(func(s control.Snooze) bool {
+	ended, err := a.svc.Warnings.EndSnoozes(func(s control.Snooze) bool {
 		return endsAll || s.Appliance == appliance && s.Share == req.Share
 	}, req.DryRun)
 	if err != nil || len(ended) == 0 {
@@ -135,7 +135,7 @@ func (a *API) endSnoozes(req control.SnoozeAlerts) (control.SnoozeChange, error)
 // alertNotices says that no channel exists and which alerts are snoozed. These notices are causes but not
 // warnings, so that `status --check` stays silent on a healthy appliance that cron watches.
 func (a *API) alertNotices(snoozes []control.Snooze) []control.Condition {
-	notices := a.svc.Monitor.SnoozeNotices(snoozes)
+	notices := a.svc.Warnings.SnoozeNotices(snoozes)
 	if unheard := a.teller().Unheard(); unheard != nil {
 		notices = append(notices, *unheard)
 	}
@@ -144,13 +144,13 @@ func (a *API) alertNotices(snoozes []control.Snooze) []control.Condition {
 
 // causes returns the causes of warnings, followed by the notices about alerts.
 func (a *API) causes(warnings []control.Condition) ([]control.Cause, error) {
-	snoozes, err := a.svc.Monitor.Snoozes()
+	snoozes, err := a.svc.Warnings.Snoozes()
 	if err != nil {
 		return nil, err
 	}
-	notices, err := a.svc.Monitor.WithoutDismissed(a.alertNotices(snoozes))
+	notices, err := a.svc.Warnings.WithoutDismissed(a.alertNotices(snoozes))
 	if err != nil {
 		return nil, err
 	}
-	return a.svc.Monitor.Causes(slices.Concat(warnings, notices), snoozes), nil
+	return a.svc.Warnings.Causes(slices.Concat(warnings, notices), snoozes), nil
 }

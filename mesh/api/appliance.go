@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/input"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -127,17 +127,17 @@ func (a *API) fillAppliance(shown *control.Appliance, m certs.Member) {
 		a.Log.Error("grants not read", "peer", m.Name, "err", err)
 	}
 	for _, g := range grants {
-		shown.MayWrite = append(shown.MayWrite, control.PoolUse{Pool: g.PoolName, QuotaBytes: view.UnlessZero(g.QuotaBytes)})
+		shown.MayWrite = append(shown.MayWrite, control.PoolUse{Pool: g.PoolName, QuotaBytes: apiview.UnlessZero(g.QuotaBytes)})
 	}
 	shown.Addresses = a.Peers.KnownAddresses(m.ID)
 	shown.Lanes = a.Peers.LanePolicy(m.ID).String()
-	shown.LimitBytesPerSecond = view.UnlessZero(uint64(runs.BytesOf(a.Limits.Peer(m.ID).Limit())))
+	shown.LimitBytesPerSecond = apiview.UnlessZero(uint64(runs.BytesOf(a.Limits.Peer(m.ID).Limit())))
 	if info := a.Peers.Get(m.ID).Info; !info.Time.IsZero() {
 		shown.ServiceOn = &info.ServiceOn
 		for _, p := range info.Pools {
 			if p.Grant.Granted {
 				shown.MayReceive = append(shown.MayReceive, control.PoolUse{
-					Pool: p.Name, QuotaBytes: view.UnlessZero(p.Grant.Quota),
+					Pool: p.Name, QuotaBytes: apiview.UnlessZero(p.Grant.Quota),
 				})
 			}
 		}

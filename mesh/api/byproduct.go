@@ -5,27 +5,27 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 )
 
 // copyNote returns the note about a restored or moved-aside share. now is its present state, and shares are all that exist.
 func (a *API) copyNote(b policy.ByProduct, now control.Share, shares []control.Share) control.Condition {
 	const code = "share.by_product"
 	subject := now.Pool + ":" + now.Name
-	reason := view.SkipReason(b.Reason)
+	reason := apiview.SkipReason(b.Reason)
 	successor, hasSuccessor := findShare(shares, now.Pool, b.Share.Successor)
 	stranded := inventory.LeftBehind(now.Name, now.Nested, successor.Nested)
 	if !hasSuccessor || len(stranded) == 0 {
-		return view.Condition(code, subject, control.Note, append(a.keepHint(b), a.deleteHint(now)...),
+		return apiview.Condition(code, subject, control.Note, append(a.keepHint(b), a.deleteHint(now)...),
 			"%s is not replicated: %s.", now.Name, reason)
 	}
-	hints := append(view.MoveBackHints(now.Path, successor.Path, stranded...), a.keepHint(b)...)
-	return view.Condition(code, subject, control.Note, hints,
+	hints := append(apiview.MoveBackHints(now.Path, successor.Path, stranded...), a.keepHint(b)...)
+	return apiview.Condition(code, subject, control.Note, hints,
 		"%s is not replicated: %s. It still has nested subvolumes that %s lacks: %s.", now.Name, reason, successor.Name, btrfs.Some(stranded))
 }
 
@@ -71,7 +71,7 @@ func (a *API) unmountAndDeleteHint(dir, command string) []string {
 		a.Log.Warn("mounts not listed", "err", err)
 		return nil
 	}
-	return []string{view.DeleteHint(mountPoints, command)}
+	return []string{apiview.DeleteHint(mountPoints, command)}
 }
 
 // enclosesReplicated reports whether a running task copies a subvolume inside a local share.

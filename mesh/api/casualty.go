@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/snapshots"

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/coverage"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/internal/text/warning"
 )
 
 // coverageWarnings looks at the mounts again, and describes the findings that the owner has not accepted.
@@ -21,7 +21,7 @@ func (a *API) coverageWarnings(ctx context.Context, planned ...string) (warnings
 	}
 	for _, f := range found {
 		if !f.Accepted && f.Kind != coverage.NotMounted {
-			warnings = append(warnings, view.FindingText(f))
+			warnings = append(warnings, apiview.FindingText(f))
 		}
 	}
 	return warnings
@@ -64,10 +64,10 @@ func (a *API) describeMounts(ctx context.Context, planned []string, selects func
 			continue
 		}
 		if f.Kind != coverage.NotMounted {
-			warnings = append(warnings, view.FindingText(f))
+			warnings = append(warnings, apiview.FindingText(f))
 		}
 		if f.Kind != coverage.MountInside {
-			hints = append(hints, view.MountHint(f))
+			hints = append(hints, apiview.MountHint(f))
 		}
 	}
 	return warnings, hints
@@ -125,7 +125,7 @@ func (a *API) mountsBelow(dir string) (warnings []string) {
 		isBelow := covered != dir && nesting.Contains(dir, covered)
 		hidesIt := f.Mount.Path != covered && nesting.Contains(covered, dir)
 		if isBelow || hidesIt {
-			warnings = append(warnings, view.FindingText(f))
+			warnings = append(warnings, apiview.FindingText(f))
 		}
 	}
 	return warnings
@@ -150,17 +150,17 @@ func (a *API) uncopiedNotes(st control.Status) ([]control.Condition, error) {
 		return nil, err
 	}
 	for _, c := range st.Warnings {
-		if c.Code == monitor.CodeFolders {
+		if c.Code == warning.CodeFolders {
 			pool, _ := a.Engine.Pools.Named(c.Subject)
 			found.Folders = slices.DeleteFunc(found.Folders, func(folder string) bool { return path.Dir(folder) == pool.Path })
 		}
 	}
-	text := view.UncopiedText(found)
+	text := apiview.UncopiedText(found)
 	if text == "" {
 		return nil, nil
 	}
 	hint := "sudo btrmesh notice dismiss " + code + "  # if it needs no copy; otherwise move it into a share"
-	return []control.Condition{view.Condition(code, "", control.Note, []string{hint}, "%s.", text)}, nil
+	return []control.Condition{apiview.Condition(code, "", control.Note, []string{hint}, "%s.", text)}, nil
 }
 
 // uncopiedBy describes the files that a policy cannot copy. disks are the mount points to which it copies.
@@ -174,7 +174,7 @@ func (a *API) uncopiedBy(ctx context.Context, p control.Policy, disks []string) 
 	if err != nil {
 		return append(sentences, "the other disks were not checked: "+err.Error())
 	}
-	if text := view.UncopiedText(found); text != "" {
+	if text := apiview.UncopiedText(found); text != "" {
 		sentences = append(sentences, text)
 	}
 	return sentences

@@ -9,14 +9,14 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/services"
 	"btrmesh/mesh/internal/support/event"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/internal/text/warning"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -50,12 +50,12 @@ func (a *API) RunOperations(ctx context.Context) error { return a.svc.Operations
 // CheckConditions updates the result of Conditions.
 //
 // Deprecated: the daemon calls its internal services directly.
-func (a *API) CheckConditions(ctx context.Context) error { return a.svc.Monitor.Poll(ctx) }
+func (a *API) CheckConditions(ctx context.Context) error { return a.svc.Warnings.Poll(ctx) }
 
 // NoteLags samples the lag of each task.
 //
 // Deprecated: the daemon calls its internal services directly.
-func (a *API) NoteLags(ctx context.Context) error { return a.svc.Monitor.NoteLags(ctx) }
+func (a *API) NoteLags(ctx context.Context) error { return a.svc.Warnings.NoteLags(ctx) }
 
 // VerifyDue starts a scheduled verification.
 //
@@ -88,12 +88,12 @@ func (a *API) Explainer(other certs.ID, t state.Task) runs.Explainer {
 // ResultOf returns how a run ended.
 //
 // Deprecated: read the result from the local API.
-func ResultOf(rec state.Run) control.Result { return view.ResultOf(rec) }
+func ResultOf(rec state.Run) control.Result { return apiview.ResultOf(rec) }
 
 // WithoutPort omits the default port from an address.
 //
 // Deprecated: read the result from the local API.
-func WithoutPort(address string) string { return view.WithoutPort(address) }
+func WithoutPort(address string) string { return apiview.WithoutPort(address) }
 
 // TaskState returns the state of a task and its reason.
 //
@@ -101,7 +101,7 @@ func WithoutPort(address string) string { return view.WithoutPort(address) }
 func TaskState(
 	t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step,
 ) (control.State, string) {
-	return view.TaskState(t, running, lag, known, last, step)
+	return apiview.TaskState(t, running, lag, known, last, step)
 }
 
 // ReplicaState returns the state of a replica on an appliance with the uptime up.
@@ -152,7 +152,7 @@ func (l eventLog) Handle(ctx context.Context, r slog.Record) error {
 func New(e Engine) *API {
 	svc := services.New(services.Appliance{
 		Me: e.Me, Name: e.Name, SetName: e.Rename, Build: e.Build, Started: e.Started, StreamVersion: e.StreamVersion,
-		Machine: monitor.Config{StateDir: e.StateDir, Wanted: e.Wanted, Limitations: e.Limitations, Noted: e.Noted},
+		Machine: warning.Config{StateDir: e.StateDir, Wanted: e.Wanted, Limitations: e.Limitations, Noted: e.Noted},
 		Store:   e.Store, Pools: e.Pools, Runs: e.Runs, Steps: e.Steps, Fresh: e.Fresh, Limits: e.Limits,
 		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: wallclock.InUTC(e.Now), Zone: e.Zone,
 	})

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/say"
 )
 
@@ -35,7 +35,7 @@ func unusedVaultNotes(st control.Status) (notes []control.Condition) {
 		isEmpty := func(v control.Vault) bool { return v.Pool == d.Pool && len(v.Shares) == 0 }
 		hasTask := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.TargetPool == d.Pool })
 		if slices.ContainsFunc(st.Vaults, isEmpty) && !hasTask {
-			notes = append(notes, view.Condition("vault.unused", d.Pool, control.Note, say.ProtectHints([]control.Destination{d}),
+			notes = append(notes, apiview.Condition("vault.unused", d.Pool, control.Note, say.ProtectHints([]control.Destination{d}),
 				"nothing is copied to vault %s.", d.To))
 		}
 	}

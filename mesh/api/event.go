@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
 )

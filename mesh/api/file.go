@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/operation"
 )

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"btrmesh/internal/browse"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/pools"
 )
 
@@ -27,8 +27,8 @@ func (a *API) frozenNotes(ctx context.Context) []control.Condition {
 			if !a.enclosesReplicated(p.Name, s.Name) {
 				hints = a.thawAndDeleteHint(s)
 			}
-			notes = append(notes, view.Condition("share.by_product", p.Name+":"+s.Name, control.Note, hints,
-				"%s is read-only and is not replicated: %s.", s.Name, view.SkipReason(placement.MovedAside)))
+			notes = append(notes, apiview.Condition("share.by_product", p.Name+":"+s.Name, control.Note, hints,
+				"%s is read-only and is not replicated: %s.", s.Name, apiview.SkipReason(placement.MovedAside)))
 		}
 		return nil
 	})

@@ -9,9 +9,9 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/gateway"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
 	"btrmesh/stream"
 )
@@ -30,7 +30,7 @@ func (a *API) Gateways(context.Context, control.None) (control.Gateways, error) 
 func (a *API) showGateways() control.Gateways {
 	settings := a.svc.Gateways.Settings()
 	shown := control.Gateways{
-		On: settings.On, LimitBytesPerSecond: view.UnlessZero(uint64(settings.LimitBytes)), Port: int64(a.Peers.Port),
+		On: settings.On, LimitBytesPerSecond: apiview.UnlessZero(uint64(settings.LimitBytes)), Port: int64(a.Peers.Port),
 		Clients: []control.GatewayClient{}, Used: []control.UsedGateway{},
 	}
 	usage := a.svc.Gateways.Server().Usage()
@@ -50,11 +50,11 @@ func (a *API) showGateways() control.Gateways {
 	slices.SortStableFunc(shown.Clients, func(a, b control.GatewayClient) int { return cmp.Compare(a.Name, b.Name) })
 	for _, g := range a.svc.Gateways.Used() {
 		used := control.UsedGateway{
-			Name: a.svc.View.GatewayName(g), ID: g.ID.String(), IsMember: g.IsMember, Address: view.WithoutPort(g.Address),
+			Name: a.svc.View.GatewayName(g), ID: g.ID.String(), IsMember: g.IsMember, Address: apiview.WithoutPort(g.Address),
 			State: gatewayState(g.IsRegistered), Since: g.Since.UTC(),
 		}
 		if g.Problem != nil {
-			used.Problem = view.GatewayProblem(g.Problem)
+			used.Problem = apiview.GatewayProblem(g.Problem)
 		}
 		shown.Used = append(shown.Used, used)
 	}
@@ -81,7 +81,7 @@ func gatewayState(isRegistered bool) control.GatewayState {
 func (a *API) gatewayAddresses() (addresses []string) {
 	for _, g := range a.svc.Gateways.Used() {
 		if g.IsRegistered {
-			addresses = append(addresses, view.WithoutPort(g.Address))
+			addresses = append(addresses, apiview.WithoutPort(g.Address))
 		}
 	}
 	return addresses
@@ -156,7 +156,7 @@ func (a *API) UseGateway(ctx context.Context, req control.UseGateway) (control.G
 	if err != nil {
 		return control.GatewayChange{}, err
 	}
-	name := view.WithoutPort(address)
+	name := apiview.WithoutPort(address)
 	if err := a.svc.Gateways.Use(ctx, invite, address, req.DryRun); err != nil {
 		return control.GatewayChange{}, explainUse(err, name)
 	}
@@ -176,7 +176,7 @@ func explainUse(err error, host string) error {
 	case isSilent && silent.IsClosed():
 		return control.Errorf(control.CodeGatewayOff, "%s is not a gateway.", host).Hint("on the gateway: sudo btrmesh gateway on")
 	case isSilent || gateway.IsRefusal(err):
-		return control.Errorf(control.CodePeerUnreachable, "the gateway cannot be used: %s.", view.GatewayProblem(err))
+		return control.Errorf(control.CodePeerUnreachable, "the gateway cannot be used: %s.", apiview.GatewayProblem(err))
 	}
 	return err
 }
@@ -187,6 +187,6 @@ func (a *API) LeaveGateway(_ context.Context, req control.LeaveGateway) (control
 	if err != nil {
 		return control.GatewayChange{}, err
 	}
-	name := view.WithoutPort(address)
+	name := apiview.WithoutPort(address)
 	return a.gatewayChange(name, req.Would("stop using the gateway at %s, and close the connections through it", name)), nil
 }

@@ -8,7 +8,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/pooladmin"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -66,7 +66,7 @@ func (a *API) grantee(given string, allMembers bool) (state.Peer, error) {
 // addGrants shows the stored grants of a pool, and those that follow from a grant for all members.
 func (a *API) addGrants(shown *control.Pool, stored []state.Grant, replicas []receive.Replica) error {
 	withUsage := func(g state.Grant) control.Grant {
-		return a.svc.View.Grant(g, view.Bytes(pools.UsedBy(replicas, g.Peer.String())))
+		return a.svc.View.Grant(g, apiview.Bytes(pools.UsedBy(replicas, g.Peer.String())))
 	}
 	i := slices.IndexFunc(stored, state.Grant.IsForAll)
 	for _, g := range stored {

@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"btrmesh/certs"
-	"btrmesh/internal/input"
-	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )
@@ -38,7 +38,7 @@ func (a *API) SetGuard(ctx context.Context, req control.SetGuard) (control.Guard
 		return control.GuardChange{}, err
 	}
 	shown := control.GuardChange{
-		Replica: subject.Name, OnSource: subject.Replica == nil, Guard: view.Guard(setting),
+		Replica: subject.Name, OnSource: subject.Replica == nil, Guard: apiview.Guard(setting),
 		Acknowledged: change.Snapshots, Unchanged: change.Unchanged,
 	}
 	shown.Plan = req.Would("set the guard of %s to %s and acknowledge %s", subject.Name, shown.Guard,

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/say"

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/roster"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -92,7 +92,7 @@ func (a *API) showLineChange(c roster.PeerChange, dryRun *control.Plan) control.
 	}
 	active := seq.Filter(a.Runs.All(), func(r *runs.Run) bool { return r.Stored().Side == state.Send && r.Stored().Peer == c.New.ID })
 	return control.LineChange{
-		Appliance: c.New.Name, Lanes: peers.LanesOf(c.New), LimitBytesPerSecond: view.UnlessZero(uint64(c.New.LimitBytes)),
+		Appliance: c.New.Name, Lanes: peers.LanesOf(c.New), LimitBytesPerSecond: apiview.UnlessZero(uint64(c.New.LimitBytes)),
 		Runs: int64(len(active)), Unchanged: peers.LanesOf(c.Old) == peers.LanesOf(c.New) && c.Old.LimitBytes == c.New.LimitBytes,
 	}
 }
@@ -108,7 +108,7 @@ func (a *API) Ping(ctx context.Context, req control.ApplianceRequest) (control.P
 		return control.Ping{}, a.svc.View.ExplainUnreachable(p.ID, err)
 	}
 	ping := control.Ping{
-		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: view.Transport(pong.TCP),
+		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: apiview.Transport(pong.TCP),
 		RTTSeconds: pong.RTT.Seconds(),
 	}
 	ping.Path, ping.Via = a.svc.View.Path(pong.Via)

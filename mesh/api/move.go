@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/browse"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/facts/lifecycle"

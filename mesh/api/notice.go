@@ -13,11 +13,11 @@ func (a *API) Notices(ctx context.Context, _ control.None) ([]control.Notice, er
 	if err != nil {
 		return nil, err
 	}
-	snoozes, err := a.svc.Monitor.Snoozes()
+	snoozes, err := a.svc.Warnings.Snoozes()
 	if err != nil {
 		return nil, err
 	}
-	return a.svc.Monitor.Notices(slices.Concat(st.Warnings, a.alertNotices(snoozes)))
+	return a.svc.Warnings.Notices(slices.Concat(st.Warnings, a.alertNotices(snoozes)))
 }
 
 // DismissNotice hides or shows notices and returns them.
@@ -26,5 +26,5 @@ func (a *API) DismissNotice(ctx context.Context, req control.DismissNotice) ([]c
 	if err != nil {
 		return nil, err
 	}
-	return a.svc.Monitor.Dismiss(notices, req)
+	return a.svc.Warnings.Dismiss(notices, req)
 }

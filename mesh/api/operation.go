@@ -8,7 +8,7 @@ import (
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/verify"
 	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 )
 
 // Operations lists the running verifications and restores.
@@ -45,7 +45,7 @@ func describeVerification(status operation.Status, result *verify.Result) contro
 		return shown
 	}
 	if status.Err == nil || result.Unmodified > 0 {
-		shown.Verified = view.Verification(*result)
+		shown.Verified = apiview.Verification(*result)
 	}
 	shown.Warning = joinNotices(result.Restore.Notices)
 	shown.Restore = describePlan(result.Restore.Plan)

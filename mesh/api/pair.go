@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
 	"btrmesh/mesh/internal/commands/roster"
 	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )
@@ -66,7 +66,7 @@ func (a *API) showInvite(invite state.Invite) control.Invite {
 		Number: invite.Number, Appliance: a.Name(), ApplianceID: a.Me.String(), Address: a.svc.View.Address(),
 		Gateway: cmp.Or(a.gatewayAddresses()...), CreatedAt: invite.Created, ExpiresAt: invite.Expires,
 		State:       inviteStates[roster.StateOf(invite, a.Now())],
-		ReceiveInto: invite.Grant.PoolName, QuotaBytes: view.UnlessZero(invite.Grant.QuotaBytes),
+		ReceiveInto: invite.Grant.PoolName, QuotaBytes: apiview.UnlessZero(invite.Grant.QuotaBytes),
 	}
 	if !invite.UsedBy.IsZero() {
 		shown.UsedBy = &control.Joiner{
@@ -225,7 +225,7 @@ func (a *API) Discover(ctx context.Context, req control.DiscoverRequest) ([]cont
 	list := []control.Discovered{}
 	for _, f := range found {
 		one := control.Discovered{
-			Name: f.Name, ID: f.ID.String(), Address: view.WithoutPort(f.Addr.String()), Mesh: control.AnotherMesh,
+			Name: f.Name, ID: f.ID.String(), Address: apiview.WithoutPort(f.Addr.String()), Mesh: control.AnotherMesh,
 		}
 		if f.Mesh == "" {
 			one.Mesh = control.NoMesh

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/runs"

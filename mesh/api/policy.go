@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"btrmesh/internal/parse"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/parse"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/placement"

@@ -9,17 +9,17 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/input"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/setting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/setting"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
@@ -47,11 +47,11 @@ func (a *API) showPolicy(p policy.Status) control.Policy {
 	}
 	for _, g := range p.Goals {
 		if placement.ExposesKeys(p.Policy, g.Share) {
-			shown.Warnings = append(shown.Warnings, view.KeysWarning(g.Share.Name))
+			shown.Warnings = append(shown.Warnings, apiview.KeysWarning(g.Share.Name))
 		}
 	}
 	for _, s := range p.Skipped {
-		skipped := control.SkippedShare{Share: s.Share.Name, Pool: s.Share.PoolName, Reason: view.SkipReason(s.Reason)}
+		skipped := control.SkippedShare{Share: s.Share.Name, Pool: s.Share.PoolName, Reason: apiview.SkipReason(s.Reason)}
 		shown.Skipped = append(shown.Skipped, skipped)
 	}
 	return shown
@@ -92,7 +92,7 @@ func (a *API) showPlaced(placed []policy.Placed) []control.Placement {
 	var list []control.Placement
 	for _, p := range placed {
 		list = append(list, control.Placement{
-			Share: p.Share.Name, Target: a.svc.View.Target(p.Target), EstimateBytes: p.Share.Size, Reason: view.PlacementReason(p.Reason),
+			Share: p.Share.Name, Target: a.svc.View.Target(p.Target), EstimateBytes: p.Share.Size, Reason: apiview.PlacementReason(p.Reason),
 		})
 	}
 	return list
@@ -112,10 +112,10 @@ func (a *API) untrustedNotes() ([]control.Condition, error) {
 		name := a.Peers.NameOf(m.ID)
 		switch standing := standings[m.ID]; {
 		case len(standing.Waiting) > 0 && standing.Trust == state.TrustUndecided:
-			notes = append(notes, view.Condition("policy.untrusted", name, control.Degraded, []string{hint},
+			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Degraded, []string{hint},
 				"%s cannot resume after the recovery: %s.", btrfs.Some(standing.Waiting), problem))
 		case slices.Contains(couldHold, m.ID):
-			notes = append(notes, view.Condition("policy.untrusted", name, control.Note, []string{hint},
+			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Note, []string{hint},
 				"a copy cannot be placed: %s.", problem))
 		}
 	}
@@ -135,7 +135,7 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 			notes = append(notes, a.copyNote(b, now, shares))
 		case !hasContainerNote[pool]:
 			hasContainerNote[pool] = true
-			notes = append(notes, view.Condition("share.transient", pool, control.Note, a.keepHint(b),
+			notes = append(notes, apiview.Condition("share.transient", pool, control.Note, a.keepHint(b),
 				"container subvolumes such as %s are not replicated. Use the container tool to delete those that you do not need.", name))
 		}
 	}

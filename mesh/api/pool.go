@@ -11,15 +11,15 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -50,13 +50,13 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 		})
 		shown := control.Pool{
 			Appliance: a.Name(), Self: true, Name: v.Name, State: v.State, Problem: v.Problem, Path: v.Path,
-			Replicas: int64(len(replicas)), Warnings: a.svc.Monitor.PoolConditions(v, u.UsesPool(v.UUID), health, unread),
+			Replicas: int64(len(replicas)), Warnings: a.svc.Warnings.PoolConditions(v, u.UsesPool(v.UUID), health, unread),
 		}
 		if !v.UUID.IsZero() {
 			shown.UUID = v.UUID.String()
 		}
 		if health.Total > 0 {
-			shown.SizeBytes, shown.FreeBytes, shown.Profile = view.Bytes(health.Total), view.Bytes(health.Free), health.Profile
+			shown.SizeBytes, shown.FreeBytes, shown.Profile = apiview.Bytes(health.Total), apiview.Bytes(health.Free), health.Profile
 			err = errors.Join(err, a.addForecast(&shown, v.UUID, btrfs.Space{Total: health.Total, Free: health.Free}))
 		}
 		if unread != nil {

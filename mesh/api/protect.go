@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/setting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/setting"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/placement"

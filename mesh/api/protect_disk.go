@@ -11,9 +11,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"

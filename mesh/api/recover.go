@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/facts/inventory"

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/verify"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 )
 
 // Replicas lists the replicas of this appliance, of another, or of all.
@@ -133,7 +133,7 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 	if checked, err := a.svc.Verify.Check(ctx, r, verify.Scope(req.VerifyScope)); err != nil {
 		result.Error = control.AsError(err)
 	} else {
-		result.Verified = view.Verification(*checked)
+		result.Verified = apiview.Verification(*checked)
 	}
 	return send(result)
 }

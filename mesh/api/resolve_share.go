@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/browse"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"

@@ -5,16 +5,16 @@ import (
 	"context"
 	"errors"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/parse"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/parse"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state/task"
 )
 
@@ -270,6 +270,6 @@ func (a *API) addReversal(ctx context.Context, reversal recovery.Reversal, req c
 		event.ReplicaReversed(r.Address, change.Task.Name).Publish(a.Log)
 	}
 	return control.ReversedReplica{
-		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)), Resumed: change.Resumed,
+		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: apiview.UnlessZero(uint64(first.Bytes)), Resumed: change.Resumed,
 	}, nil
 }

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/input"
-	"btrmesh/internal/setting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/setting"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/say"

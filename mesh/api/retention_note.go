@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/contact"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
 )
 
@@ -21,7 +21,7 @@ func (a *API) singleSnapshotNotes(tasks []control.Task) (notes []control.Conditi
 	note := func(kind, name, rules, edit string) bool {
 		duration, keepsOne := input.HistoryInsteadOf(rules)
 		if keepsOne {
-			notes = append(notes, view.Condition("retention.single", name, control.Note, []string{edit + " " + duration},
+			notes = append(notes, apiview.Condition("retention.single", name, control.Note, []string{edit + " " + duration},
 				"%s %s keeps only the newest snapshot (%s), so it has no earlier version of any file.", kind, name, rules))
 		}
 		return keepsOne

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"btrmesh/certs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/state"

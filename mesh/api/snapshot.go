@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/lifecycle"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
 )
 
@@ -147,7 +147,7 @@ func (a *API) DeleteSnapshots(ctx context.Context, req control.DeleteSnapshots) 
 	}
 	shown := a.svc.View.SnapshotChange(subject.Name, change)
 	if req.DryRun {
-		shown.Plan = view.DeletionPlan(shown)
+		shown.Plan = apiview.DeletionPlan(shown)
 	}
 	return shown, nil
 }

@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/stall"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/internal/text/warning"
 	"btrmesh/mesh/peers"
 )
 
@@ -79,7 +79,7 @@ func (a *API) PassiveStatus(ctx context.Context, req control.StatusRequest) (con
 	if err != nil {
 		return st, err
 	}
-	st.Warnings, err = a.svc.Monitor.WithoutDismissed(st.Warnings)
+	st.Warnings, err = a.svc.Warnings.WithoutDismissed(st.Warnings)
 	if err != nil {
 		return st, err
 	}
@@ -111,7 +111,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 			})
 	})
 	here, poolsErr := a.LocalPools(ctx)
-	checked, checkErr := a.svc.Monitor.Check(ctx, peers.SurveyTime)
+	checked, checkErr := a.svc.Warnings.Check(ctx, peers.SurveyTime)
 	g.Wait()
 	replicas, replicasErr := a.localReplicas(ctx)
 	node, nodeErr := a.Node()
@@ -152,19 +152,19 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if tested.TestedAt.After(st.Verdict.RestoreTestedAt) {
 		st.Verdict.RestoreTestedAt = tested.TestedAt
 	}
-	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
+	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
 		a.frozenNotes(ctx), unusedVaultNotes(st), noHistory)
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {
-				return monitor.Folders(p.Name, p.Path, a.vaultDirectories())
+				return warning.Folders(p.Name, p.Path, a.vaultDirectories())
 			})
 			st.Warnings = append(st.Warnings, notes...)
 		}
 		isNew := func(c control.Condition) bool {
 			return !slices.ContainsFunc(checked.Conditions, func(w control.Condition) bool {
-				return monitor.SameCondition(w, c)
+				return warning.SameCondition(w, c)
 			})
 		}
 		st.Warnings = append(st.Warnings, seq.Filter(p.Warnings, isNew)...)
@@ -173,7 +173,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if err != nil {
 		return st, err
 	}
-	st.Warnings = monitor.WorstFirst(append(st.Warnings, uncopied...))
+	st.Warnings = warning.WorstFirst(append(st.Warnings, uncopied...))
 	return st, nil
 }
 
@@ -188,9 +188,9 @@ func (a *API) Node() (control.Node, error) {
 
 // verdict adds the facts about this appliance to the headline.
 func verdict(assessed []health.Protection, conditions []control.Condition, st control.Status, shares []control.Share) control.Verdict {
-	v := view.Verdict(assessed)
-	v.Headline = view.Headline(assessed)
-	if len(assessed) == 0 && slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Code == monitor.CodeHandedOver }) {
+	v := apiview.Verdict(assessed)
+	v.Headline = apiview.Headline(assessed)
+	if len(assessed) == 0 && slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Code == warning.CodeHandedOver }) {
 		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
 	}
 	v.WorstLagSeconds = worstLag(st.Send)
@@ -209,13 +209,13 @@ func verdict(assessed []health.Protection, conditions []control.Condition, st co
 }
 
 // Conditions returns the warnings of the last check.
-func (a *API) Conditions() []control.Condition { return a.svc.Monitor.Conditions() }
+func (a *API) Conditions() []control.Condition { return a.svc.Warnings.Conditions() }
 
 // Address returns where other appliances reach this one; it is empty without a network.
 func (a *API) Address() string { return a.svc.View.Address() }
 
 // Glossary returns the names in the mesh.
-func (a *API) Glossary() wording.Glossary { return a.svc.View.Glossary() }
+func (a *API) Glossary() glossary.Glossary { return a.svc.View.Glossary() }
 
 // HeldRemovals lists the removals that wait for the operator's decision.
 func (a *API) HeldRemovals() []control.HeldRemoval { return a.svc.View.HeldRemovals() }

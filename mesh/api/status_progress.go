@@ -3,7 +3,7 @@ package api
 import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 )
 
 // progress sums up the runs that this appliance sends or receives.
@@ -18,7 +18,7 @@ func (a *API) progress(st control.Status) *control.Progress {
 			tasks[taskID{t.Appliance, t.Name}] = t.Task
 		}
 	}
-	var work []view.Work
+	var work []apiview.Work
 	for _, reported := range a.svc.Inventory.Current().Tasks() {
 		source := reported.Share.Appliance
 		if source != a.Me && reported.Target != a.Me {
@@ -26,11 +26,11 @@ func (a *API) progress(st control.Status) *control.Progress {
 		}
 		t := tasks[taskID{a.Peers.NameOf(source), reported.Name}]
 		isAdvancing := reported.FirstCopy == inventory.Advancing
-		work = append(work, view.Work{
+		work = append(work, apiview.Work{
 			Active: t.Progress, Last: t.Last, InFirstBatch: isAdvancing,
 			NeedsFirst: reported.CommittedAt.IsZero() && !t.LocalOnly && (isAdvancing || t.Progress != nil),
 			ShareBytes: a.svc.Policies.KnownSize(reported.Share.Subvolume),
 		})
 	}
-	return view.Progress(work)
+	return apiview.Progress(work)
 }

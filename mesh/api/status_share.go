@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state/task"
 )
 
@@ -102,14 +102,14 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	assessed := seq.Filter(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
 		return has(a.Peers.NameOf(p.Share.Appliance), p.PoolName, p.Name)
 	})
-	st.Verdict = view.Verdict(assessed)
+	st.Verdict = apiview.Verdict(assessed)
 	switch {
 	case len(st.Protection) == 0:
 		st.Verdict.Text = shares[0].Share + " is not replicated"
 	case st.Verdict.Level == "" && !st.Verdict.Away && len(shares) == 1 && st.Protection[0].Share == shares[0].Share:
 		st.Verdict.Text = shares[0].Share + " is safe"
 	default:
-		st.Verdict.Headline = view.Headline(assessed)
+		st.Verdict.Headline = apiview.Headline(assessed)
 	}
 	for _, share := range shares {
 		parts := seq.Filter(st.Protection, func(p control.Protection) bool { return contains(share, p.Appliance, p.Pool, p.Share) })

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/peers"

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/health"
@@ -21,7 +21,7 @@ import (
 func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Protection) {
 	missing := seq.Filter(assessed, func(p health.Protection) bool { return p.Status == health.Deleted })
 	hints := map[string][]string{} // by task
-	for _, parts := range wording.ByShare(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name }) {
+	for _, parts := range glossary.ByShare(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name }) {
 		ofShare := a.svc.View.ShareCondition(parts[0]).Hints // its parts come back with it
 		for _, part := range parts {
 			for _, t := range part.Tasks {

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"context"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/internal/text/warning"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
@@ -24,7 +24,7 @@ func (a *API) Tasks(_ context.Context, req control.TasksRequest) ([]control.Task
 	}
 	all, err := a.svc.View.Tasks()
 	return seq.Filter(all, func(t control.Task) bool {
-		late := t.Enabled && view.Lateness(t) != health.OK // a late task may be sending
+		late := t.Enabled && apiview.Lateness(t) != health.OK // a late task may be sending
 		return (!req.Enabled || t.Enabled) && (!req.Disabled || !t.Enabled) && (!req.Late || late)
 	}), err
 }
@@ -51,7 +51,7 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	its := seq.Filter(a.sharesWith(ctx, nil), func(s control.Share) bool {
 		return s.Pool == shown.Pool && s.Name == shown.Share
 	})
-	shown.Warnings = monitor.LeftOut(a.withoutNestedByProducts(its), append([]control.Task{shown}, all...))
+	shown.Warnings = warning.LeftOut(a.withoutNestedByProducts(its), append([]control.Task{shown}, all...))
 	return shown, err
 }
 
@@ -79,14 +79,14 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 		change.Task = new(a.svc.View.Task(t))
 		change.Plan.Facts = a.editFacts(edited)
 	} else {
-		change.Changes = view.SettingChanges(edited.Old, edited.Task.Settings)
+		change.Changes = apiview.SettingChanges(edited.Old, edited.Task.Settings)
 	}
 	return change, nil
 }
 
 // editFacts lists the changed settings and the snapshots that they delete.
 func (a *API) editFacts(edited tasks.Edited) []control.Fact {
-	facts := view.SettingChanges(edited.Old, edited.Task.Settings)
+	facts := apiview.SettingChanges(edited.Old, edited.Task.Settings)
 	if prunes := a.showPruning(edited.Prunes); prunes != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: say.Pruning(*prunes)})
 	}
@@ -245,7 +245,7 @@ func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.C
 }
 
 // Lags returns the lag samples of a task for the last day, in seconds, oldest first.
-func (a *API) Lags(task string) []float64 { return a.svc.Monitor.Lags(task) }
+func (a *API) Lags(task string) []float64 { return a.svc.Warnings.Lags(task) }
 
 // LagInterval is the time between two samples of Lags.
-const LagInterval = monitor.LagInterval
+const LagInterval = warning.LagInterval

@@ -6,13 +6,13 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/setting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/setting"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -116,9 +116,9 @@ func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
 	}
 	preview := control.TaskPreview{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Source: a.Name(), Target: ends.Target.Name, TargetPool: t.TargetPool,
-		FreeBytes: view.Bytes(remote.Free), Granted: remote.Grant.Granted, QuotaBytes: view.UnlessZero(remote.Grant.Quota),
+		FreeBytes: apiview.Bytes(remote.Free), Granted: remote.Grant.Granted, QuotaBytes: apiview.UnlessZero(remote.Grant.Quota),
 		TaskSettings: t.Settings, FirstKind: "full", Starts: "at once", Base: foreignBase(added),
-		EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
+		EstimateBytes: apiview.UnlessZero(uint64(first.Bytes)),
 	}
 	if hours := plan.HoursOf(t.Settings).At(a.Now(), a.Zone()); !hours.Run {
 		preview.Starts = "at " + hours.Until.In(a.Zone()).Format("15:04")

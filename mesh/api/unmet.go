@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/state"
 	"btrmesh/state/task"

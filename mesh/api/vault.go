@@ -6,16 +6,16 @@ import (
 	"strings"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/parse"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/internal/text/warning"
 )
 
 // Vaults lists the vaults of this appliance. It asks those that have not answered lately.
@@ -36,7 +36,7 @@ func (a *API) knownVaults() ([]control.Vault, error) {
 	for _, broken := range a.svc.Vaults.Broken() {
 		list = append(list, control.Vault{
 			Name: broken.Name, Pool: model.VaultPool(broken.Name), State: control.VaultUnavailable, Shares: []string{},
-			Warnings: []control.Condition{monitor.BrokenVault(broken)},
+			Warnings: []control.Condition{warning.BrokenVault(broken)},
 		})
 	}
 	return list, nil
@@ -47,9 +47,9 @@ func (a *API) showVault(v *vaultpool.Vault) (control.Vault, error) {
 	if err != nil {
 		return control.Vault{}, err
 	}
-	shown := view.Vault(v, a.svc.VaultJobs.IsFull(v))
+	shown := apiview.Vault(v, a.svc.VaultJobs.IsFull(v))
 	shown.DamagedSnapshots = int64(len(damaged))
-	shown.Warnings = a.svc.Monitor.VaultConditions(v)
+	shown.Warnings = a.svc.Warnings.VaultConditions(v)
 	return shown, nil
 }
 
@@ -195,7 +195,7 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 		warnings = append(warnings, "the vault is in memory, so it does not count as a copy")
 	}
 	if added.Vault != nil && added.ManifestErr == nil {
-		for _, c := range view.BucketConditions(added.Vault) {
+		for _, c := range apiview.BucketConditions(added.Vault) {
 			warnings = append(warnings, strings.TrimSuffix(c.Text, "."))
 		}
 	}
@@ -250,7 +250,7 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 	return follow(ctx, o, func(status operation.Status, result vaultjobs.Checked) control.Operation {
 		shown := describeOperation(status)
 		if !status.EndedAt.IsZero() && status.Err == nil {
-			shown.Checked = view.VaultCheck(result)
+			shown.Checked = apiview.VaultCheck(result)
 			shown.Error = a.errOfCheck(v, result)
 		}
 		return shown
@@ -299,7 +299,7 @@ func (a *API) PruneVault(ctx context.Context, req control.PruneVault, send func(
 	return follow(ctx, o, func(status operation.Status, result repo.PruneResult) control.Operation {
 		shown := describeOperation(status)
 		if !status.EndedAt.IsZero() && status.Err == nil {
-			shown.Pruned = view.VaultPrune(result, v.State().Location.Kind())
+			shown.Pruned = apiview.VaultPrune(result, v.State().Location.Kind())
 		}
 		return shown
 	}, send)

@@ -3,11 +3,11 @@ package api
 import (
 	"context"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/say"
 )
 
@@ -22,7 +22,7 @@ func parseKey(text string) (recoverykey.Key, error) {
 func (a *API) sheetOf(v *vaultpool.Vault) control.VaultSheet {
 	location := v.State().Location
 	return control.VaultSheet{
-		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: view.VaultKind(location), CACert: v.State().CACert,
+		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: apiview.VaultKind(location), CACert: v.State().CACert,
 		IsBucket: location.Kind() == vaultpool.InBucket, Key: v.Key().Text(),
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/space"
 	"btrmesh/mesh/internal/replication/vaultpool"

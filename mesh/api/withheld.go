@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
 )
 
@@ -28,7 +28,7 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 	}
 	if len(system) > 0 {
 		hint := shell.Command("btrmesh policy show %s  # lists them; protect takes one by its name", system[0].Policy)
-		notes = append(notes, view.Condition("share.system", system[0].Share.PoolName, control.Note, []string{hint},
+		notes = append(notes, apiview.Condition("share.system", system[0].Share.PoolName, control.Note, []string{hint},
 			"the subvolumes of the operating system are left out: %s.", btrfs.Some(names)))
 	}
 	return notes
@@ -37,8 +37,8 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 func rockstorReplicaNote(s placement.Share) control.Condition {
 	subject := s.PoolName + ":" + s.Name
 	hint := shell.Command("sudo btrmesh protect %s  # if that replication has ended and you use the share", subject)
-	return view.Condition("share.rockstor_replica", subject, control.Note, []string{hint},
-		"%s is left out: %s.", s.Name, view.SkipReason(placement.RockstorReplica))
+	return apiview.Condition("share.rockstor_replica", subject, control.Note, []string{hint},
+		"%s is left out: %s.", s.Name, apiview.SkipReason(placement.RockstorReplica))
 }
 
 // keysWarnings warns if a task would put the keys into a readable copy.
@@ -51,23 +51,23 @@ func (a *API) keysWarnings(ctx context.Context, ends tasks.Ends, targetPool stri
 		return nil
 	}
 	defer leave()
-	if !a.svc.Monitor.Keys.AreIn(pool, ends.Share) {
+	if !a.svc.Warnings.Keys.AreIn(pool, ends.Share) {
 		return nil
 	}
-	return []string{view.KeysWarning(ends.Share.Name)}
+	return []string{apiview.KeysWarning(ends.Share.Name)}
 }
 
 // namedKeysWarnings is like keysWarnings for the shares that a policy names.
 func (a *API) namedKeysWarnings(ctx context.Context, p state.Policy) (warnings []string) {
-	if a.svc.Monitor.Keys.IsEmpty() {
+	if a.svc.Warnings.Keys.IsEmpty() {
 		return nil
 	}
 	for name, pool := range a.Engine.Pools.All(ctx) {
 		listed, _ := pool.Shares.Shares(ctx) // a policy takes nothing from a pool that cannot be listed
 		for _, s := range listed {
-			share := placement.Share{Name: s.Name, PoolName: name, HasKeys: a.svc.Monitor.Keys.AreIn(pool, s)}
+			share := placement.Share{Name: s.Name, PoolName: name, HasKeys: a.svc.Warnings.Keys.AreIn(pool, s)}
 			if placement.Names(p, share) && placement.Selects(p, share) && placement.ExposesKeys(p, share) {
-				warnings = append(warnings, view.KeysWarning(s.Name))
+				warnings = append(warnings, apiview.KeysWarning(s.Name))
 			}
 		}
 	}

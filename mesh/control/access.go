@@ -7,7 +7,7 @@ import (
 	"os/user"
 	"syscall"
 
-	"btrmesh/internal/caller"
+	"btrmesh/internal/machine/caller"
 )
 
 // Access is the permission level of a client. Each level includes the lower ones.

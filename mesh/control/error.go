@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 // Error is a user-facing error. Msg says what failed, Facts add one detail per line, and Hints are commands

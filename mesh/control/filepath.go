@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 const escapeLength = len(`\xff`)

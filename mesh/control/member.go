@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 // Reason says why an appliance was removed.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/xrash/smetrics"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 // Resolve returns the name that equals given or has it as a unique prefix, or else equals it

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"btrmesh/internal/caller"
+	"btrmesh/internal/machine/caller"
 )
 
 // maxClients bounds the connections served at a time; more wait to be accepted.

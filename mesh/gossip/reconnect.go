@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/state"
 	"btrmesh/stream"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"

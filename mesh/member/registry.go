@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/state"
 )
 

@@ -24,11 +24,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/prometheus/common/expfmt"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -93,7 +93,7 @@ func (m *Metrics) Ended(rec state.Run, source string) {
 	if rec.Side == state.Receive {
 		return
 	}
-	m.ended.WithLabelValues(rec.Task, string(view.ResultOf(rec))).Inc()
+	m.ended.WithLabelValues(rec.Task, string(apiview.ResultOf(rec))).Inc()
 	if rec.ResumedBytes > 0 {
 		m.resumed.WithLabelValues(rec.Task).Inc()
 	}
@@ -249,7 +249,7 @@ func gaugeTasks(gauge gaugeFactory, tasks []control.Task, now time.Time) {
 	success := gauge("task_last_success_timestamp_seconds", "End time of a task's last run, if it succeeded.", "task")
 	for _, t := range tasks {
 		enabled(boolValue(t.Enabled), t.Name, t.Share, t.Target)
-		late(boolValue(t.Enabled && view.Lateness(t) != health.OK), t.Name, t.Share, t.Target)
+		late(boolValue(t.Enabled && apiview.Lateness(t) != health.OK), t.Name, t.Share, t.Target)
 		running(boolValue(t.Progress != nil), t.Name, t.Share, t.Target)
 		every(float64(t.EverySeconds), t.Name, t.Share, t.Target)
 		setTimestamp(fresh, t.LagSeconds, now, t.Name)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
 )

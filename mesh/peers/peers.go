@@ -13,8 +13,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"btrmesh/certs"
-	"btrmesh/internal/jitter"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/jitter"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/gossip"
 	"btrmesh/mesh/internal/support/event"

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/stream/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/robfig/cron/v3"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 )
 
 // Calendar is a cron schedule in wall-clock time. The zero value is no schedule.

@@ -6,7 +6,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 )
 
 func mustCalendar(t *testing.T, text string) Calendar {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 )
 
 // MaxKeepCount limits each count in a Keep. More snapshots of one share slow btrfs down.

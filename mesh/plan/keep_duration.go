@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 )
 
 // edgePeriods is the number of a rule's periods that may add nothing to its reach: the current one has just begun, and

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/control"
 )
 

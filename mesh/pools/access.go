@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // Writable opens a pool for writing until leave is called.

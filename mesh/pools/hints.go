@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 // degraded returns a hint for mounting a pool with a missing disk.

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/shell"
 )
 
 // listMounts returns the mounts at the paths in want, or all btrfs mounts if want is empty.

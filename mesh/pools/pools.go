@@ -20,9 +20,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
-	"btrmesh/internal/rockstor"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 // quotaInspector extends [Shares] for pools that can have quota groups.

@@ -7,7 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 )
 
 // reader is a user of a pool that gives up if the disk hangs. A writer cannot, because its call may still take effect.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 // sourceOpener extends [Shares].

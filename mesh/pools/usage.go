@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 )
 

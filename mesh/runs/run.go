@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/state"
 	"btrmesh/stream/wire"

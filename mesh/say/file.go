@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -14,7 +14,7 @@ func (s Style) shares(subvolumes []string) []string {
 	if s.Owner == "" {
 		return subvolumes
 	}
-	return wording.Shares(subvolumes)
+	return glossary.Shares(subvolumes)
 }
 
 // CountShares formats the number of shares that some subvolumes make up, such as "2 shares".
@@ -26,7 +26,7 @@ func (s Style) CountShares(subvolumes []string) string {
 func (s Style) Selected(p control.Policy) (all, complete int64) {
 	shares := slices.Collect(slices.Chunk(p.Selected, 1))
 	if s.Owner != "" {
-		shares = wording.ByShare(p.Selected, func(share control.PolicyShare) (string, string) { return share.Pool, share.Share })
+		shares = glossary.ByShare(p.Selected, func(share control.PolicyShare) (string, string) { return share.Pool, share.Share })
 	}
 	lacksCopy := func(part control.PolicyShare) bool { return part.Copies < p.WantedCopies() || part.Shortage != "" }
 	for _, parts := range shares {
@@ -42,7 +42,7 @@ func (s Style) Targets(p control.Policy) string {
 	if s.Owner == "" {
 		return Targets(p)
 	}
-	return cmp.Or(strings.Join(wording.Addresses(s.Owner, p.To), ", "), control.Count(p.Copies, "other appliance"))
+	return cmp.Or(strings.Join(glossary.Addresses(s.Owner, p.To), ", "), control.Count(p.Copies, "other appliance"))
 }
 
 // Holders is like the function Holders, with the label that an owner knows from "appliance trust".

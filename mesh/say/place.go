@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -91,7 +91,7 @@ func summarize(states map[subvolume]control.State) Place {
 	}
 	identify := func(s subvolume) (string, string) { return s.appliance + ":" + s.pool, s.name }
 	var words []string
-	for _, parts := range wording.ByShare(slices.Collect(maps.Keys(states)), identify) {
+	for _, parts := range glossary.ByShare(slices.Collect(maps.Keys(states)), identify) {
 		worst := slices.MinFunc(parts, func(a, b subvolume) int { return worstFirst(string(states[a]), string(states[b])) })
 		words = append(words, string(states[worst]))
 	}

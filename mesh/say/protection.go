@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

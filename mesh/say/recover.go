@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/setting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/setting"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -33,7 +33,7 @@ func (s Style) RestorePlan(p *control.RestorePlan) []string {
 		if part.SizeBytes > 0 {
 			size = s.Units.Size(part.SizeBytes)
 		}
-		write(part.Share, taken, cmp.Or(wording.Address(s.Owner, part.From), "-"), size, PartAction(part))
+		write(part.Share, taken, cmp.Or(glossary.Address(s.Owner, part.From), "-"), size, PartAction(part))
 	}
 	_ = table.Flush()
 	return append(strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n"), s.restoreSpace(p)...)

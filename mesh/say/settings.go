@@ -3,7 +3,7 @@ package say
 import (
 	"strings"
 
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -56,7 +56,7 @@ func (s Style) Synced(result control.Sync) []string {
 
 // hasFailedPart reports whether a subvolume in the same share as that of c has failed to reach the place of c.
 func hasFailedPart(result control.Sync, c control.SyncCopy) bool {
-	for _, parts := range wording.ByShare(result.Copies, func(part control.SyncCopy) (string, string) { return part.Place, part.Share }) {
+	for _, parts := range glossary.ByShare(result.Copies, func(part control.SyncCopy) (string, string) { return part.Place, part.Share }) {
 		if slices.Contains(parts, c) {
 			return slices.ContainsFunc(parts, func(part control.SyncCopy) bool { return part.Error != nil })
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

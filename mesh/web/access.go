@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 

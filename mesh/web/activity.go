@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 )
 

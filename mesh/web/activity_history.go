@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 )
 

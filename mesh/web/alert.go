@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

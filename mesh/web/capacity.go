@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/parse"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/parse"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 )
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"net/http"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 )
 

@@ -29,7 +29,7 @@ func hintsInSource(t *testing.T) (hints []string) {
 	command := regexp.MustCompile(`sudo btrmesh [a-z][^"\\]*`)
 	variable := regexp.MustCompile(`%(\[\d\])?s|\{[^}]*\}`)
 	root := os.DirFS("../..")
-	for _, dir := range []string{"internal/fail", "mesh/internal", "mesh/api", "mesh/control", "mesh/pools"} {
+	for _, dir := range []string{"internal/text/fail", "mesh/internal", "mesh/api", "mesh/control", "mesh/pools"} {
 		err := fs.WalkDir(root, dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -20,7 +20,7 @@ type locale struct {
 	Now  time.Time
 	Self string // the name of this appliance
 
-	names wording.Glossary
+	names glossary.Glossary
 }
 
 func (s *Server) style() say.Style {

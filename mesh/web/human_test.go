@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 

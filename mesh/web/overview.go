@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/web/internal/remedy"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -174,7 +174,7 @@ func worstShares(all []overviewShare) (worst []overviewShare, rest [][]overviewS
 			isShown[s.key()] = true
 		}
 	}
-	for _, parts := range wording.ByShare(all, overviewShare.identify) {
+	for _, parts := range glossary.ByShare(all, overviewShare.identify) {
 		if !slices.ContainsFunc(parts, func(part overviewShare) bool { return isShown[part.key()] }) {
 			rest = append(rest, parts)
 		}

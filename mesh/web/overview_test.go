@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -101,7 +101,7 @@ func TestMassChange_PromisesOnlyIntactRestorePoints(t *testing.T) {
 }
 
 func TestCauseCard_NamesATaskByShareAndPlace(t *testing.T) {
-	l := locale{names: wording.Glossary{Self: "nas-a"}}
+	l := locale{names: glossary.Glossary{Self: "nas-a"}}
 	st := control.Status{Send: []control.Task{{Name: "Bucher-backup", Share: "Bücher", Target: "nas-a", TargetPool: "backup"}}}
 	failed := control.Condition{Code: "task.failed", Subject: "Bucher-backup", Text: "Bucher-backup failed: no space."}
 	card := l.causeCardOf(control.Cause{Text: failed.Text, Warnings: []control.Condition{failed}}, st)

@@ -10,7 +10,7 @@ import (
 	"path"
 	"strings"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 )
 
 const rowsPerPage = 50

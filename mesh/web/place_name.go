@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -16,7 +16,7 @@ import (
 // Place names the holder of the copies in a pool: its appliance, or the vault that the pool stands for.
 func (l locale) Place(appliance, pool string) string {
 	if vault, isVault := model.VaultOf(pool); isVault {
-		return wording.Vault(l.Self, l.Appliance(appliance), vault)
+		return glossary.Vault(l.Self, l.Appliance(appliance), vault)
 	}
 	return l.Appliance(appliance)
 }

@@ -3,8 +3,8 @@ package web
 import (
 	"slices"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

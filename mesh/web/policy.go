@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -85,7 +85,7 @@ func countSelected(policies []control.Policy) (all, lacking int64) {
 			lacksCopy[of] = lacksCopy[of] || share.Copies < p.WantedCopies() || share.Shortage != ""
 		}
 	}
-	shares := wording.ByShare(slices.Collect(maps.Keys(lacksCopy)), func(of id) (string, string) { return of.pool, of.name })
+	shares := glossary.ByShare(slices.Collect(maps.Keys(lacksCopy)), func(of id) (string, string) { return of.pool, of.name })
 	for _, parts := range shares {
 		if slices.ContainsFunc(parts, func(of id) bool { return lacksCopy[of] }) {
 			lacking++

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

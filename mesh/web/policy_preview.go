@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -36,7 +36,7 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 			lacking[share.Shortage] = append(lacking[share.Shortage], share.Share)
 		}
 	}
-	selected = slices.Sorted(slices.Values(wording.Shares(selected)))
+	selected = slices.Sorted(slices.Values(glossary.Shares(selected)))
 	protects := l.Count(int64(len(selected)), "share")
 	if len(selected) > 0 {
 		protects += ": " + someNames(selected)
@@ -65,7 +65,7 @@ func (l locale) placementFacts(placed []control.Placement) (facts []control.Fact
 		bytes[p.Target] += p.EstimateBytes
 	}
 	for _, place := range slices.Sorted(maps.Keys(shares)) {
-		text := fmt.Sprintf("%s to %s, about %s", someNames(wording.Shares(shares[place])), l.Target(place), l.Amount(bytes[place]))
+		text := fmt.Sprintf("%s to %s, about %s", someNames(glossary.Shares(shares[place])), l.Target(place), l.Amount(bytes[place]))
 		facts = append(facts, control.Fact{Name: "new copies", Text: text})
 	}
 	return facts

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

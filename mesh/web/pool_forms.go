@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 )
 

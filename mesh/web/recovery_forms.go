@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/browse"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -145,10 +145,10 @@ func (l locale) addRecoverySteps(preview *restorePreview, p control.RecoveryPlan
 	}
 	step := func(format string, args ...any) { preview.Steps = append(preview.Steps, fmt.Sprintf(format, args...)) }
 	if len(present) > 0 {
-		step("Already here, and left unchanged: %s.", someNames(wording.Shares(present)))
+		step("Already here, and left unchanged: %s.", someNames(glossary.Shares(present)))
 	}
 	if len(copied) > 0 {
-		step("Copying resumes for %s.", someNames(wording.Shares(copied)))
+		step("Copying resumes for %s.", someNames(glossary.Shares(copied)))
 	}
 	for _, disk := range p.Adopts {
 		step("The disk at %s is used as pool %s from now on.", disk.Path, disk.Pool)

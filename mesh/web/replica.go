@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 

@@ -8,8 +8,8 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/input"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

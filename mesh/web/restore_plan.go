@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )

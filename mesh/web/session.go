@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

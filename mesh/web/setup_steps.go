@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -212,7 +212,7 @@ func (f setupFacts) ownCopies() (shares, copied int64) {
 
 func (f setupFacts) protect() setupStep {
 	step := setupStep{Name: protectStep, Title: "Protect your shares", Icon: "shield", State: stepToDo}
-	unprotected := int64(len(wording.Shares(f.status.Verdict.WithoutTask)))
+	unprotected := int64(len(glossary.Shares(f.status.Verdict.WithoutTask)))
 	shares, copied := f.ownCopies()
 	switch {
 	case !f.hasShares():

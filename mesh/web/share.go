@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )

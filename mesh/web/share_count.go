@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/wording"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -16,17 +16,17 @@ func identifyProtection(p control.Protection) (pool, name string) {
 
 // countShares returns the number of shares that some subvolumes make up.
 func countShares(subvolumes []control.Protection) int64 {
-	return int64(len(wording.ByShare(subvolumes, identifyProtection)))
+	return int64(len(glossary.ByShare(subvolumes, identifyProtection)))
 }
 
 // countSent returns the number of shares that some tasks of one appliance send to one place.
 func countSent(tasks []control.Task) int {
-	return len(wording.ByShare(tasks, func(t control.Task) (string, string) { return t.Pool, t.Share }))
+	return len(glossary.ByShare(tasks, func(t control.Task) (string, string) { return t.Pool, t.Share }))
 }
 
 // sharesWhere returns the names of the shares in which a subvolume matches.
 func sharesWhere(subvolumes []control.Protection, matches func(control.Protection) bool) (names []string) {
-	for _, parts := range wording.ByShare(subvolumes, identifyProtection) {
+	for _, parts := range glossary.ByShare(subvolumes, identifyProtection) {
 		if slices.ContainsFunc(parts, matches) {
 			names = append(names, parts[0].Share)
 		}
@@ -36,7 +36,7 @@ func sharesWhere(subvolumes []control.Protection, matches func(control.Protectio
 
 func isAtRisk(p control.Protection) bool { return p.Level != "" }
 
-// wholeShares is like wording.Shares, and also takes the names of replicas, which have the form SHARE@SOURCE.
+// wholeShares is like glossary.Shares, and also takes the names of replicas, which have the form SHARE@SOURCE.
 func wholeShares(subvolumes []string) (names []string) {
 	identify := func(name string) (source, share string) {
 		if at := strings.LastIndex(name, "@"); at > 0 {
@@ -44,7 +44,7 @@ func wholeShares(subvolumes []string) (names []string) {
 		}
 		return "", name
 	}
-	for _, parts := range wording.ByShare(subvolumes, identify) {
+	for _, parts := range glossary.ByShare(subvolumes, identify) {
 		names = append(names, parts[0])
 	}
 	return names

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/web/internal/timeline"
 )

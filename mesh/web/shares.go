@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/wording"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -67,7 +67,7 @@ func (s *Server) shares(r *http.Request) (any, error) {
 
 func sharesPageOf(r *http.Request, all []subject) sharesPage {
 	all = withoutOwnCopies(all)
-	shares := wording.ByShare(all, func(of subject) (string, string) {
+	shares := glossary.ByShare(all, func(of subject) (string, string) {
 		return fmt.Sprint(of.Replica != nil, of.SourceID, of.Pool), of.Share
 	})
 	shown := sharesPage{Total: len(shares)}

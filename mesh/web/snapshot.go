@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 )
 

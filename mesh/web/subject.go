@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )

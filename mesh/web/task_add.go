@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 	"btrmesh/state/task"

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"unicode"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/input"
 	"btrmesh/internal/vault/s3"
-	"btrmesh/internal/wording"
 	"btrmesh/mesh/control"
 )
 
@@ -175,7 +175,7 @@ func (s *Server) warnOfTakeover(a *vaultAccess) func(context.Context) ([]string,
 			return nil, err
 		}
 		warnings := []string{"This will " + found.Plan.Would + "."}
-		if shares := wording.Shares(found.Vault.Shares); len(shares) > 0 {
+		if shares := glossary.Shares(found.Vault.Shares); len(shares) > 0 {
 			warnings = append(warnings, "It holds "+someNames(shares)+". The newest restore point is from "+s.locale().When(found.LastWrittenAt)+".")
 		}
 		if found.PreviousOwner != "" {

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/browse"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

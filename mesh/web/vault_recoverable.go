@@ -3,7 +3,7 @@ package web
 import (
 	"context"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 

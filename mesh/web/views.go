@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 )
 

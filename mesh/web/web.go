@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/state"

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"btrmesh/certs"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/stream/wire"

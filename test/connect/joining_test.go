@@ -9,7 +9,7 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"btrmesh/certs"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/state"

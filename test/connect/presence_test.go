@@ -7,7 +7,7 @@ import (
 
 	"github.com/quic-go/quic-go/testutils/simnet"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"

@@ -3,7 +3,7 @@ package failover
 import (
 	"fmt"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )

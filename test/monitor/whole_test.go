@@ -8,8 +8,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/meshtest"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

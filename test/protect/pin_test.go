@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )

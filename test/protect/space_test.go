@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/distro"
 	"btrmesh/test/internal/lab"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/state/task"

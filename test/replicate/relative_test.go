@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/stream/wire"

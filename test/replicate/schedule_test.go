@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/state/task"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/mkfs"
+	"btrmesh/internal/machine/mkfs"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/meshtest"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/control"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/digest"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/stream/wire"
 )

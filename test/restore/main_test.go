@@ -4,7 +4,7 @@ package restore
 import (
 	"testing"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 )
 
 func TestMain(m *testing.M) { meshtest.Main(m) }

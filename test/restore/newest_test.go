@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 	"btrmesh/state/task"

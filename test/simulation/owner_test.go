@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/ownersim"
 )

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/ownersim"
 )

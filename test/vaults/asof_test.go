@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/control"
 )

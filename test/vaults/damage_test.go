@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/s3/s3test"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/mesh/control"
 )

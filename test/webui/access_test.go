@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

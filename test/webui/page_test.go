@@ -17,7 +17,7 @@ import (
 	"golang.org/x/net/html"
 
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

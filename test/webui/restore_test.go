@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

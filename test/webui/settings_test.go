@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/meshtest"
+	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/internal/jitter"
+	"btrmesh/internal/support/jitter"
 )
 
 const (

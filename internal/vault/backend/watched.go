@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 )
 
 // Watched is a Disk whose calls return even if its file system hangs. They then fail with ErrUnavailable. Like a

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 )
 

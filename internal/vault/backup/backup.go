@@ -12,7 +12,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/tree"

@@ -12,7 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/backend/backendtest"
 	"btrmesh/internal/vault/backup"

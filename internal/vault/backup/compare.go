@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/filetree"
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/inodes"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/tree"

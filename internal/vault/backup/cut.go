@@ -6,7 +6,7 @@ import (
 
 	"github.com/restic/chunker"
 
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 const (

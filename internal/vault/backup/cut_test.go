@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 func TestBlobSizes_GrowWithTheFile(t *testing.T) {

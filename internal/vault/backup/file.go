@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 	"btrmesh/internal/vault/tree"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"path"
 
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 const (

@@ -1,8 +1,8 @@
 package backup
 
 import (
-	"btrmesh/internal/filetree"
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/inodes"
 	"btrmesh/internal/vault/tree"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/tree"
 )

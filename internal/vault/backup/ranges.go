@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 )
 
 // maxHoles limits the holes of one file, because each costs at least two entries in its list of blobs.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 	"btrmesh/internal/vault/format"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/restic/chunker"
 
-	"btrmesh/internal/inodes"
+	"btrmesh/internal/snapshot/inodes"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/tree"
 )

@@ -22,7 +22,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/internal/simtcp"
+	"btrmesh/internal/testkit/simtcp"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/rest"
 )

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"btrmesh/internal/mkfs"
+	"btrmesh/internal/machine/mkfs"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )

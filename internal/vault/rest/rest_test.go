@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/internal/simtcp"
+	"btrmesh/internal/testkit/simtcp"
 	"btrmesh/internal/vault/backend"
 )
 

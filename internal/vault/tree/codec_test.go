@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 )
 
 // RawNode is a node of which only the name is decoded.

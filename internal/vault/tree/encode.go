@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

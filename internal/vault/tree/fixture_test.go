@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 )

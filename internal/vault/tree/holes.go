@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

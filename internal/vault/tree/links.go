@@ -4,7 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 )
 
 // inodeKey is equal for the names of one file. It includes the content and the attributes, so that wrong inode

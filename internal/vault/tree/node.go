@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

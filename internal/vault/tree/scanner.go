@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

@@ -3,7 +3,7 @@ package tree
 import (
 	"context"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 )
 
 // Send passes name and everything below it to sink, omitting the part before from. If the data of a file is

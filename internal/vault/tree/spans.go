@@ -3,7 +3,7 @@ package tree
 import (
 	"fmt"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 )
 
 // maxStubs bounds the placeholders that a stream must remember until its end.

@@ -18,7 +18,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 )
 
 var rounds = flag.Int("rounds", 4, "the number of random incremental streams, at most 120")

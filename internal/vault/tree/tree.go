@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"strings"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

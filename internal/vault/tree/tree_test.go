@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 )
 
 // Walk visits the paths of r in the order of [filetree.Compare], until visit returns an error or fs.SkipAll.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/vault/format"
 )
 

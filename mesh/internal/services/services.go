@@ -11,7 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
@@ -39,9 +39,9 @@ import (
 	"btrmesh/mesh/internal/support/clock"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/internal/text/doctor"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/warning"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -60,7 +60,7 @@ type Appliance struct {
 	Build         string    // version of the program
 	Started       time.Time // a monotonic reading
 	StreamVersion uint32    // newest send stream of this kernel
-	Machine       monitor.Config
+	Machine       warning.Config
 
 	Store    *state.Store
 	Pools    *pools.Set
@@ -101,8 +101,8 @@ type Set struct {
 	Source     *source.Service
 	Target     *target.Service
 	Holders    *places.Service
-	View       *view.Service
-	Monitor    *monitor.Service
+	View       *apiview.Service
+	Warnings   *warning.Service
 	Snapshots  *snapshots.Service
 	Tasks      *tasks.Service
 	Policies   *policy.Service
@@ -177,7 +177,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
 		Log: a.Log, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
 	})
-	s.View = view.New(view.Deps{
+	s.View = apiview.New(apiview.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Limits: a.Limits, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
 		Pools: a.Pools,
@@ -204,7 +204,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Policies: s.Policies, Target: s.Target,
 	})
-	s.Monitor = monitor.New(monitor.Deps{
+	s.Warnings = warning.New(warning.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
 		Gateways: a.Gateways, Hosting: s.Hosting, RequestRun: s.Source.RequestRun, Withheld: s.Policies.Withheld,

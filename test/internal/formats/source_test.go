@@ -18,7 +18,7 @@ import (
 // formatPackages declare the stored and wire formats. The test parses their source because
 // reflection can neither enumerate types nor see constants.
 var formatPackages = []string{
-	"certs", "state", "state/task", "stream/wire", "internal/filetree", "internal/browse", "mesh/internal/commands/files",
+	"certs", "state", "state/task", "stream/wire", "internal/files/filetree", "internal/files/browse", "mesh/internal/commands/files",
 }
 
 var fieldNumber = regexp.MustCompile(`cbor:"(\d+),`)

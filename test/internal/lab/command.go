@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/ptytest"
+	"btrmesh/internal/testkit/ptytest"
 )
 
 // Run runs a client command and returns its output and exit code.

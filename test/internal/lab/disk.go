@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/mkfs"
+	"btrmesh/internal/machine/mkfs"
 )
 
 // Disk is a btrfs disk that a test can mount, unmount, unplug and reattach. Its image is on a dedicated

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/ptytest"
+	"btrmesh/internal/testkit/ptytest"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/manual"
 )

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 var (

@@ -93,7 +93,7 @@ func plan(suites []suite, selected selection) []job {
 // wait, so a second thread would only compete with other jobs. The race detector crashes when two timers of
 // one synctest bubble fire on different CPUs (https://go.dev/issue/78156), and finds races on one CPU as well.
 func (s suite) needsOneCPU(m mode) bool {
-	simulates := slices.Contains(s.imports, "btrmesh/internal/meshtest")
+	simulates := slices.Contains(s.imports, "btrmesh/internal/testkit/meshtest")
 	switch m {
 	case plainMode:
 		return simulates

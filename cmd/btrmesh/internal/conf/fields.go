@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/plan"
 )
 

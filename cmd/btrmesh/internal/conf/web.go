@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 )
 
 // webAddress is an address or "off".

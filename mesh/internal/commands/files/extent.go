@@ -2,7 +2,7 @@ package files
 
 import (
 	"btrmesh/btrfs"
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/state"

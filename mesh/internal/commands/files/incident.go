@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/model"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/guard"
 )

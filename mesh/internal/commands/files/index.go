@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"

@@ -15,8 +15,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/filetree"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/stream/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 )
 
 // sandbox describes the restrictions that btrmesh.service puts on this process.

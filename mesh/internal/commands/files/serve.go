@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"btrmesh/certs"
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/stream/wire"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"btrmesh/certs"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
 )

@@ -10,7 +10,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/gateway"
-	"btrmesh/internal/jitter"
+	"btrmesh/internal/support/jitter"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
 	"btrmesh/internal/gateway"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )

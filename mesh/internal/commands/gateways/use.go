@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
 	"btrmesh/internal/gateway"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"

@@ -14,8 +14,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/host"
 	"btrmesh/state"

@@ -11,8 +11,8 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"btrmesh/certs"
-	"btrmesh/internal/input"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/state"

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"btrmesh/certs"
-	"btrmesh/internal/input"
-	"btrmesh/internal/parse"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/parse"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/pooladmin"

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/peers"

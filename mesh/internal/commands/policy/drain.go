@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/peers"

@@ -12,8 +12,8 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"

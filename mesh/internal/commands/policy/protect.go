@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/internal/seq"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/state"

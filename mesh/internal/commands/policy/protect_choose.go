@@ -3,7 +3,7 @@ package policy
 import (
 	"slices"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/state"
 )

@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/plan"

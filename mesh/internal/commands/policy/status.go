@@ -7,7 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"

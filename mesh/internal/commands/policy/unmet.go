@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/state"
 	"btrmesh/state/task"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/pools"

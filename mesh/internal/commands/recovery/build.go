@@ -9,10 +9,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/fail"
 )
 
 // placed is one subvolume of a built share.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state/task"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/stall"
 )
 
 // askPromptly is like ask, but leaves a slow place as a gap until awaitLate is called. It returns the context for further

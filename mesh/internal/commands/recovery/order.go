@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"

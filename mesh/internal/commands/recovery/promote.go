@@ -7,9 +7,9 @@ import (
 	"path"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"

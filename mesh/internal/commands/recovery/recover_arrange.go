@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )

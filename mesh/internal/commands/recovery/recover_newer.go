@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/inventory"
 )
 

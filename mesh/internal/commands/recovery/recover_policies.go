@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/state"
 )

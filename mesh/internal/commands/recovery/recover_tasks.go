@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/inventory"

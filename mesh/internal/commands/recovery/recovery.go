@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/browse"
+	"btrmesh/internal/files/browse"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"

@@ -11,8 +11,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/pools"

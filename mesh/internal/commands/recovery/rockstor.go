@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/rockstor"
 	"btrmesh/mesh/pools"
 )
 

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/mounts"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/rockstor"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 func TestLastIncident_OrdersSnapshotsOfOneSecond(t *testing.T) {

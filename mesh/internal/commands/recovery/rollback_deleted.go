@@ -8,7 +8,7 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/state"
 )
 

@@ -6,11 +6,11 @@ import (
 	"path"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 )

@@ -5,7 +5,7 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/inventory"
 )
 

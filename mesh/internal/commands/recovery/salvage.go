@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/replication/places"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"

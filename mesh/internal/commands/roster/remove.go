@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"

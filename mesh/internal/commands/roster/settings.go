@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/peers"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/pools"

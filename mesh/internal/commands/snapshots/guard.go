@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"

@@ -11,8 +11,8 @@ import (
 	"btrmesh/btrfs"
 
 	"btrmesh/certs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/peers"

@@ -10,8 +10,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/pools"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/replication/target"
 	"btrmesh/mesh/pools"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/state"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/operation"

@@ -9,8 +9,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"

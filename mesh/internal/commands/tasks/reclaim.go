@@ -6,8 +6,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/state"

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/support/operation"

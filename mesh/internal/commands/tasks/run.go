@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/state/task"

@@ -10,9 +10,9 @@ import (
 
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/internal/support/operation"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state/task"
 )

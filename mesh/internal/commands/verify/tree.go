@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/facts/inventory"

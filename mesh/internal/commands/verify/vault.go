@@ -10,8 +10,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
-	"btrmesh/internal/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
 	"btrmesh/internal/vault/backup"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"

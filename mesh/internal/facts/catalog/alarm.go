@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // acknowledgedPinDuration is how long the pin of a mass change lasts at least after its acknowledgement.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 func TestBranch_NewerWorkOnATargetAwaitsTheOwner(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 )
 
 // timeline is the stored history of the epochs of a subvolume. It outlasts the snapshots.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // takeUnrecorded leaves a snapshot as a crash would.

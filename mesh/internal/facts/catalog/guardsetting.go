@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // guardRecordName identifies a replica only by what its target controls: the source's key and the replica's name.

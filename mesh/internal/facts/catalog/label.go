@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/image"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 func TestPlanReplicaRetention_NoticesNewPartsAfterAChange(t *testing.T) {

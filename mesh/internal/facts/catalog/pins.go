@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // pins holds the pins of a pool by the local UUID of their snapshot.

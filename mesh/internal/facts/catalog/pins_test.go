@@ -9,8 +9,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 )

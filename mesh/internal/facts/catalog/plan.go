@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 )
 
 // Plan is the decision about every snapshot of a replica or of the tasks of a share.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 

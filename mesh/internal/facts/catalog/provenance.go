@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // Record stores the provenance of a source snapshot that has just been taken. A snapshot whose record

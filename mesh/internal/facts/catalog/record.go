@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // recordVersion is the format version of a record. Fields may be added without raising it.

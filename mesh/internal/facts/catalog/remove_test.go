@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/state/task"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"

@@ -11,8 +11,8 @@ import (
 	"btrmesh/state/task"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/plan"
 	"btrmesh/stream/wire"
 )

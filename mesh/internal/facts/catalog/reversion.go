@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"btrmesh/certs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // Setup returns the tasks and policies that an appliance has left on its backup disk, or nil.

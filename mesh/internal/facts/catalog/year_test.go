@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
 )

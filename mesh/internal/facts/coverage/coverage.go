@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/mounts"
+	"btrmesh/internal/machine/mounts"
 	"btrmesh/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/mounts"
+	"btrmesh/internal/machine/mounts"
 )
 
 func TestCompare(t *testing.T) {

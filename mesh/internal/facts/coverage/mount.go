@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/mounts"
-	"btrmesh/internal/rockstor"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 )
 
 // staleMount reports whether a mount that is meant to show a share shows something else.

@@ -4,8 +4,8 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/mounts"
-	"btrmesh/internal/rockstor"
+	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/machine/rockstor"
 )
 
 // Rockstor mounts a share when it first sees its name, and at start-up. It never replaces a mount, and a new subvolume

@@ -3,7 +3,7 @@ package health
 import (
 	"slices"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/state/task"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 )
 

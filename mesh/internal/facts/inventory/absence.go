@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 )
 

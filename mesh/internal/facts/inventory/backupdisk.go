@@ -5,8 +5,8 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/mounts"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/internal/facts/coverage"
 )
 

@@ -3,7 +3,7 @@ package inventory
 import (
 	"slices"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

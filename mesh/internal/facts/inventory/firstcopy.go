@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"

@@ -1,8 +1,8 @@
 package inventory
 
 import (
-	"btrmesh/internal/browse"
-	"btrmesh/internal/model"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state/task"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 func TestCovers(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"

@@ -10,9 +10,9 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/mounts"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/pools"
 )

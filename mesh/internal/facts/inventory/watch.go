@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/wallclock"
+	"btrmesh/internal/support/wallclock"
 	"btrmesh/stream/wire"
 )
 

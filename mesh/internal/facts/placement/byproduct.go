@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

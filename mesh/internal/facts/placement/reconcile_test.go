@@ -10,7 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

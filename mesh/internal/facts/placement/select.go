@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

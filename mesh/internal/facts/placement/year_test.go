@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/state"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/internal/nesting"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"

@@ -1,7 +1,7 @@
 package shares
 
 import (
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 func TestDecide_BaselinesCoverEveryDay(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/pools"
 )

@@ -10,9 +10,9 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/operation"

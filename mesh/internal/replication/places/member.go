@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // Record is the wire form of a Snapshot. Its fields may only be added to.

@@ -10,7 +10,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
-	"btrmesh/internal/setting"
+	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/stream/wire"

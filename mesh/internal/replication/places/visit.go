@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/model"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"

@@ -1,7 +1,7 @@
 package places
 
 import (
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/shares"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
 	"btrmesh/stream/wire"

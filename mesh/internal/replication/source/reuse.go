@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"

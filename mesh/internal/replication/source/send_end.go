@@ -11,7 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/jitter"
+	"btrmesh/internal/support/jitter"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/support/contact"

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"

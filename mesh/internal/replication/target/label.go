@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // label stores the share's name and retention with the replica. A failure does not undo the run, and the next one tries again.

@@ -6,7 +6,7 @@ import (
 	"unicode"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 )
 
 // pinCopy gives a committed snapshot the pin that the source has announced, if any.

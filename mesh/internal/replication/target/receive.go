@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/plan"

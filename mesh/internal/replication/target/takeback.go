@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/stream/wire"
 )
 

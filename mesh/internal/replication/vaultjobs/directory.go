@@ -10,9 +10,9 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/nesting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"

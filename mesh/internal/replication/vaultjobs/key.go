@@ -3,8 +3,8 @@ package vaultjobs
 import (
 	"context"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/mesh/internal/replication/vaultpool"
 )

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sync"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/state"
 )

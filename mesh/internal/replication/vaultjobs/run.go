@@ -12,7 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"

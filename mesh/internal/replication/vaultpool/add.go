@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"

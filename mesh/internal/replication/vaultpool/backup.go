@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/browse"
-	"btrmesh/internal/model"
+	"btrmesh/internal/files/browse"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"

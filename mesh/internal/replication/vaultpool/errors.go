@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/rest"

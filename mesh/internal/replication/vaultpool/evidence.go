@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"

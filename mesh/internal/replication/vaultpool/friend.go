@@ -12,7 +12,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/gateway"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/rest"

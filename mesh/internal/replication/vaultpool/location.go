@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"btrmesh/certs"
-	"btrmesh/internal/parse"
+	"btrmesh/internal/text/parse"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/rest"

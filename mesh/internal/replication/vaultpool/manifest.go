@@ -13,7 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 )

@@ -12,7 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/pools"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"

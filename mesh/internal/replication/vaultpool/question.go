@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"btrmesh/internal/fail"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/mesh/pools"

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/tree"

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 )
 
 // Remove forgets a vault and its key. The repository stays as it is.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 )
 

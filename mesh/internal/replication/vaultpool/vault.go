@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/recoverykey"

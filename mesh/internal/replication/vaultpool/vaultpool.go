@@ -28,9 +28,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
-	"btrmesh/internal/model"
-	"btrmesh/internal/stall"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/pools"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 )
 

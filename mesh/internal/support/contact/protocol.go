@@ -2,7 +2,7 @@ package contact
 
 import (
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"

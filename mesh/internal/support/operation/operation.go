@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/fail"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/runs"
 )
 

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/model"
-	"btrmesh/internal/seq"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/support/contact"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/internal/text/warning"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -28,7 +28,7 @@ type Deps struct {
 	Net     *stream.Endpoint
 	Contact *contact.Service
 
-	View      *view.Service
+	View      *apiview.Service
 	VaultJobs *vaultjobs.Service
 }
 
@@ -60,7 +60,7 @@ var checks = []check{
 	{name: "udp-buffers", probe: checkBuffers},
 	{name: "clock", codes: []string{"clock."}, probe: checkClock},
 	{name: "port", codes: []string{"address."}},
-	{name: "service", codes: []string{monitor.CodeServiceOff}},
+	{name: "service", codes: []string{warning.CodeServiceOff}},
 	{name: "members", codes: []string{"appliance.removed", "appliance.rejects", "appliance.duplicate", "removal."}},
 	{name: "gateways", codes: []string{"gateway."}},
 	{name: "reach", probe: (*Service).checkReach},
@@ -69,15 +69,15 @@ var checks = []check{
 	{
 		name: "grants",
 		codes: []string{
-			monitor.CodeOf(control.CodeNotGranted), monitor.CodeOf(control.CodePoolNotFound),
-			monitor.CodeOf(control.CodeQuotaExceeded),
+			warning.CodeOf(control.CodeNotGranted), warning.CodeOf(control.CodePoolNotFound),
+			warning.CodeOf(control.CodeQuotaExceeded),
 		},
 	},
 	{
 		name: "base",
 		codes: []string{
-			monitor.CodeOf(control.CodeNoCommonSnapshot), monitor.CodeOf(control.CodeReplicaModified),
-			monitor.CodeOf(control.CodeReplicaPromoted),
+			warning.CodeOf(control.CodeNoCommonSnapshot), warning.CodeOf(control.CodeReplicaModified),
+			warning.CodeOf(control.CodeReplicaPromoted),
 		},
 	},
 	{name: "late", codes: []string{"task."}},
@@ -170,7 +170,7 @@ func (c check) run(ctx context.Context, svc *Service, list []control.Condition, 
 
 // byCause replaces the warnings of each cause with one finding.
 func byCause(warnings []control.Condition) (list []control.Condition) {
-	for _, c := range monitor.Group(warnings) {
+	for _, c := range warning.Group(warnings) {
 		list = append(list, control.Condition{Code: c.Code, Subject: c.Subject, Level: c.Level, Text: c.Text, Hints: c.Hints})
 	}
 	return list

@@ -12,7 +12,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/stream/transfer"
@@ -140,11 +140,11 @@ func otherThan(kind transfer.Kind) transfer.Kind {
 func (svc *Service) checkVersions(ctx context.Context, others []control.Appliance) (list []control.Condition) {
 	for _, p := range others {
 		p = svc.View.WithProtocol(p) // checkReach may just have found a mismatch
-		if view.IsCompatible(p) {
+		if apiview.IsCompatible(p) {
 			list = append(list, versionConditions(svc, ctx, []control.Appliance{p})...)
 			continue
 		}
-		failure := view.IncompatibleCondition(p)
+		failure := apiview.IncompatibleCondition(p)
 		failure.Level = control.Critical
 		list = append(list, failure)
 	}

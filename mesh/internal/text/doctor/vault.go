@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/stall"
+	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/internal/text/monitor"
-	"btrmesh/mesh/internal/text/view"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/internal/text/warning"
 )
 
 // AskVaults has the storage of each vault answer, if req has a check that depends on that. It precedes the status for Run.
@@ -24,14 +24,14 @@ func (svc *Service) AskVaults(ctx context.Context, req control.DoctorRequest) {
 
 // isExaminedAgain reports whether checkVaults replaces a condition with a current finding.
 func isExaminedAgain(c control.Condition) bool {
-	return slices.Contains([]string{view.CodeVaultExposed, view.CodeVaultLifecycle, view.CodeVaultLocks, monitor.CodeVaultSlow}, c.Code)
+	return slices.Contains([]string{apiview.CodeVaultExposed, apiview.CodeVaultLifecycle, apiview.CodeVaultLocks, warning.CodeVaultSlow}, c.Code)
 }
 
 // checkVaults says for each vault whether it would survive an attacker who controls this appliance.
 func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (list []control.Condition) {
 	for _, v := range svc.VaultJobs.Vaults.All() {
 		if svc.VaultJobs.IsFull(v) {
-			list = append(list, view.Condition("vault.full", v.PoolName(), control.Degraded, []string{"btrmesh space"},
+			list = append(list, apiview.Condition("vault.full", v.PoolName(), control.Degraded, []string{"btrmesh space"},
 				"vault %s is full.", v.Name()))
 		}
 		if v.View().IsOpen() { // another finding covers the others
@@ -43,7 +43,7 @@ func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (lis
 
 func vaultFindings(ctx context.Context, v *vaultpool.Vault) []control.Condition {
 	finding := func(level, format string, args ...any) control.Condition {
-		return view.Condition(view.CodeVaultExposed, v.PoolName(), level, nil, "vault %s %s.", v.Name(), fmt.Sprintf(format, args...))
+		return apiview.Condition(apiview.CodeVaultExposed, v.PoolName(), level, nil, "vault %s %s.", v.Name(), fmt.Sprintf(format, args...))
 	}
 	if v.IsSlow() || v.Status().IsQuestioned() {
 		return []control.Condition{finding(control.Degraded, "cannot be examined: %v", stall.ErrLate)}
@@ -56,8 +56,8 @@ func vaultFindings(ctx context.Context, v *vaultpool.Vault) []control.Condition 
 	if err != nil {
 		return []control.Condition{finding(control.Degraded, "cannot be examined: %s", strings.TrimSuffix(control.Plain(err.Error()), "."))}
 	}
-	list := view.BucketConditions(v)
-	if level, text := view.JudgeProtection(protection); level == control.Note {
+	list := apiview.BucketConditions(v)
+	if level, text := apiview.JudgeProtection(protection); level == control.Note {
 		list = slices.Insert(list, 0, finding(level, "%s", text))
 	}
 	keepsForever := protection.Versioning == s3.VersioningEnabled && protection.Lifecycle.IsKnown && protection.Lifecycle.NoncurrentDays == 0
@@ -68,7 +68,7 @@ func vaultFindings(ctx context.Context, v *vaultpool.Vault) []control.Condition 
 	return list
 }
 
-// judgeUnversioned is like view.JudgeProtection for a vault that is not in a bucket.
+// judgeUnversioned is like apiview.JudgeProtection for a vault that is not in a bucket.
 func judgeUnversioned(v *vaultpool.Vault) (level, text string) {
 	terms, hasTerms := v.Terms()
 	switch kind := v.State().Location.Kind(); {

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/text/shell"
 )
 
 // Remedy is a hint in a form that a page can show.

@@ -1,0 +1,88 @@
+package browse
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/parse"
+	"btrmesh/mesh/control"
+)
+
+// No snapshot records a deletion. It lies between the last snapshot that has the path and the next one.
+
+// readSince returns the time from which a request wants deletions reversed, or zero for all.
+func (h *history) readSince(req control.RestoreFile) (time.Time, error) {
+	switch {
+	case req.Since == "":
+		return time.Time{}, nil
+	case req.At != "" || req.Overwrite || !req.Missing:
+		return time.Time{}, control.Usage("--since selects among the missing files of a folder, so it excludes --at and --overwrite.")
+	case isLatest(req.Since) || snapshotName.MatchString(req.Since):
+		s, err := h.choose(req.Since)
+		if err != nil {
+			return time.Time{}, err
+		}
+		return s.taken, nil
+	}
+	since, err := parse.Since(req.Since, h.browser.Now)
+	if err != nil {
+		return time.Time{}, control.Usage("cannot read the time %q: %v.", req.Since, err)
+	}
+	if since.After(h.browser.Now) {
+		return time.Time{}, control.Usage("the time %q is in the future.", req.Since)
+	}
+	return since, nil
+}
+
+// supersededAt returns the time of the next accepted snapshot after s, or zero if there is none.
+func (h *history) supersededAt(s *snapshot) time.Time {
+	position, _ := slices.BinarySearchFunc(h.snapshots, s, newestFirst)
+	for _, next := range slices.Backward(h.snapshots[:position]) {
+		if !next.isUnfinished() && !h.isRejected(next) && !next.record.MayOmitFilesOf(s.record) {
+			return next.taken
+		}
+	}
+	return time.Time{}
+}
+
+// currentSince returns those of the snapshots that were still the newest state at or after a time.
+func (h *history) currentSince(since time.Time, snapshots []*snapshot) []*snapshot {
+	return seq.Filter(snapshots, func(s *snapshot) bool {
+		end := h.supersededAt(s)
+		return end.IsZero() || end.After(since)
+	})
+}
+
+// deletions groups missing paths by the time at which they were gone, newest first.
+type deletions []control.Deletion
+
+// add includes a path whose last snapshot in h is seen.
+func (list *deletions) add(name string, h *history, seen *snapshot) {
+	gone := h.supersededAt(seen)
+	i, exists := slices.BinarySearchFunc(*list, gone, func(d control.Deletion, gone time.Time) int {
+		return cmp.Or(seq.TrueFirst(d.GoneAt.IsZero(), gone.IsZero()), gone.Compare(d.GoneAt))
+	})
+	if !exists {
+		*list = slices.Insert(*list, i, control.Deletion{LastSeenAt: seen.taken, GoneAt: gone})
+	}
+	group := &(*list)[i]
+	if seen.taken.Before(group.LastSeenAt) { // a nested subvolume has its own snapshots
+		group.LastSeenAt = seen.taken
+	}
+	group.Count++
+	if len(group.Paths) < maxNamedPaths {
+		group.Paths = append(group.Paths, name)
+	}
+}
+
+// FutureWarning returns a warning if the text that selects a snapshot is a time after now, as "11pm" is in the morning.
+func FutureWarning(text string, now time.Time) string {
+	start, notATime := parse.Since(text, now)
+	if notATime != nil || isLatest(text) || snapshotName.MatchString(text) || !start.After(now) {
+		return ""
+	}
+	return fmt.Sprintf("the time %q is in the future; for an earlier day, add its date or \"yesterday\"", text)
+}

@@ -1,0 +1,151 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"path"
+	"slices"
+
+	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/control"
+)
+
+// Diff returns one page of the changes between two snapshots.
+func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.SnapshotDiff, error) {
+	limit, err := pageSize(req.Limit)
+	if err != nil {
+		return control.SnapshotDiff{}, err
+	}
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (diff control.SnapshotDiff, _ error) {
+		from, to, err := h.chooseEnds(ctx, req)
+		if err != nil {
+			return diff, err
+		}
+		diff.Share, diff.From = control.EscapePath(h.share.Name), from.describe()
+		diff.Path = control.EscapePath(h.path)
+		if to.name != "" {
+			diff.To = new(to.describe())
+		}
+		stored := slices.DeleteFunc([]*snapshot{from, to}, func(s *snapshot) bool { return s.name == "" })
+		for _, p := range h.parts(stored, true, nesting.Options{}) {
+			if p.State != nesting.Excluded {
+				h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, p.Path))+" separately")
+			}
+		}
+		preferCommonHolder(from, to)
+		below := filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}
+		q := SearchQuery{Range: below, Limit: maxMatches}
+		diff.Changes, err = h.changes(ctx, q, from, to, limit+1)
+		if len(diff.Changes) > limit {
+			diff.Changes, diff.Next = diff.Changes[:limit], diff.Changes[limit-1].Path
+		}
+		return diff, err
+	})
+}
+
+// chooseEnds returns the snapshots to compare. At least one has the requested directory.
+func (h *history) chooseEnds(ctx context.Context, req control.DiffSnapshots) (from, to *snapshot, err error) {
+	if from, err = h.choose(req.From); err != nil {
+		return nil, nil, err
+	}
+	h.needChoice(cmp.Or(req.From, "latest"), from)
+	if req.To == "" {
+		to = h.present()
+	} else if to, err = h.choose(req.To); err != nil {
+		return nil, nil, err
+	}
+	if isLive := to.name == ""; !isLive {
+		h.needChoice(cmp.Or(req.To, "latest"), to)
+	}
+	found := h.stat(ctx, StatQuery{Path: h.path}, func(_ *holder, s *snapshot) bool { return s == from || s == to })
+	switch {
+	case len(found) == 0:
+		return nil, nil, h.notFound()
+	case !slices.ContainsFunc(found, func(s sighting) bool { return s.Entry.IsDir() }):
+		return nil, nil, control.Usage("%s is not a directory.", h.subject())
+	}
+	return from, to, nil
+}
+
+// preferCommonHolder makes searches read both snapshots in one pool, where stamps are comparable.
+func preferCommonHolder(a, b *snapshot) {
+	if i := slices.IndexFunc(a.holders, func(at *holder) bool { return at.has(b) }); i >= 0 {
+		common := a.holders[i]
+		for _, s := range []*snapshot{a, b} {
+			j := slices.Index(s.holders, common)
+			s.holders[0], s.holders[j] = common, s.holders[0]
+		}
+	}
+}
+
+func (h *history) changes(ctx context.Context, q SearchQuery, from, to *snapshot, limit int) ([]control.FileChange, error) {
+	inFrom := h.cursor(q, from)
+	inTo := h.cursor(q, to)
+	changes := []control.FileChange{}
+	add := func(kind control.FileChangeKind, s *sighting) {
+		changes = append(changes, control.FileChange{Change: kind, File: describeFile(s.Entry)})
+	}
+	for len(changes) < limit {
+		switch before, after, err := nextPair(ctx, inFrom, inTo); {
+		case before == nil && after == nil:
+			return changes, err
+		case before == nil && !h.provesAbsence(ctx, from, to):
+		case after == nil && !h.provesAbsence(ctx, to, from):
+		case before == nil:
+			add(control.FileAdded, after)
+		case after == nil:
+			add(control.FileDeleted, before)
+		default:
+			modified, err := h.differ(ctx, *before, *after)
+			if err != nil {
+				return nil, err
+			}
+			if modified {
+				add(control.FileModified, after)
+			}
+		}
+	}
+	return changes, nil
+}
+
+// differ compares two states of a path. It reads them only if their inodes leave doubt.
+func (h *history) differ(ctx context.Context, older, newer sighting) (bool, error) {
+	if older.snapshot.age < newer.snapshot.age {
+		older, newer = newer, older
+	}
+	a, b := older.Entry, newer.Entry
+	if a.IsDir() {
+		a.Modified = b.Modified // it only reflects changes that are listed themselves
+	}
+	// The time of a change says nothing if a clock jumped between the snapshots.
+	isLive := newer.snapshot.name == ""
+	sameEra := isLive || older.snapshot.record.Provenance.Era == newer.snapshot.record.Provenance.Era
+	timesAgree := sameEra && !older.snapshot.taken.After(newer.snapshot.taken)
+	untouchedSince := older.holder != newer.holder && timesAgree && b.Stamp.Changed.UTC().Before(older.snapshot.taken)
+	switch {
+	case a.Metadata != b.Metadata:
+		return true, nil
+	case a.Size == 0, older.inode() == newer.inode(), untouchedSince:
+		return false, nil
+	}
+	before, err := h.digestOf(ctx, older)
+	if err != nil {
+		return false, err
+	}
+	after, err := h.digestOf(ctx, newer)
+	return before != after, err
+}
+
+// digestOf hashes the first readable copy of a file.
+func (h *history) digestOf(ctx context.Context, file sighting) (sum [sha256.Size]byte, err error) {
+	for _, reader := range file.snapshot.holders {
+		wanted := func(at *holder, s *snapshot) bool { return at == reader && s == file.snapshot }
+		if found := h.stat(ctx, StatQuery{Path: file.Entry.Path, Digest: true}, wanted); len(found) > 0 {
+			return found[0].Digest, nil
+		}
+	}
+	return sum, fail.NoReadableCopy(control.EscapePath(file.Entry.Path), nil)
+}

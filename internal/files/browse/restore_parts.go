@@ -1,0 +1,139 @@
+package browse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/control"
+)
+
+// opener opens the destination for a path of the share.
+type opener func(name string) (*filetree.Destination, error)
+
+func (open opener) makeDir(name string) error {
+	dest, err := open(name)
+	if err != nil {
+		return err
+	}
+	defer dest.Close()
+	return dest.MakeDir()
+}
+
+func (r *restoring) openLive(name string) (*filetree.Destination, error) {
+	rel, _ := filetree.Rel(r.history.path, name)
+	dest, err := r.browser.openDestination(path.Join(control.UnescapePath(r.dest.name), rel))
+	if err != nil {
+		return nil, err
+	}
+	if dest.OtherMount && !r.browser.Root {
+		dest.Close()
+		return nil, fail.OutsidePool(dest.name)
+	}
+	return dest.Destination, nil
+}
+
+// canRecreate reports whether r puts a whole deleted share back at its path, as it was in one snapshot.
+func (r *restoring) canRecreate() bool {
+	share := r.history.share
+	if share.Recreate == nil || r.history.path != "." || r.accept.damage {
+		return false
+	}
+	isAtOwnPath := slices.Contains(share.Addresses, control.UnescapePath(r.dest.name))
+	isFree := !r.dest.Exists && r.dest.MissingParents == 0
+	mixesTimes := slices.ContainsFunc(r.parts, func(p *part) bool { return p.State == nesting.Found && !p.Exact })
+	return isAtOwnPath && isFree && !mixesTimes
+}
+
+func (r *restoring) recreate(ctx context.Context) error {
+	bytes, err := r.history.share.Recreate(ctx, r.root.snapshot.name, r.accept.missing)
+	if err != nil {
+		return err
+	}
+	for _, p := range r.parts {
+		if p.State == nesting.Missing && !p.Tentative {
+			r.warn(leftEmpty(p.Path))
+		}
+	}
+	r.finished.Entries++
+	r.finished.Bytes += bytes
+	return r.report(filetree.Totals{})
+}
+
+// restoreParts fills the placeholders of the restored tree. Those without a snapshot become empty directories.
+func (r *restoring) restoreParts(ctx context.Context, open opener) error {
+	for _, p := range r.parts {
+		if p.Tentative && !r.stubs[p.Path] {
+			if !r.knowsStubs {
+				r.warn(p.omission())
+			}
+			continue // it did not exist at the time
+		}
+		if p.State != nesting.Found && p.HasExactPath() {
+			r.stubs[p.Path] = true
+		}
+		switch {
+		case p.Tentative && r.lacks(p, r.accept):
+			return r.checkParts(r.accept, func(other *part) bool { return other == p })
+		case p.State == nesting.Missing:
+			r.warn(leftEmpty(p.Path))
+		case p.State == nesting.Found:
+			if err := r.restorePart(ctx, p, open); err != nil {
+				return err
+			}
+		}
+	}
+	for _, stub := range slices.Sorted(maps.Keys(r.stubs)) {
+		if err := open.makeDir(stub); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err error) {
+	if err := r.makeParentsOf(p, open); err != nil {
+		return err
+	}
+	dest, err := open(p.Path)
+	if err != nil {
+		return err
+	}
+	defer dest.Close()
+	if dest.MissingParents > 0 || dest.Exists != dest.IsDir {
+		return fmt.Errorf("%s: %w", p.Path, filetree.ErrConflict)
+	}
+	dest.Subvolume = r.browser.Subvolumes
+	w, err := filetree.NewWriter(dest)
+	if err != nil {
+		return err
+	}
+	w.SavedAt = r.savedAt
+	kept := r.kept
+	if r.dest.Exists { // it goes straight into the live tree
+		kept = filetree.NewKept(dest, ctx.Err)
+		defer func() { err = r.settleKept(ctx, kept, err) }()
+	}
+	defer func() { err = errors.Join(err, w.Close()) }()
+	delete(r.stubs, p.Path)
+	if _, err := r.stage(ctx, r.contents[p], w, kept); err != nil {
+		return err
+	}
+	for _, warning := range p.warnings() {
+		r.warn(warning)
+	}
+	if !r.dest.Exists {
+		return w.Commit()
+	}
+	if err := commit(w, kept); err != nil {
+		return err
+	}
+	r.noteLeft(p.Path, w.Left)
+	return nil
+}

@@ -1,0 +1,117 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/control"
+)
+
+// search runs q on one copy of each snapshot, and repeats it on other copies if a holder fails.
+// It fails if none of the snapshots can be read.
+func (h *history) search(ctx context.Context, snapshots []*snapshot, q SearchQuery) ([]sighting, error) {
+	query := func(store Store, origins []btrfs.UUID) ([]Match, error) {
+		return store.Search(ctx, SearchQuery{Snapshots: origins, Range: q.Range, Pattern: q.Pattern, Limit: q.Limit})
+	}
+	for {
+		readers := map[*snapshot]*holder{}
+		for _, s := range snapshots {
+			if i := slices.IndexFunc(s.holders, func(at *holder) bool { return at.has(s) }); i >= 0 {
+				readers[s] = s.holders[i]
+			}
+		}
+		if len(readers) == 0 {
+			return nil, fail.NoReadableCopy(h.subject(), nil)
+		}
+		found := h.gather(func(at *holder, s *snapshot) bool { return readers[s] == at }, query)
+		if slices.ContainsFunc(snapshots, func(s *snapshot) bool { return readers[s] != nil && readers[s].Err != nil }) {
+			continue
+		}
+		slices.SortStableFunc(found, func(a, b sighting) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
+		found = slices.CompactFunc(found, func(a, b sighting) bool { return a.Entry.Path == b.Entry.Path })
+		return found[:min(len(found), q.Limit)], nil
+	}
+}
+
+// cursor reads the results of a search, fetching q.Limit of them at a time.
+type cursor struct {
+	history   *history
+	snapshots []*snapshot
+	query     SearchQuery
+	pending   []sighting
+	exhausted bool
+}
+
+func (h *history) cursor(q SearchQuery, snapshots ...*snapshot) *cursor {
+	return &cursor{history: h, snapshots: snapshots, query: q}
+}
+
+// peek returns the next result, or nil after the last.
+func (c *cursor) peek(ctx context.Context) (next *sighting, err error) {
+	if len(c.pending) == 0 && !c.exhausted {
+		c.pending, err = c.history.search(ctx, c.snapshots, c.query)
+		c.exhausted = len(c.pending) < c.query.Limit
+	}
+	if len(c.pending) == 0 {
+		return nil, err
+	}
+	return &c.pending[0], nil
+}
+
+func (c *cursor) advance() { c.query.Range.After, c.pending = c.pending[0].Entry.Path, c.pending[1:] }
+
+// nextPair returns the next path of either cursor. A side that does not have it is nil.
+func nextPair(ctx context.Context, left, right *cursor) (l, r *sighting, err error) {
+	if l, err = left.peek(ctx); err != nil {
+		return nil, nil, err
+	}
+	if r, err = right.peek(ctx); err != nil {
+		return nil, nil, err
+	}
+	if l != nil && r != nil {
+		switch order := filetree.Compare(l.Entry.Path, r.Entry.Path); {
+		case order < 0:
+			r = nil
+		case order > 0:
+			l = nil
+		}
+	}
+	if l != nil {
+		left.advance()
+	}
+	if r != nil {
+		right.advance()
+	}
+	return l, r, nil
+}
+
+// present returns the current state of the share. That is the live share, which it adds to h as a
+// snapshot without a name, or else the newest snapshot. h must have a snapshot.
+func (h *history) present() *snapshot {
+	if h.share.Dir == "" {
+		return h.snapshots[0]
+	}
+	store := &Local{Open: func(btrfs.UUID) (*os.File, error) { return h.browser.openBase(h.share.Dir) }}
+	store.Add(Snapshot{}, btrfs.UUID{})
+	at := &holder{
+		Location: Location{Appliance: "live share", Pool: h.share.Dir, Store: store},
+		rank:     len(h.holders), copies: map[btrfs.UUID]model.Snapshot{{}: {}}, shift: shift{".", "."},
+	}
+	live := &snapshot{taken: h.browser.Now, age: -1, holders: []*holder{at}}
+	h.holders, h.snapshots = append(h.holders, at), append([]*snapshot{live}, h.snapshots...)
+	h.byOrigin[live.origin] = live
+	return live
+}
+
+func pageSize(limit int) (int, error) {
+	if limit < 0 || limit > control.MaxFilePage {
+		return 0, control.Usage("limit must be between 1 and %d.", control.MaxFilePage)
+	}
+	return cmp.Or(limit, control.DefaultFilePage), nil
+}

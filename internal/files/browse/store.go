@@ -1,0 +1,145 @@
+// Package browse lists, compares and restores the files of a share across all copies of its
+// snapshots. It needs no daemon: a [Browser] works on any set of [Store] values, such as those of
+// a [Disk].
+package browse
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/control"
+)
+
+// Limits of one query to a store.
+const (
+	maxSnapshots = 2000
+	maxMatches   = control.MaxFilePage + 1 // one more shows whether another page follows
+)
+
+// Store reads the snapshots of one share in one pool. Queries identify snapshots by origin, and
+// each costs one round trip if the pool is remote.
+type Store interface {
+	// Snapshots returns them in the order of their commits, oldest first.
+	Snapshots(context.Context) ([]Snapshot, error)
+	// Stat returns a match for each snapshot that has the path or cannot be read.
+	Stat(context.Context, StatQuery) ([]Match, error)
+	// Search returns each selected path once, in walk order, from the first snapshot that has it.
+	Search(context.Context, SearchQuery) ([]Match, error)
+	Read(context.Context, ReadQuery, filetree.Sink) error
+}
+
+// Snapshot is one copy of a snapshot.
+type Snapshot struct {
+	Origin  btrfs.UUID `cbor:"1,keyasint"` // equal in all copies
+	Name    string     `cbor:"2,keyasint"`
+	Taken   time.Time  `cbor:"3,keyasint"`
+	Suspect bool       `cbor:"4,keyasint,omitzero"` // verification found damage that may affect it
+	Problem string     `cbor:"5,keyasint,omitzero"` // why it must not be read
+
+	// Older releases omit these fields. See model.Snapshot.
+	Share        btrfs.UUID `cbor:"6,keyasint,omitzero"`
+	Provenance   string     `cbor:"7,keyasint,omitzero"`
+	Damaged      bool       `cbor:"8,keyasint,omitzero"`
+	DamagedFiles []string   `cbor:"9,keyasint,omitempty"`
+	MoreDamage   bool       `cbor:"10,keyasint,omitzero"`
+}
+
+// SnapshotOf converts a record.
+func SnapshotOf(record model.Snapshot) Snapshot {
+	s := Snapshot{
+		Origin: record.Origin, Name: record.Name, Taken: record.Taken, Share: record.Share, Suspect: !record.IsIntact(),
+		Damaged: record.Condition == model.Damaged, DamagedFiles: record.Damage.Files, MoreDamage: record.Damage.More,
+	}
+	if !record.IsUnmodified() {
+		s.Problem = cmp.Or(record.Problem, "it was modified after it was taken")
+	}
+	if record.Provenance.Version == 0 {
+		return s
+	}
+	provenance, err := record.Provenance.Encode()
+	if err != nil {
+		s.Problem = err.Error()
+	}
+	s.Provenance = provenance
+	return s
+}
+
+// record validates s. It fails if s must not be read.
+func (s Snapshot) record() (model.Snapshot, error) {
+	if s.Problem != "" {
+		return model.Snapshot{}, errors.New(s.Problem)
+	}
+	provenance, err := model.ParseProvenance(s.Provenance)
+	if err != nil {
+		return model.Snapshot{}, err
+	}
+	damage := model.Damage{Confirmed: s.Damaged, Suspected: s.Suspect, Files: s.DamagedFiles, More: s.MoreDamage}
+	return model.Snapshot{
+		Origin: s.Origin, Share: s.Share, Name: s.Name, Taken: s.Taken, Provenance: provenance,
+		Condition: damage.Condition(), Damage: damage,
+	}, nil
+}
+
+// Match is a path in a snapshot.
+type Match struct {
+	Snapshot btrfs.UUID        `cbor:"1,keyasint"`
+	Entry    filetree.Entry    `cbor:"2,keyasint,omitzero"`
+	Digest   [sha256.Size]byte `cbor:"3,keyasint,omitzero"`
+	Problem  string            `cbor:"4,keyasint,omitzero"` // why there is no Entry
+}
+
+// findMatch returns the position of a path among matches in walk order, and whether one has that path.
+func findMatch(matches []Match, path string) (int, bool) {
+	return slices.BinarySearchFunc(matches, path, func(m Match, path string) int { return filetree.Compare(m.Entry.Path, path) })
+}
+
+// mergeMatches combines two lists in walk order, and returns the first limit matches.
+func mergeMatches(found, added []Match, limit int) []Match {
+	if len(added) == 0 {
+		return found
+	}
+	found = append(found, added...)
+	slices.SortFunc(found, func(a, b Match) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
+	return found[:min(len(found), limit)]
+}
+
+// StatQuery looks up one path in several snapshots.
+type StatQuery struct {
+	Snapshots []btrfs.UUID `cbor:"1,keyasint"`
+	Path      string       `cbor:"2,keyasint"`
+	Digest    bool         `cbor:"3,keyasint,omitzero"` // also hash the content of a regular file
+	Xattrs    bool         `cbor:"4,keyasint,omitzero"` // include the extended attributes; for one snapshot only
+}
+
+func (q StatQuery) isValid() bool {
+	return filetree.ValidPath(q.Path) && len(q.Snapshots) <= maxSnapshots && (!q.Xattrs || len(q.Snapshots) <= 1)
+}
+
+// SearchQuery lists a range of paths in several snapshots.
+type SearchQuery struct {
+	Snapshots []btrfs.UUID   `cbor:"1,keyasint"`
+	Range     filetree.Range `cbor:"2,keyasint"`
+	Pattern   string         `cbor:"3,keyasint,omitzero"` // see control.FindFiles; empty matches all
+	Limit     int            `cbor:"4,keyasint"`
+}
+
+func (q SearchQuery) isValid() bool {
+	return filetree.ValidPath(q.Range.Dir) && len(q.Snapshots) <= maxSnapshots && q.Limit >= 1 && q.Limit <= maxMatches
+}
+
+// ReadQuery requests a file or tree.
+type ReadQuery struct {
+	Snapshot btrfs.UUID        `cbor:"1,keyasint"`
+	Path     string            `cbor:"2,keyasint"`
+	From     filetree.Position `cbor:"3,keyasint,omitzero"`
+	Stubs    bool              `cbor:"4,keyasint,omitzero"` // the sink is a filetree.StubSink; older releases ignore it
+}
+
+var errBadQuery = errors.New("malformed query")

@@ -1,0 +1,21 @@
+package apiview
+
+import (
+	"btrmesh/internal/text/setting"
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+// SettingChanges describes each setting whose value differs: "limit", "off → 5.0 MiB/s".
+func SettingChanges(before, after task.Settings) []control.Fact {
+	var changes []control.Fact
+	for _, s := range setting.Changed(before, after) {
+		text := s.Show(before, control.IEC) + " → " + s.Show(after, control.IEC)
+		hiddenByRounding := s.Show(before, control.IEC) == s.Show(after, control.IEC)
+		if hiddenByRounding {
+			text = s.Exact(before) + " → " + s.Exact(after)
+		}
+		changes = append(changes, control.Fact{Name: s.Name, Text: text})
+	}
+	return changes
+}

@@ -1,0 +1,129 @@
+package warning
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/control"
+)
+
+// Group returns the causes of conditions, worst first.
+func Group(conditions []control.Condition) []control.Cause {
+	var order []control.CauseID
+	byCause := map[control.CauseID][]control.Condition{}
+	for _, c := range WorstFirst(slices.Clone(conditions)) {
+		id := c.CauseID()
+		if byCause[id] == nil {
+			order = append(order, id)
+		}
+		byCause[id] = append(byCause[id], c)
+	}
+	var causes []control.Cause
+	for _, id := range order {
+		causes = append(causes, causeOf(id, byCause[id]))
+	}
+	return causes
+}
+
+// causeOf combines the warnings of one cause, which are sorted worst first.
+func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
+	cause := control.Cause{ID: id, Warnings: warnings, Level: warnings[0].Level, CanWait: true, Expected: true}
+	for _, w := range warnings {
+		cause.Shares = append(cause.Shares, w.Scope.Shares...)
+		cause.CanWait = cause.CanWait && (w.CanWait || w.Level == control.Note && cause.Level != control.Note)
+		cause.Expected = cause.Expected && w.Scope.Expected
+		cause.Urgent = cause.Urgent || w.Scope.Urgent
+		if w.Scope.Alarm != nil {
+			cause.Alarms = append(cause.Alarms, *w.Scope.Alarm)
+			cause.Alarms = append(cause.Alarms, w.Scope.OtherAlarms...)
+		}
+	}
+	slices.Sort(cause.Shares)
+	cause.Shares = slices.Compact(cause.Shares)
+
+	main := mainWarnings(id, warnings)
+	first := main[0]
+	cause.Code = first.Code
+	cause.Subject = first.Subject
+	cause.Since = slices.MinFunc(main, func(a, b control.Condition) int { return a.Since.Compare(b.Since) }).Since
+	cause.Text = first.Text
+	cause.Hints = first.Hints
+	if len(main) > 1 {
+		cause.Subject = id.Subject
+	}
+	if withHints := seq.Filter(warnings, func(w control.Condition) bool { return !w.Scope.Effect }); len(withHints) > 1 {
+		cause.Hints = commonHints(withHints)
+	}
+	isRoot := first.Scope.Cause == control.CauseID{}
+	if isRoot && len(main) > 1 { // several findings about one object
+		for _, w := range main[1:] {
+			cause.Text += " " + w.Text
+		}
+		return cause
+	}
+	if len(cause.Shares) > 0 && (isRoot || len(main) > 1 || len(cause.Shares) > 1 || cause.Expected) {
+		summary := cmp.Or(first.Scope.Summary, strings.TrimSuffix(first.Text, "."))
+		cause.Text = summary + "; this affects " + nameShares(cause.Shares) + "."
+	}
+	return cause
+}
+
+// mainWarnings returns the warnings that describe a cause: those that are the cause itself, or else those that
+// are no mere effects. The result is not empty.
+func mainWarnings(id control.CauseID, warnings []control.Condition) []control.Condition {
+	if roots := seq.Filter(warnings, func(w control.Condition) bool { return w.ID() == id }); len(roots) > 0 {
+		return roots
+	}
+	if main := seq.Filter(warnings, func(w control.Condition) bool { return !w.Scope.Effect }); len(main) > 0 {
+		return main
+	}
+	return warnings
+}
+
+// nameShares names the first few shares. A nested subvolume is a part of its share.
+func nameShares(sorted []string) string {
+	var outer []string
+	for _, name := range sorted {
+		if !slices.ContainsFunc(outer, func(other string) bool { return nesting.Contains(other, name) }) {
+			outer = append(outer, name)
+		}
+	}
+	return btrfs.Some(outer)
+}
+
+// maxAlternatives limits the hints for the same step that differ from share to share.
+const maxAlternatives = 3
+
+// commonHints merges the hints of several warnings. All first hints come before all second ones, so that the
+// least destructive commands stay in front.
+func commonHints(warnings []control.Condition) []string {
+	var steps [][]string
+	seen := map[string]bool{}
+	for _, w := range warnings {
+		hints := w.Hints
+		if len(w.Scope.CommonHints) > 0 {
+			hints = w.Scope.CommonHints
+		}
+		for step, hint := range hints {
+			if step == len(steps) {
+				steps = append(steps, nil)
+			}
+			if !seen[hint] {
+				seen[hint] = true
+				steps[step] = append(steps[step], hint)
+			}
+		}
+	}
+	var hints []string
+	for _, alternatives := range steps {
+		hints = append(hints, alternatives[:min(len(alternatives), maxAlternatives)]...)
+	}
+	if len(hints) < len(seen) {
+		hints = append(hints, "for the commands that concern the other shares: btrmesh status --check")
+	}
+	return hints
+}

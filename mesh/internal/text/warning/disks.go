@@ -1,0 +1,100 @@
+package warning
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/pools"
+)
+
+// Codes of the conditions about rotating disks.
+const (
+	codeOverdue = "disk.overdue"
+	codeAllAway = "disk.all_away"
+)
+
+// mayBeAway reports whether a local pool is used only by tasks that allow it to be unplugged.
+func (svc *Service) mayBeAway(v pools.View) bool {
+	allowed := false
+	for _, t := range svc.View.Inventory.Current().Tasks() {
+		writes := t.Target == svc.Me && t.TargetPool == v.Name
+		reads := t.Share.Appliance == svc.Me && t.PoolName == v.Name
+		if t.Phase.Runs() && (reads || writes && !t.Settings.MayBeAway()) {
+			return false
+		}
+		allowed = allowed || writes && t.Phase.Runs()
+	}
+	return allowed
+}
+
+// overdueDisks reports each overdue disk that this appliance writes to or holds.
+func (svc *Service) overdueDisks(disks []health.Disk, now time.Time) (list []control.Condition) {
+	for _, d := range disks {
+		sends := slices.ContainsFunc(d.Tasks, func(t inventory.Task) bool { return t.Share.Appliance == svc.Me })
+		if !d.Overdue || (!sends && d.Holder != svc.Me) {
+			continue
+		}
+		holder := svc.Peers.NameOf(d.Holder)
+		history := "has never been updated"
+		if !d.AsOf.IsZero() {
+			history = "was last updated " + control.Ago(now.Sub(d.AsOf))
+		}
+		source := d.Tasks[0].Share.Appliance
+		action := "plug it in and mount it"
+		hints := []string{svc.View.On(source, "btrmesh task list --late")}
+		if d.State == health.DiskUpdating {
+			action = "leave it plugged in until it has caught up"
+		}
+		if policy := d.Tasks[0].Policy; policy != "" {
+			hints = append(hints, svc.View.On(source, shell.Command("btrmesh policy show %s", policy)))
+		}
+		c := apiview.Condition(codeOverdue, holder+":"+d.Pool, control.Degraded, hints,
+			"disk %s:%s %s, and may be away for only %s; %s.", holder, d.Pool, history, input.SecondsText(int64(d.Allowed/time.Second)), action)
+		c.CanWait = true
+		c.Scope.Appliances = []string{holder}
+		list = append(list, c)
+	}
+	return list
+}
+
+func hasOnlyDisksAway(inv *inventory.Inventory, p health.Protection) bool {
+	return len(p.Tasks) > 0 && !slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return !inv.IsAway(t) })
+}
+
+// allDisksAway reports each source with shares that are at risk because none of their disks is there.
+// It leaves out the shares that a warning in overdue explains.
+func (svc *Service) allDisksAway(inv *inventory.Inventory, shares []health.Protection, overdue []control.Condition) (list []control.Condition) {
+	var sources []certs.ID
+	disks := map[certs.ID][]string{}
+	for _, p := range shares {
+		isExplained := slices.ContainsFunc(overdue, func(c control.Condition) bool { return svc.explains(c, inv, p) })
+		if isExplained || !slices.Contains(symptoms, p.Status) || !hasOnlyDisksAway(inv, p) {
+			continue
+		}
+		source := p.Share.Appliance
+		if disks[source] == nil {
+			sources = append(sources, source)
+		}
+		for _, t := range p.Tasks {
+			disks[source] = append(disks[source], svc.Peers.NameOf(t.Target)+":"+t.TargetPool)
+		}
+	}
+	for _, source := range sources {
+		name := svc.Peers.NameOf(source)
+		slices.Sort(disks[source])
+		c := apiview.Condition(codeAllAway, name, control.Degraded, []string{"btrmesh pool list --all"},
+			"no disk for the copies from %s is mounted; plug in %s.", name, strings.Join(slices.Compact(disks[source]), " or "))
+		c.CanWait = true
+		c.Scope.Appliances = []string{name}
+		list = append(list, c)
+	}
+	return list
+}

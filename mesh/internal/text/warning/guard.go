@@ -1,0 +1,306 @@
+package warning
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/state/task"
+)
+
+const (
+	codeMassChange = "guard.mass_change"
+	codeAbandoned  = "snapshot.abandoned"
+)
+
+// ransomwarePrefix comes first, because a phone shows only the start of an alert.
+const ransomwarePrefix = "possible ransomware: "
+
+// alarmCodes maps the statuses that come from an alarm to the code of its condition.
+var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, health.NewerWork: codeAbandoned}
+
+// guardConditions reports the alarms of the snapshots that this appliance sends or holds, and the local
+// shares and replicas that the guard cannot check.
+func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Condition) {
+	var places []alarmPlace
+	for _, c := range inv.Copies() {
+		if err := svc.Guard.Failure(c.ID); err != nil {
+			failed := apiview.Condition("guard.failed", c.Address, control.Degraded,
+				[]string{shell.Command("btrmesh snapshot list %s", c.Address)},
+				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err)
+			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(inv, c), "are not pruned, because the mass-change guard failed")
+			list = append(list, failed)
+		}
+		if len(c.Alarms) > 0 && (c.ID.Source == svc.Me || c.ID.Holder == svc.Me) {
+			places = append(places, svc.replicaAlarms(inv, c))
+		}
+		if len(c.Accepted) > 0 {
+			list = append(list, svc.acceptedNote(inv, c))
+		}
+	}
+	checked := map[inventory.ShareID]bool{}
+	type sourceAlarm struct {
+		share    inventory.ShareID
+		kind     model.AlarmKind
+		snapshot string
+	}
+	reported := map[sourceAlarm]bool{} // the tasks of a share hold the same snapshots
+	for _, t := range inv.TasksOf(svc.Me) {
+		if err := svc.Guard.SourceFailure(t.Share.Subvolume); err != nil && t.Phase == task.Active && !checked[t.Share] {
+			checked[t.Share] = true
+			share := t.PoolName + ":" + t.ShareName
+			list = append(list, apiview.Condition("guard.failed", share, control.Degraded, []string{shell.Command("btrmesh snapshot list %s", share)},
+				"the unsent snapshots of %s are not pruned, because the mass-change guard failed: %v.", t.ShareName, err))
+		}
+		t.Alarms = seq.Filter(t.Alarms, func(a model.Alarm) bool { return !reported[sourceAlarm{t.Share, a.Kind, a.Snapshot}] })
+		for _, a := range t.Alarms {
+			reported[sourceAlarm{t.Share, a.Kind, a.Snapshot}] = true
+		}
+		if len(t.Alarms) > 0 {
+			places = append(places, svc.sourceAlarms(t))
+		}
+	}
+	for i := range places {
+		places[i].others = places
+	}
+	return append(list, svc.incidentConditions(slices.Clone(places))...)
+}
+
+// incidentConditions returns the conditions of the alarms in all places. A mass change that several places have seen gets
+// one: that of the replica with the newest pin, or else that of the source. The other replicas add their acknowledgements.
+func (svc *Service) incidentConditions(places []alarmPlace) (list []control.Condition) {
+	rank := func(at alarmPlace) uint64 {
+		if at.replica == "" {
+			return 0
+		}
+		return at.alarms[0].PinnedAt.Sequence
+	}
+	slices.SortStableFunc(places, func(a, b alarmPlace) int { return cmp.Compare(rank(b), rank(a)) })
+	var shown []model.Alarm // corresponds to list
+	for _, at := range places {
+		elsewhere := shown
+		var own []model.Alarm
+		for _, a := range at.alarms {
+			i := slices.IndexFunc(elsewhere, a.Overlaps)
+			switch {
+			case a.Kind != model.MassChange && a.Kind != model.AbandonedBranch: // a member runs a later release
+			case i < 0:
+				own = append(own, a)
+			case at.replica != "":
+				list[i].Hints = append(list[i].Hints, at.acknowledge(a.Snapshot))
+				list[i].Scope.OtherAlarms = append(list[i].Scope.OtherAlarms, *svc.describeAlarm(at, a))
+				if at.acknowledgeAll != "" && len(list[i].Scope.CommonHints) > 0 {
+					list[i].Scope.CommonHints = append(list[i].Scope.CommonHints, at.acknowledgeAll)
+				}
+			}
+		}
+		shown = append(shown, own...)
+		list = append(list, svc.alarmConditions(at, own)...)
+	}
+	return list
+}
+
+// acceptedNote says that a holder still has the alarms that this appliance has accepted.
+func (svc *Service) acceptedNote(inv *inventory.Inventory, c inventory.Copy) control.Condition {
+	at := svc.replicaAlarms(inv, c)
+	note := apiview.Condition("guard.accepted", at.subject, control.Note, []string{cmp.Or(at.acknowledgeAll, at.acknowledge(c.Accepted[0].Snapshot))},
+		"%s keeps its own warning about the mass change in %s until you end it there.", at.holder, at.share)
+	note.Scope = noteScope(note.Code, at.share, "other appliances keep their own warnings about a mass change until you end them there")
+	return note
+}
+
+// alarmPlace describes the replica or local share whose snapshots have alarms.
+type alarmPlace struct {
+	alarms          []model.Alarm
+	subject         string // of its conditions
+	name, place     string
+	source          certs.ID
+	share           string
+	pool            string       // of the share
+	holder, replica string       // replica is empty for a local share
+	unplugged       string       // the place, if its disk is away
+	others          []alarmPlace // all that have alarms
+	// These return the commands for a snapshot.
+	restore, acknowledge func(snapshot string) string
+	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.
+	rollBack, rollBackAll, acknowledgeAll, routine string
+}
+
+// alarmConditions returns one condition for each alarm.
+func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list []control.Condition) {
+	seen := map[model.AlarmKind]bool{}
+	for _, a := range alarms {
+		// Scripts know the only alarm of a replica by the replica's name.
+		subject := at.subject
+		if seen[a.Kind] {
+			subject += " " + a.Snapshot
+		}
+		seen[a.Kind] = true
+		var c control.Condition
+		switch a.Kind {
+		case model.MassChange:
+			c = massChangeCondition(at, subject, a)
+		case model.AbandonedBranch:
+			c = apiview.Condition(codeAbandoned, subject, control.Degraded, []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)},
+				"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
+				a.Snapshot, at.name, at.place)
+		}
+		c.Scope = svc.alarmScope(c.Code, at.source, at.share)
+		if a.Kind == model.MassChange {
+			c.Scope.Alarm = svc.describeAlarm(at, a)
+		}
+		if a.Kind == model.MassChange && at.acknowledgeAll != "" {
+			c.Scope.CommonHints = []string{cmp.Or(at.rollBackAll, at.restore(a.Snapshot)), at.acknowledgeAll}
+		}
+		if a.NeedsOwnDecision() {
+			c.Scope.CommonHints = []string{rollBackAll, at.acknowledge(a.Snapshot)}
+		}
+		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
+			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
+			c.Scope.CommonHints = []string{at.outermostWith(a).restore(a.Snapshot), acknowledgeAll + "  # once you have restored it"}
+			if at.unplugged != "" {
+				c.Scope.CommonHints = slices.Insert(c.Scope.CommonHints, 0, "first plug in "+at.unplugged)
+			}
+		}
+		if a.Reversed && at.acknowledgeAll != "" && !at.awaitsRollback() {
+			c.Scope.CommonHints = []string{at.acknowledgeAll}
+			c.Scope.Summary = "a mass change on " + c.Scope.Cause.Subject + " was rolled back, and awaits your acknowledgement"
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// awaitsRollback reports whether acknowledgeAll would also end the alarm of a mass change that has not been rolled back.
+func (at alarmPlace) awaitsRollback() bool {
+	isPending := func(a model.Alarm) bool { return a.Kind == model.MassChange && !a.Reversed }
+	return slices.ContainsFunc(at.others, func(other alarmPlace) bool {
+		return other.source == at.source && other.holder == at.holder && slices.ContainsFunc(other.alarms, isPending)
+	})
+}
+
+// outermostWith returns the share whose restore includes the snapshot of an alarm, and which has that alarm too.
+func (at alarmPlace) outermostWith(a model.Alarm) alarmPlace {
+	outermost := at
+	for _, other := range at.others {
+		hasAlarm := slices.ContainsFunc(other.alarms, func(b model.Alarm) bool { return b.Kind == a.Kind && b.Snapshot == a.Snapshot })
+		if hasAlarm && other.source == at.source && other.pool == at.pool && nesting.Contains(other.share, outermost.share) {
+			outermost = other
+		}
+	}
+	return outermost
+}
+
+func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
+	const nameLayout = "20060102T150405Z"
+	taken, _ := time.Parse(nameLayout, a.Snapshot) // zero if a member reports another name
+	return &control.Alarm{
+		Source: svc.Peers.NameOf(at.source), Pool: at.pool, Share: at.share, Holder: at.holder, Replica: at.replica,
+		Snapshot: a.Snapshot, TakenAt: taken, Files: a.Files, Lost: a.Lost, Reversed: a.Reversed,
+	}
+}
+
+func massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.Condition {
+	const text = "%d of %d files in %s were deleted or rewritten%s. The earlier snapshot %s is pinned on %s until you acknowledge this."
+	if a.Reversed {
+		return apiview.Condition(codeMassChange, subject, control.Degraded, []string{at.acknowledge(a.Snapshot)},
+			text, a.Lost, a.Files, at.name, ", and have since been rolled back", a.Snapshot, at.place)
+	}
+	hints := []string{at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine}
+	return apiview.Condition(codeMassChange, subject, control.Degraded, seq.Filter(hints, func(hint string) bool { return hint != "" }),
+		ransomwarePrefix+text, a.Lost, a.Files, at.name, "", a.Snapshot, at.place)
+}
+
+const rollBackAll = "sudo btrmesh rollback --before-alarm"
+
+// alarmScope groups the alarms with one code about the shares of a source, in whichever place they were
+// raised.
+func (svc *Service) alarmScope(code string, source certs.ID, share string) control.Scope {
+	name := svc.Peers.NameOf(source)
+	scope := control.Scope{
+		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
+		Summary: "shares of " + name + " lack newer work, which is kept until you acknowledge this",
+	}
+	if code == codeMassChange {
+		scope.Summary = ransomwarePrefix + "many files on " + name +
+			" were deleted or rewritten, and earlier snapshots are pinned until you acknowledge this"
+		scope.Urgent = true
+	}
+	return scope
+}
+
+func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) alarmPlace {
+	writer, hasWriter := inv.Writer(c.Route())
+	at := alarmPlace{
+		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
+		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
+		restore: func(snapshot string) string {
+			as := restoredName(string(c.ID.Key), snapshot)
+			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
+				return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", writer.Name, snapshot, as)
+			}
+			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", c.Address, snapshot, as))
+		},
+		acknowledge: func(snapshot string) string {
+			if all := slices.Concat(c.Alarms, c.Accepted); len(all) == 1 && all[0].Kind == model.MassChange { // the holder may run an earlier release
+				return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", c.Address))
+			}
+			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", c.Address, snapshot))
+		},
+	}
+	if c.Offline {
+		at.unplugged = at.place
+		at.place += " (offline)"
+	}
+	isBetweenNewReleases := c.ListsParts
+	if isBetweenNewReleases && (writer.Kind.OfShare() || writer.Kind == lifecycle.Relay) {
+		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
+	}
+	if isBetweenNewReleases && writer.Kind.OfShare() {
+		host, live := c.ID.Source, writer
+		for _, t := range inv.TasksOf(c.ID.Holder) {
+			if t.Continues(c) { // a failover or failback has moved the share
+				host, live = c.ID.Holder, t
+			}
+		}
+		at.rollBack = svc.View.On(host, shell.Command("sudo btrmesh rollback %s --before-alarm", live.PoolName+":"+live.ShareName))
+		at.rollBackAll = svc.View.On(host, rollBackAll)
+		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", c.Address))
+	}
+	return at
+}
+
+func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
+	at := alarmPlace{
+		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
+		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
+		rollBack: shell.Command("sudo btrmesh rollback %s --before-alarm", t.PoolName+":"+t.ShareName), rollBackAll: rollBackAll,
+		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()),
+		restore: func(snapshot string) string {
+			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
+		},
+		acknowledge: func(snapshot string) string {
+			return shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.Name, snapshot)
+		},
+	}
+	if t.Kind == lifecycle.Local {
+		at.routine = shell.Command("sudo btrmesh replica guard %s off  # if it always replaces its files", at.subject)
+	}
+	return at
+}
+
+// restoredName returns a name for a restored snapshot that needs no enclosing share.
+func restoredName(share, snapshot string) string {
+	return strings.ReplaceAll(share, "/", "-") + "-" + snapshot
+}

@@ -1,0 +1,60 @@
+package warning
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/state/task"
+)
+
+// LeftOut returns a note for each replicated share with nested subvolumes that have no enabled
+// task.
+func LeftOut(shares []control.Share, all []control.Task) (list []control.Condition) {
+	for _, s := range shares {
+		at := slices.IndexFunc(all, func(t control.Task) bool { return t.Pool == s.Pool && t.Share == s.Name })
+		inside := slices.DeleteFunc(slices.Clone(s.Nested), func(path string) bool {
+			return slices.ContainsFunc(all, func(t control.Task) bool {
+				return t.Enabled && t.Pool == s.Pool && t.Share == s.Name+"/"+path
+			})
+		})
+		if at < 0 || len(inside) == 0 {
+			continue
+		}
+		t := all[at]
+		if hasMoved := t.Phase == task.Retired || t.Phase == task.HandedOver; hasMoved {
+			continue
+		}
+		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0],
+			t.Target, t.TargetPool, input.SecondsText(t.EverySeconds))
+		note := apiview.Condition("share.left_out", s.Name, control.Note, []string{add},
+			"%s: %s.", s.Name, btrfs.NestedWarning(inside))
+		note.Scope = noteScope(note.Code, s.Name, "nested subvolumes have no task and are not replicated")
+		list = append(list, note)
+	}
+	return list
+}
+
+// CodeFolders is the code of the note from Folders.
+const CodeFolders = "pool.folders"
+
+// Folders returns a note about the plain directories at the top of a pool, which cannot be
+// replicated. It omits those that hold one of the directories in vaults.
+func Folders(pool, path string, vaults []string) []control.Condition {
+	names := slices.DeleteFunc(btrfs.Folders(path), func(name string) bool {
+		return slices.ContainsFunc(vaults, func(vault string) bool { return strings.HasPrefix(vault+"/", filepath.Join(path, name)+"/") })
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	first := filepath.Join(path, names[0])
+	share := shell.Command("sudo mv -T %s %[1]s.old && sudo btrfs subvolume create %[1]s && "+
+		"sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
+	return []control.Condition{apiview.Condition(CodeFolders, pool, control.Note, []string{share},
+		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
+}

@@ -1,0 +1,93 @@
+package warning
+
+import (
+	"slices"
+
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/state"
+)
+
+const codeFormerPlace = "place.former"
+
+// formerPlaces warns about each place of a lost appliance that its successor does not use yet. It is only a notice once
+// the owner has dismissed it, or has disabled the only policy that used the place.
+func (svc *Service) formerPlaces(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
+	report, _ := inv.Member(svc.Me)
+	for _, place := range me.FormerPlaces {
+		isBack := slices.ContainsFunc(inv.TasksOf(svc.Me), func(t inventory.Task) bool {
+			_, hasCopy := inv.Copy(t.Route())
+			return t.Target == place.Holder && t.TargetPool == place.Pool && (hasCopy || !t.CommittedAt.IsZero())
+		})
+		if isBack {
+			continue
+		}
+		c := svc.formerPlace(place, inv)
+		if slices.ContainsFunc(report.Policies, func(p state.Policy) bool { return p.Name == place.Policy && p.Disabled }) {
+			c.Level = control.Note
+		}
+		list = append(list, dismissible(me, c))
+	}
+	return list
+}
+
+func (svc *Service) formerPlace(place state.FormerPlace, inv *inventory.Inventory) control.Condition {
+	subject := place.Pool
+	if place.Holder != svc.Me {
+		subject = svc.Peers.NameOf(place.Holder) + ":" + place.Pool
+	}
+	name := subject
+	var hints []string
+	replace := shell.Command("sudo btrmesh appliance replace %s", place.Lost.Short())
+	switch vault, isVault := model.VaultOf(place.Pool); {
+	case isVault:
+		name = "vault " + vault
+		hints = []string{"sudo btrmesh recover --from LOCATION  # see its recovery sheet"}
+	case place.Holder == svc.Me:
+		name = "the disk " + place.Pool
+		hints = []string{"sudo btrmesh recover --from LOCATION  # where it is mounted"}
+	case svc.Members.Has(place.Holder):
+		hints = []string{svc.View.On(place.Holder, replace+" "+shell.Quote(svc.Name())), "sudo btrmesh recover"}
+	default:
+		name = "the appliance of task " + place.Task
+		hints = []string{"if it still exists, run there: " + replace}
+	}
+	hasPassedCopies := slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool {
+		return c.ID.Source == svc.Me && c.ID.Holder == place.Holder && c.PoolName == place.Pool && c.Inherited
+	})
+	if hasPassedCopies {
+		hints = []string{"sudo btrmesh recover"}
+	}
+	hints = append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeFormerPlace, subject))
+	return apiview.Condition(codeFormerPlace, subject, control.Degraded, hints,
+		"%s had copies before the recovery, and gets none now. It may have newer work.", name)
+}
+
+// recoveryTests returns the results of the places that still receive copies from this appliance, or on it.
+func (svc *Service) recoveryTests(me state.Appliance, inv *inventory.Inventory) (list []control.LastRecoveryTest) {
+	for _, test := range me.RecoveryTests {
+		isInUse := slices.ContainsFunc(inv.Tasks(), func(t inventory.Task) bool {
+			return t.Target == test.Holder && t.TargetPool == test.Pool && t.Phase.Runs()
+		})
+		if isInUse {
+			list = append(list, control.LastRecoveryTest{
+				Appliance: svc.Peers.NameOf(test.Holder), Pool: test.Pool, PassedAt: test.PassedAt, FailedAt: test.FailedAt,
+			})
+		}
+	}
+	return list
+}
+
+func failedRecoveryTests(tests []control.LastRecoveryTest) (list []control.Condition) {
+	for _, test := range seq.Filter(tests, func(t control.LastRecoveryTest) bool { return !t.FailedAt.IsZero() }) {
+		place := test.Appliance + ":" + test.Pool
+		list = append(list, apiview.Condition("recovery.test_failed", place, control.Degraded,
+			[]string{shell.Command("sudo btrmesh recover --test --from %s  # shows the cause, or ends this warning", place)},
+			"%s did not pass its last recovery test.", place))
+	}
+	return list
+}

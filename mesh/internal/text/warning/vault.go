@@ -1,0 +1,151 @@
+package warning
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
+	"btrmesh/internal/vault/s3"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/state"
+)
+
+// Codes of the conditions that keep the copies in an available vault from counting.
+const (
+	codeVaultUnconfirmed = "vault.unconfirmed"
+	codeVaultUnchecked   = "vault.unchecked"
+	codeVaultInMemory    = "vault.in_memory"
+)
+
+// CodeVaultSlow is the code of the notice that a vault is late with an answer.
+const CodeVaultSlow = "vault.slow"
+
+// harmShownFor is how long repaired damage is reported, unless the owner checks the vault.
+const harmShownFor = 7 * 24 * time.Hour
+
+// vaultConditions reports the problems of the vaults. Their subject is the pool name.
+func (svc *Service) vaultConditions() (list []control.Condition) {
+	for _, broken := range svc.VaultJobs.Vaults.Broken() {
+		list = append(list, BrokenVault(broken))
+	}
+	for _, v := range svc.VaultJobs.Vaults.All() {
+		list = append(list, svc.VaultConditions(v)...)
+	}
+	return list
+}
+
+// BrokenVault reports a vault whose local files cannot be read.
+func BrokenVault(broken vaultpool.Broken) control.Condition {
+	addAgain := shell.Command("sudo btrmesh vault add %s LOCATION", broken.Name)
+	return apiview.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, []string{addAgain},
+		"the local settings of vault %s cannot be read: %s.", broken.Name, control.Plain(broken.Err.Error()))
+}
+
+// VaultConditions reports the problems of one vault.
+func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Condition) {
+	pool := v.View()
+	add := func(code, hint, format string, args ...any) {
+		list = append(list, apiview.Condition(code, pool.Name, control.Degraded, []string{hint}, format, args...))
+	}
+	isExcused := pool.IsUnplugged() && !pool.IsSilent() && svc.mayBeAway(pool)
+	if pool.Problem != "" && !isExcused {
+		list = append(list, apiview.Condition(codePoolGone, pool.Name, control.Degraded, pool.Hints, "%s.", pool.Problem))
+	}
+	if v.IsSlow() {
+		list = append(list, apiview.Condition(CodeVaultSlow, pool.Name, control.Note, nil, "vault %s has not answered yet.", v.Name()))
+	}
+	if pool.IsOpen() && pool.Evidence.InMemory {
+		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
+	}
+	switch state := v.State(); {
+	case state.KeyRevoked:
+		revoked := fail.VaultKeyRevoked(v.Name())
+		list = append(list, apiview.Condition(codeVaultUnconfirmed, pool.Name, control.Degraded, revoked.Hints, "%s", revoked.Msg))
+	case pool.Evidence.Unconfirmed && len(state.ChangingKeys) > 0:
+		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+			"vault %s does not count as a copy until you enter its new recovery key; the old key may still open it.", v.Name())
+	case pool.Evidence.Unconfirmed:
+		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+			"vault %s does not count as a copy until you enter its recovery key; without the key, nobody can read it.", v.Name())
+	}
+	check := shell.Command("sudo btrmesh vault check %s", v.Name())
+	checkErr, pruneErr := svc.VaultJobs.Failures(v)
+	switch {
+	case !pool.IsOpen():
+	case pool.Evidence.Unchecked && checkErr != nil:
+		list = append(list, apiview.Condition(codeVaultUnchecked, pool.Name, control.Degraded, retryHints(checkErr, check),
+			"vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr)))
+	case v.IsSuspect():
+		add(codeVaultUnchecked, check,
+			"vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
+	case v.AwaitsFirstCheck():
+		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked at its new location.", v.Name())
+	}
+	if pool.IsOpen() && pruneErr != nil {
+		prune := shell.Command("sudo btrmesh vault prune %s", v.Name())
+		list = append(list, apiview.Condition("vault.unpruned", pool.Name, control.Degraded, retryHints(pruneErr, prune),
+			"the space of deleted snapshots in vault %s cannot be reclaimed: %s.", v.Name(), reasonOf(pruneErr)))
+	}
+	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
+		add("vault.harmed", "when you have found the cause: "+check, "%s.", describeHarm(v.Name(), harm))
+		harmed := &list[len(list)-1]
+		harmed.Scope.Incident = true
+		if isExcused {
+			harmed.Hints = slices.Insert(harmed.Hints, 0, "first plug in "+svc.Name()+":"+pool.Name)
+		}
+	}
+	return append(list, svc.bucketConditions(v)...)
+}
+
+// bucketConditions lets the owner accept the weaknesses that some providers cannot avoid. A bucket that never had
+// versions causes only a notice.
+func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
+	list := apiview.BucketConditions(v)
+	if len(list) == 0 {
+		return nil
+	}
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		svc.Log.Error("dismissed notices not read", "err", err)
+	}
+	_, reason := v.State().Protection.ResistsRoot()
+	isUnversioned := reason == s3.ReasonVersioningOff || reason == s3.ReasonUnknown
+	for i, c := range list {
+		if c.Code != apiview.CodeVaultExposed && c.Code != apiview.CodeVaultLocks {
+			continue
+		}
+		c.Hints = append(c.Hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to accept this", c.Code, c.Subject))
+		list[i] = dismissible(me, c)
+		if c.Code == apiview.CodeVaultExposed && isUnversioned {
+			list[i].Level = control.Note
+		}
+	}
+	return list
+}
+
+// retryHints returns the remedies for a failure, followed by the command that repeats the work.
+func retryHints(failure error, retry string) []string {
+	remedies := seq.Filter(control.AsError(failure).Hints, func(hint string) bool { return hint != retry })
+	return append(remedies, retry)
+}
+
+func reasonOf(err error) string { return strings.TrimSuffix(control.AsError(err).Msg, ".") }
+
+func describeHarm(vault string, harm vaultpool.Harm) string {
+	var losses []string
+	if harm.Files > 0 {
+		losses = append(losses, control.Count(int64(harm.Files), "missing or altered file"))
+	}
+	if harm.LostSnapshots > 0 {
+		losses = append(losses, control.Count(int64(harm.LostSnapshots), "lost snapshot"))
+	}
+	return fmt.Sprintf("a check of vault %s found %s; whatever the shares still have is uploaded again", vault, strings.Join(losses, " and "))
+}
