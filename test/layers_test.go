@@ -80,6 +80,7 @@ var layers = map[string][]string{
 	"internal/support/jitter":    {},
 	"internal/support/stall":     {},
 	"internal/support/wallclock": {},
+	"internal/text/step":         {},
 	"internal/text/shell":        {},
 	"internal/snapshot/model":    {"btrfs"},
 	"btrfs":                      {"btrfs/internal/alias", "btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream"},
@@ -270,7 +271,8 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		// Any package may use these.
-		allowed = append(allowed, "internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
+		allowed = append(allowed, "internal/text/step",
+			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
 			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/text/glossary", "internal/machine/caller", "internal/machine/rockstor")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/text/fail", "internal/text/input", "internal/text/setting", "state/task")
