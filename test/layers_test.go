@@ -150,7 +150,7 @@ var fixtures = []string{"internal/testkit/meshtest", "test/internal/lab"}
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
-	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "placement", "traffic"),
+	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "advice", "placement", "traffic"),
 	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
 	inFolder("commands", "recovery", "verify", "files", "space"),

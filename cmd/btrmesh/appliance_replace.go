@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -23,7 +23,7 @@ func runApplianceReplace(s *session) error {
 		return []string{
 			fmt.Sprintf("✓ %s replaces %s and now owns its replicas here%s.",
 				r.Successor, r.Appliance, say.Prefixed(": ", btrfs.Some(r.Shares))),
-			shell.Command("  next, on %s: sudo btrmesh recover", r.Successor),
+			"  " + step.Recover().On(r.Successor).Intro("next,").String(),
 		}
 	}
 	err := askConfirmed(s, control.RouteApplianceReplace, req, func(r control.Replacement) error {

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -91,7 +92,7 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 		commands := []string{shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), ""}
 		if req.Replaces != "" {
 			grants = "The joining appliance gets the replicas and grants of the lost one."
-			recovers := shell.Command("    sudo btrmesh recover --from %s --at %s", i.Code, at)
+			recovers := "    " + step.RecoverFrom(i.Code).With(step.At, at).String()
 			commands = append([]string{recovers, "", "To pair it now and recover later:", ""}, commands...)
 		}
 		return slices.Concat([]string{

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -203,12 +203,5 @@ func (s *session) unsearched(gaps []control.Silence) error {
 
 // repeatedRecovery returns the present command without --from, which has done its work.
 func (s *session) repeatedRecovery() string {
-	command := "sudo btrmesh recover" + say.Prefixed(" ", shell.Words(s.args()))
-	if s.given(flagPool) {
-		command += shell.Command(" --pool %s", s.text(flagPool))
-	}
-	if s.dry.DryRun {
-		command += " --dry-run"
-	}
-	return command
+	return step.Recover(s.args()...).With(step.Pool, s.text(flagPool)).Switch(step.DryRun, s.dry.DryRun).String()
 }

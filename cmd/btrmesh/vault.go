@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/text/glossary"
 	"btrmesh/internal/text/parse"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -111,7 +112,7 @@ func nextAfterAdding(c control.VaultChange) []string {
 	case len(c.Vault.Shares) == 0:
 		return []string{protectHint(c.Vault.Name)}
 	case !c.Known:
-		return []string{"To restore its shares: sudo btrmesh recover"}
+		return step.Hints(step.Recover().Intro("To restore its shares"))
 	}
 	return nil
 }

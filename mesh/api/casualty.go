@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/snapshots"
@@ -36,7 +37,7 @@ func offerCasualties(o *control.ShareOperation, result recovery.Changes) {
 		address := c.PoolName + ":" + c.Share
 		o.Offered = append(o.Offered, address)
 		o.Warnings = append(o.Warnings, fmt.Sprintf("the share %s also lost %d of %s, too few for an alarm. To roll it back too, run: ",
-			c.Share, c.Lost, control.Count(c.Files, "file"))+shell.Command("sudo btrmesh rollback %s --to %s", address, c.Snapshot))
+			c.Share, c.Lost, control.Count(c.Files, "file"))+step.RollBack(address, c.Snapshot).String())
 		if c.PinErr != nil {
 			o.Warnings = append(o.Warnings, "snapshot "+c.Snapshot+" of "+c.Share+" was not pinned: "+control.AsError(c.PinErr).Msg)
 		}

@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
 	"btrmesh/mesh/internal/commands/roster"
@@ -43,7 +43,7 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 		}
 		if a.Members.Has(lost.ID) {
 			return control.Invite{}, control.Usage("%s is still a member.", lost.Name).
-				Hint(shell.Command("sudo btrmesh appliance replace %s", lost.Name))
+				Hint(step.InviteSuccessor(lost.Name).String())
 		}
 	}
 	invite, code, err := a.svc.Roster.Invite(life, grant, lost.ID)

@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -194,7 +195,7 @@ func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []cont
 		facts = append(facts, control.Fact{Name: "task", Text: text})
 	}
 	if len(adoption.Tasks) > 0 {
-		facts = append(facts, control.Fact{Name: "next", Text: "to restore all shares: sudo btrmesh recover"})
+		facts = append(facts, control.Fact{Name: "next", Text: step.Recover().Intro("to restore all shares").String()})
 	}
 	for _, t := range adoption.Inbound {
 		facts = append(facts, control.Fact{Name: "task", Text: t.Name + " would send all data to it again"})

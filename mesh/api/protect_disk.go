@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -155,7 +156,7 @@ func (a *API) addVaults(ctx context.Context, vaults []control.AddVault, dry cont
 		change, err := a.AddVault(ctx, req)
 		if err != nil && control.AsError(err).Code == control.CodeKeyNeeded {
 			return nil, control.Errorf(control.CodeKeyNeeded, "%s holds a vault that this appliance does not know. Nothing was changed.", req.Location).
-				Hint(shell.Command("to get its shares back: sudo btrmesh recover --from %s", req.Location)).
+				Hint(step.RecoverFrom(req.Location).Intro("to get its shares back").String()).
 				Hint(shell.Command("to write to it: sudo btrmesh vault add %s %s", req.Name, req.Location))
 		}
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -72,7 +73,7 @@ func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (s
 	case 0:
 		return lost, control.Errorf(control.CodeReplicaNotFound, "%s has no replica from %.80q that it could pass on.", a.Name(), given).
 			Fact("run this on an appliance that holds the replicas; if the successor is not paired yet, omit its name").
-			Fact("if the copies are in a vault, run \"btrmesh recover --from\" on the successor instead").
+			Fact("%s", step.RecoverFrom(step.Location).Intro("if the copies are in a vault, run on the successor instead")).
 			Hint("btrmesh replica list")
 	case 1:
 		return lost, nil

@@ -7,8 +7,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/peers"
@@ -46,7 +48,8 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	slices.SortStableFunc(selected, func(x, y state.Task) int { return cmp.Compare(x.Share, y.Share) })
 	enabled := seq.Filter(selected, func(t state.Task) bool { return t.Enabled })
 	if len(all) == 0 && len(scope) == 0 && len(planned) == 0 && a.awaitsRecovery() {
-		return control.Errorf(control.CodeTaskNotFound, "the shares of this appliance have not been recovered yet.").Hint("sudo btrmesh recover")
+		return control.Errorf(control.CodeTaskNotFound, "the shares of this appliance have not been recovered yet.").
+			Hint(step.Recover().String())
 	}
 	if err := scope.checkProtected(selected, planned); err != nil {
 		if len(all) == 0 && len(scope) == 0 {
@@ -143,7 +146,7 @@ func (a *API) snapshotUnsent(ctx context.Context, all []tasks.Syncing) {
 func (a *API) awaitsRecovery() bool {
 	return slices.ContainsFunc(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
 		isHeldHere := slices.ContainsFunc(p.Copies, func(c health.Copy) bool { return c.ID.Holder == a.Me })
-		return p.Status == health.Orphaned && (p.Share.Appliance == a.Me || (isHeldHere && a.svc.View.AwaitsRecovery(p)))
+		return p.Status == health.Orphaned && (p.Share.Appliance == a.Me || (isHeldHere && advice.AwaitsRecovery(p)))
 	})
 }
 

@@ -1,5 +1,9 @@
 package control
 
+import (
+	"btrmesh/internal/text/step"
+)
+
 // row is a message template for an error code. Its first line is the message, and each further line is a fact
 // or a hint. {name} stands for an argument.
 //
@@ -217,7 +221,7 @@ var table = []row{
 	{CodeNameTaken, ExitConflict, "the mesh already has an appliance called {name}.\n" +
 		"hint: sudo btrmesh appliance rename {name}2\n" +
 		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost\n" +
-		"hint: or, to take its place, run where its replicas are: sudo btrmesh appliance replace {name}"},
+		"hint: " + step.InviteSuccessor("{name}").Intro("or, to take its place, run where its replicas are").Template()},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over TCP at {tcp} ({why}), " +
 		"and its lanes are set to tcp.\n" +
 		"open that TCP port on {appliance}\nhint: sudo btrmesh appliance lanes {appliance} auto"},
@@ -282,9 +286,9 @@ var table = []row{
 	{CodeReplicaPromoted, ExitConflict, "{replica} was promoted on {target} on {since}; runs from {source} are refused, " +
 		"and task {homeward} replicates it back.\n" +
 		"to use the share on {source} again, hand it over and fail back\n" +
-		"hint: on {target}: sudo btrmesh handover {share} --to {source}\n" +
-		"hint: on {source}: sudo btrmesh failback {share} --from {target}\n" +
-		"hint: or, if it was only a test, on {target}: sudo btrmesh failover {share} --from {source} --undo"},
+		"hint: " + step.HandOver("{source}", "{share}").On("{target}").Template() + "\n" +
+		"hint: " + step.FailBack("{target}", "{share}").On("{source}").Template() + "\n" +
+		"hint: " + step.UndoFailover("{source}", "{share}").On("{target}").Intro("or, if it was only a test,").Template()},
 	{CodeReplicaPromoted, ExitConflict, "{replica} was promoted on {target} on {since}; runs from {source} are refused.\n" +
 		"reverse the replication to keep the changes made on {target}\n" +
 		"to discard those changes and resume this task instead, delete the promoted share on {target}\n" +

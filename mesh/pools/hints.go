@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 )
 
 // degraded returns a hint for mounting a pool with a missing disk.
@@ -25,9 +26,9 @@ func (v View) PartlyMounted() string {
 		"mount the whole file system and use that as the pool: %s", v.Name, v.Path, mountTop(v.UUID, "DIRECTORY"))
 }
 
-const recoverHint = "if the old disk had your shares, this also restores them: sudo btrmesh recover"
+var recoverHint = step.Recover().Intro("if the old disk had your shares, this also restores them").String()
 
-func adoptCommand(v View) string { return shell.Command("sudo btrmesh pool adopt %s", v.Name) }
+func adoptCommand(v View) string { return step.Adopt(v.Name).String() }
 
 // mountCommand returns the command that mounts the pool, using its fstab entry if there is one.
 func (f Facts) mountCommand(v View) string {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 )
 
@@ -275,7 +276,7 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 			shell.Command("if the disk that holds %s is not mounted: sudo mount -a && sudo systemctl restart btrmesh",
 				f.stateDir),
 			"if this is a new appliance, or the pool came from another one: "+adoptCommand(v),
-			shell.Command("if it is the backup disk of a lost appliance: sudo btrmesh recover --from %s", path),
+			step.RecoverFrom(path).Intro("if it is the backup disk of a lost appliance").String(),
 			"to only read it: "+v.ListFromDisk())
 	case m.ReadOnly:
 		v.State = control.PoolReadOnly

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 )
 
@@ -27,10 +28,10 @@ func FileRestored(r control.FileRestore) string {
 // UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
 func UndoRestore(r control.FileRestore) string {
 	if r.SavedFolder != "" {
-		return shell.Command("sudo btrmesh rollback %s --to %s  # returns the whole folder", r.To, r.SavedSnapshot)
+		return step.RollBack(r.To, r.SavedSnapshot).Remark("returns the whole folder").String()
 	}
 	if r.MissingOnly {
-		return shell.Command("sudo btrmesh rollback %s --to %s  # returns the whole share", r.SavedShare, r.SavedSnapshot)
+		return step.RollBack(r.SavedShare, r.SavedSnapshot).Remark("returns the whole share").String()
 	}
 	return shell.Command("sudo btrmesh restore %s --at %s --overwrite", r.To, r.SavedSnapshot)
 }
@@ -51,7 +52,7 @@ func PathsLeft(r control.FileRestore) string {
 
 // RemoveLeft returns the hint that removes those paths. r.CanRollBack must be set.
 func RemoveLeft(r control.FileRestore) string {
-	return shell.Command("for exactly that state: sudo btrmesh rollback %s --to %s", r.To, r.Snapshot)
+	return step.RollBack(r.To, r.Snapshot).Intro("for exactly that state").String()
 }
 
 // Deleted says when a group of paths was deleted.

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 )
 
@@ -23,7 +24,7 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 		lines = []string{"Nothing to recover."}
 	default:
 		lines = []string{"Nothing to recover. To take over from a lost appliance, first run on each holder of its replicas: " +
-			"sudo btrmesh appliance replace OLD NEW", "To recover from a vault or a backup disk: sudo btrmesh recover --from LOCATION"}
+			step.Replace("OLD", "NEW").String(), step.RecoverFrom(step.Location).Intro("To recover from a vault or a backup disk").String()}
 	}
 	for _, share := range p.Shares {
 		lines = append(lines, "  "+share.Share+": "+cmp.Or(Prefixed("cannot be recovered: ", share.Problem), s.recoveredShare(share)))

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 )
 
@@ -34,7 +35,7 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 		"  sudo btrmesh replica list " + from,
 		"  sudo btrmesh restore SHARE/PATH --to DIR/ " + from,
 		"To restore all shares on a new appliance:",
-		"  sudo btrmesh recover " + from,
+		"  " + step.Recover().String() + " " + from,
 	}
 	repository := sheet.Location
 	if sheet.Kind == control.VaultAtFriend {

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/text/parse"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -266,7 +267,7 @@ func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
 		}
 		result := vaultAdded(change)
 		result.next = link(vaultURL(change.Vault.Name), "do", "recover")
-		result.Hints = []string{"sudo btrmesh recover"}
+		result.Hints = step.Hints(step.Recover())
 		if !change.LastWrittenAt.IsZero() {
 			result.Details = append(result.Details, "Its newest restore point is from "+s.locale().When(change.LastWrittenAt)+".")
 		}

@@ -13,8 +13,8 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/source"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -54,13 +54,13 @@ func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([
 			return nil, svc.Contact.Explainer(id, state.Task{}).Explain(err)
 		}
 	}
-	inv := svc.Inventory.Current()
+	inv := sharetree.Of(svc.Inventory.Current())
 	byName := map[string]inventory.Task{}
 	for _, t := range inv.TasksOf(svc.Me) {
 		name := t.PoolName + ":" + t.ShareName
 		_, hasTask := byName[name]
 		isSent := t.Target == req.Target.ID && t.Kind.OfShare() && t.Phase != task.Archived
-		if isSent && !t.IsGone() && (!hasTask || health.IsTakenOver(inv, t)) {
+		if isSent && !t.IsGone() && (!hasTask || (sharetree.Link{Task: t, From: inv.ShareOf(t)}).IsTakenOver()) {
 			byName[name] = t
 		}
 	}
@@ -71,7 +71,7 @@ func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([
 		isRequested := len(req.Shares) == 0 || slices.Contains(req.Shares, Target{Pool: t.Pool, PoolName: t.PoolName, Share: t.ShareName})
 		if i := slices.IndexFunc(roots, func(root string) bool { return nesting.Contains(root, name) }); i >= 0 {
 			trees[i] = append(trees[i], t)
-		} else if isRequested && health.IsTakenOver(inv, t) {
+		} else if isRequested && (sharetree.Link{Task: t, From: inv.ShareOf(t)}).IsTakenOver() {
 			roots = append(roots, name)
 			trees = append(trees, []inventory.Task{t})
 		}

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -80,7 +81,8 @@ func (nt *newTask) checkNoRecoveryPending(all []state.Task) error {
 		}
 		if c.ShareID == nt.id && c.AwaitsRecovery() && !slices.ContainsFunc(all, writesIt) {
 			return control.Errorf(control.CodeTaskExists, "%s:%s has its copy from before the recovery, which no task continues yet.",
-				nt.target.Name, c.PoolName).Hint("sudo btrmesh recover")
+				nt.target.Name, c.PoolName).
+				Hint(step.Recover().String())
 		}
 	}
 	return nil

@@ -7,22 +7,20 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // ResumeSuperseded resumes the replication of the shares whose failover has ended without a failback.
 func (svc *Service) ResumeSuperseded(ctx context.Context) error {
-	isSuperseded := func(t inventory.Task) bool { return t.Role == shares.Superseded }
-	if !slices.ContainsFunc(svc.Inventory.ReportOf(svc.Me).Tasks, isSuperseded) || len(svc.resumable(svc.Inventory.Current())) == 0 {
+	own := sharetree.Of(svc.Inventory.Among(func(certs.ID) bool { return false })) // much cheaper than the tree of a large mesh
+	isSuperseded := func(s *sharetree.Share) bool { return s.Role == shares.Superseded }
+	if !slices.ContainsFunc(own.Shares(), isSuperseded) || len(sharetree.Of(svc.Inventory.Current()).Resumable(svc.Me)) == 0 {
 		return nil
 	}
 	return svc.ResumeSupersededNow(ctx)
@@ -44,7 +42,7 @@ func (svc *Service) ResumeSupersededNow(ctx context.Context) error {
 		return err
 	}
 	var ended []state.Task
-	for _, t := range svc.resumable(inv) {
+	for _, t := range sharetree.Of(inv).Resumable(svc.Me) {
 		if target, isMember := inv.Member(t.Target); !isMember || !target.At.Before(asked) {
 			ended = append(ended, state.Task{Name: t.Name})
 		}
@@ -63,18 +61,6 @@ func (svc *Service) ResumeSupersededNow(ctx context.Context) error {
 	}
 	svc.WakeUp()
 	return err
-}
-
-// resumable returns the retired tasks whose failover has ended. A part waits for the share around it.
-func (svc *Service) resumable(inv *inventory.Inventory) []inventory.Task {
-	me, _ := inv.Member(svc.Me)
-	retired := seq.Filter(me.Tasks, func(t inventory.Task) bool { return t.Phase == task.Retired && t.Kind == lifecycle.Replicate })
-	waiting := seq.Filter(retired, func(t inventory.Task) bool { return !health.FailoverHasEnded(inv, t) })
-	return seq.Filter(retired, func(t inventory.Task) bool {
-		return !slices.ContainsFunc(waiting, func(outer inventory.Task) bool {
-			return outer.Pool == t.Pool && nesting.Contains(outer.ShareName, t.ShareName)
-		})
-	})
 }
 
 // SetHome records for which appliance the share of a task stands in, or that it belongs here if home is zero.

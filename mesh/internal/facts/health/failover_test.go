@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -80,6 +81,11 @@ func (p pair) inventory() *inventory.Inventory {
 	return inventory.Of(members...)
 }
 
+func (p pair) link(i int) sharetree.Link {
+	l, _ := sharetree.Of(p.inventory()).LinkOf(p.task(i))
+	return l
+}
+
 // A move changes the side me of a pair, and reports whether it was possible.
 type move func(p *pair, me int) bool
 
@@ -101,7 +107,7 @@ var byDaemon = map[string]move{
 		return true
 	},
 	"resume": func(p *pair, i int) bool {
-		hasEnded := p[i].role == shares.Superseded && FailoverHasEnded(p.inventory(), p.task(i))
+		hasEnded := p[i].role == shares.Superseded && p.link(i).FailoverHasEnded()
 		p[i].step(shares.Resume)
 		return hasEnded
 	},
@@ -133,7 +139,7 @@ var byOwner = map[string]move{
 		return i == 1 && p[0].exists && p[0].role != shares.Copy
 	},
 	"leave for good": func(p *pair, i int) bool {
-		isPossible := p[i].exists && p[i].hasReplica && IsTakenOver(p.inventory(), p.task(i))
+		isPossible := p[i].exists && p[i].hasReplica && p.link(i).IsTakenOver()
 		p[i].step(shares.StandDown)
 		return isPossible
 	},
@@ -228,7 +234,7 @@ func TestRoles_EveryStateHasAnExit(t *testing.T) {
 			continue
 		}
 		inv := p.inventory()
-		_, isSplit := LiveTwin(inv, p.task(1))
+		isSplit := slices.ContainsFunc(sharetree.Of(inv).Moves(), func(m sharetree.Move) bool { return m.Stage == sharetree.LiveTwice })
 		isReported := isSplit || p[0].role == shares.Superseded || p[1].role == shares.Superseded
 		if p[0].isWritable() && p[1].isWritable() && !isReported {
 			t.Errorf("unreported pair of writable shares after %s%+v", way, p)
@@ -240,7 +246,7 @@ func TestRoles_EveryStateHasAnExit(t *testing.T) {
 				t.Errorf("health ignores a live share after %s%+v", way, p)
 			}
 			awaitsTakeover := p[1-i].hasReplica && !p[1-i].promoted
-			isWatched = isWatched || (s.role == shares.HandedOver && (awaitsTakeover || FailoverHasEnded(inv, p.task(i))))
+			isWatched = isWatched || (s.role == shares.HandedOver && (awaitsTakeover || p.link(i).FailoverHasEnded()))
 		}
 		if !isWatched {
 			t.Errorf("the share is live nowhere, and nothing says so after %s%+v", way, p)

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -58,6 +59,7 @@ const (
 
 // Protection is the assessment of one share.
 type Protection struct {
+	Node           *sharetree.Share
 	Share          inventory.ShareID
 	Name, PoolName string // for display only
 	Status         Status
@@ -141,7 +143,7 @@ func Lateness(age time.Duration, s task.Settings) Severity {
 // A share whose tasks are all disabled is not.
 func Assess(inv *inventory.Inventory, now time.Time) []Protection {
 	var result []Protection
-	for _, p := range subjects(inv) {
+	for _, p := range subjects(sharetree.Of(inv)) {
 		p.Copies = copiesOf(inv, p, now)
 		if p.Goal.IsShort() { // the copies of other policies and tasks do not make up for the one that has no place
 			p.Goal.Wanted = max(p.Goal.Wanted, p.CurrentCopies()+1)

@@ -8,40 +8,31 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
-	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
-
-// subjectKey identifies a share. Names serve only where a legacy report has no UUID.
-type subjectKey struct {
-	id         inventory.ShareID
-	pool, name string
-}
 
 // subjectSet collects shares in the order in which they are found.
 type subjectSet struct {
 	list  []Protection
-	index map[subjectKey]int
+	index map[*sharetree.Share]int
 }
 
 // add returns the entry of a share. The pointer is valid until the next call.
-func (s *subjectSet) add(id inventory.ShareID, pool, name string) *Protection {
-	key := subjectKey{id: id}
-	if id.Subvolume.IsZero() {
-		key.pool, key.name = pool, name
-	}
-	i, ok := s.index[key]
+func (s *subjectSet) add(share *sharetree.Share) *Protection {
+	i, ok := s.index[share]
 	if !ok {
 		i = len(s.list)
-		s.index[key] = i
-		s.list = append(s.list, Protection{Share: id, PoolName: pool, Name: name})
+		s.index[share] = i
+		s.list = append(s.list, Protection{Node: share, Share: share.ShareID, PoolName: share.PoolName, Name: share.Name})
 	}
 	return &s.list[i]
 }
 
 // subjects lists the shares to assess: those with a running task or a policy, those made by
 // a promotion, and those known only from a replica that no task accounts for.
-func subjects(inv *inventory.Inventory) []Protection {
-	set := subjectSet{index: map[subjectKey]int{}}
+func subjects(tree *sharetree.Tree) []Protection {
+	inv := tree.Inventory
+	set := subjectSet{index: map[*sharetree.Share]int{}}
 	hasTask, hasRunningTask := map[btrfs.UUID]bool{}, map[btrfs.UUID]bool{}
 	tasks := seq.Filter(inv.Tasks(), func(t inventory.Task) bool { return t.Kind == lifecycle.Replicate })
 	for _, t := range tasks {
@@ -52,14 +43,16 @@ func subjects(inv *inventory.Inventory) []Protection {
 	}
 	for _, t := range tasks {
 		needsAttention := t.Drift == inventory.Diverged || t.Drift == inventory.Reverting
-		if t.Phase.Runs() || (needsAttention && (!hasRunningTask[t.Share.Subvolume] || shares.HasMoved(t.Role))) {
-			p := set.add(t.Share, t.PoolName, t.ShareName)
+		if t.Phase.Runs() || (needsAttention && (!hasRunningTask[t.Share.Subvolume] || tree.ShareOf(t).HasMoved())) {
+			p := set.add(tree.ShareOf(t))
 			p.Tasks = append(p.Tasks, t)
 		}
 	}
 
-	for _, g := range inv.Goals() {
-		set.add(g.Share, g.PoolName, g.Name).Goal = g
+	for _, s := range tree.Shares() {
+		if s.Goal != (inventory.Goal{}) {
+			set.add(s).Goal = s.Goal
+		}
 	}
 	for _, c := range inv.Copies() {
 		_, hasWriter := inv.Writer(c.Route())
@@ -71,14 +64,18 @@ func subjects(inv *inventory.Inventory) []Protection {
 		})
 		switch {
 		case c.State == inventory.Promoted:
-			id, known := promotedShare(tasks, c)
-			if hasRunningTask[id.Subvolume] || (!known && !isExcludedPart(inv, c)) {
-				p := set.add(id, c.PoolName, c.Promotion.Name)
+			s := tree.PromotedFrom(c)
+			if s == nil { // its tasks have moved on to a successor
+				continue
+			}
+			isSent := slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Kind == lifecycle.Replicate })
+			if hasRunningTask[s.Subvolume] || (!isSent && !isExcludedPart(inv, c)) {
+				p := set.add(s)
 				p.PromotedFrom, p.Rivals = &c, promotions
 			}
 		case c.Archived: // it was not assessed before its source was replaced either
 		case !hasTask[c.Share] && len(promotions) == 0 && !c.ID.Source.IsZero():
-			set.add(inventory.ShareID{Appliance: c.ID.Source, Subvolume: c.Share}, "", string(c.ID.Key))
+			set.add(tree.SourceOf(c))
 		}
 	}
 	return withoutReplaced(inv, set.list)
@@ -99,25 +96,7 @@ func withoutReplaced(inv *inventory.Inventory, list []Protection) []Protection {
 		}
 		source, _ := inv.Member(p.Share.Appliance)
 		hasDrifted := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Drift != "" })
-		return !hasDrifted && (shares.HasMoved(p.Tasks[0].Role) || !source.Online)
-	})
-}
-
-// promotedShare identifies the share that c became and reports whether it has a task, or had one that
-// moved on to its successor.
-func promotedShare(tasks []inventory.Task, c inventory.Copy) (inventory.ShareID, bool) {
-	id := inventory.ShareID{Appliance: c.ID.Holder, Subvolume: c.Promotion.Subvolume}
-	for _, t := range tasks {
-		same := t.Share == id
-		if id.Subvolume.IsZero() {
-			same = t.Share.Appliance == id.Appliance && t.PoolName == c.PoolName && t.ShareName == c.Promotion.Name
-		}
-		if same {
-			return t.Share, true
-		}
-	}
-	return id, slices.ContainsFunc(tasks, func(t inventory.Task) bool {
-		return t.Share.Appliance == id.Appliance && slices.Contains(t.Former, id.Subvolume)
+		return !hasDrifted && (p.Node.HasMoved() || !source.Online)
 	})
 }
 

@@ -2,6 +2,8 @@ package inventory
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -95,6 +97,9 @@ func (inv *Inventory) Member(id certs.ID) (Member, bool) {
 	m, ok := inv.members[id]
 	return m, ok
 }
+
+// MemberIDs returns the members in no particular order.
+func (inv *Inventory) MemberIDs() iter.Seq[certs.ID] { return maps.Keys(inv.members) }
 
 // Tasks returns all tasks.
 func (inv *Inventory) Tasks() []Task { return inv.tasks }

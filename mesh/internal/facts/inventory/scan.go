@@ -171,6 +171,7 @@ func (t Task) Of(s state.Share) Task {
 	t.StandIn = !s.Home.IsZero() && s.Home == t.Target
 	if s.TookOver.From == t.Target {
 		t.TookOver = s.TookOver.Subvolume
+		t.TookOverFrom = s.TookOver.Snapshot
 	}
 	return t
 }

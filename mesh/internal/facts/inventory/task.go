@@ -47,6 +47,8 @@ type Task struct {
 	Former   []btrfs.UUID `json:"former,omitempty"`   // the subvolumes that the share has replaced
 	TookOver btrfs.UUID   `json:"took_over,omitzero"` // the target's subvolume whose state it last took over in place
 
+	TookOverFrom btrfs.UUID `json:"-"` // the snapshot that TookOver had started from; known only on the source
+
 	Target     certs.ID   `json:"target,omitzero"`
 	TargetPool string     `json:"target_pool"`
 	Key        ReplicaKey `json:"key"`
@@ -96,6 +98,17 @@ type Task struct {
 
 // IsGone reports whether the share of t no longer exists.
 func (t Task) IsGone() bool { return t.Drift == Deleted || t.Drift == Replaced }
+
+// IsSendingLast reports whether t has yet to send the final state of a read-only share.
+func (t Task) IsSendingLast() bool { return t.Phase == task.HandingOver }
+
+// HasSentLast reports whether the replica of t has the final state of a read-only share.
+func (t Task) HasSentLast() bool { return t.Phase == task.HandedOver }
+
+// HasEnded reports whether the share of a local task has taken over from a promotion, which its next run will end.
+func (t Task) HasEnded(p Promotion) bool {
+	return t.TookOver == p.Subvolume && t.TookOverFrom == p.Snapshot
+}
 
 // HasStoodDown reports whether a failover has ended with the share of t in use elsewhere.
 func (t Task) HasStoodDown() bool { return t.Role == shares.Copy && t.Phase == task.Disabled }

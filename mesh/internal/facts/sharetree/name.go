@@ -17,13 +17,22 @@ func (s *Share) Address() string {
 
 // Operand returns the shortest name that tells s from the other shares of its appliance.
 func (s *Share) Operand() string {
-	hasNamesake := slices.ContainsFunc(s.tree.shares, func(other *Share) bool {
-		return other.Name == s.Name && other.Appliance == s.Appliance && other.PoolName != s.PoolName && other.PoolName != ""
-	})
-	if hasNamesake {
+	if s.hasNamesake {
 		return s.Address()
 	}
 	return s.Name
+}
+
+func (tree *Tree) markNamesakes() {
+	pools := make(map[location]int, len(tree.byName))
+	for at := range tree.byName {
+		if at.pool != "" {
+			pools[location{appliance: at.appliance, name: at.name}]++
+		}
+	}
+	for _, s := range tree.shares {
+		s.hasNamesake = pools[location{appliance: s.Appliance, name: s.Name}] > 1
+	}
 }
 
 // IsCalled reports whether given is NAME or POOL:NAME of s.

@@ -19,7 +19,8 @@ type Share struct {
 	Name     string
 	Pool     btrfs.UUID // zero if only a policy or a copy names the share
 	PoolName string     // empty if only a copy names the share
-	Role     state.Role // empty if an earlier release reports it, or if it has no task
+	Role     state.Role // empty if it has no task
+	Home     certs.ID   // for which it stands in, or zero
 
 	Parent *Share   // the nearest share around it, or nil
 	Parts  []*Share // those whose Parent it is
@@ -28,8 +29,12 @@ type Share struct {
 	Goal         inventory.Goal   // zero without a policy
 	PromotedFrom *inventory.Copy  // the replica that it was made from, or nil
 
-	tree *Tree
+	tree        *Tree
+	hasNamesake bool // in another pool of its appliance
 }
+
+// Tree returns the tree that s belongs to.
+func (s *Share) Tree() *Tree { return s.tree }
 
 // Copies returns the copies whose newest snapshot was taken of s.
 func (s *Share) Copies() []inventory.Copy { return s.tree.CopiesOf(s.Subvolume) }

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
 )
 
 // Tree has the shares of an inventory. It is immutable.
@@ -62,6 +63,10 @@ func Of(inv *inventory.Inventory) *Tree {
 	tree.addPromoted()
 	tree.addUnreported()
 	tree.nest()
+	tree.markNamesakes()
+	for _, s := range tree.shares {
+		s.Home = s.findHome()
+	}
 	return tree
 }
 
@@ -88,10 +93,7 @@ func (s *Share) describe() {
 
 func (tree *Tree) addPromoted() {
 	for _, c := range tree.Copies() {
-		if c.State != inventory.Promoted {
-			continue
-		}
-		if tree.isReplaced(c) {
+		if c.State != inventory.Promoted || tree.isReplaced(c) {
 			continue
 		}
 		s := tree.PromotedFrom(c)
@@ -116,8 +118,8 @@ func (tree *Tree) isReplaced(c inventory.Copy) bool {
 // addUnreported adds the shares of copies that no task accounts for, such as those of a lost appliance.
 func (tree *Tree) addUnreported() {
 	isReported := make(map[btrfs.UUID]bool, len(tree.shares))
-	for _, s := range tree.shares {
-		isReported[s.Subvolume] = len(s.Tasks) > 0 || isReported[s.Subvolume]
+	for _, t := range tree.Tasks() {
+		isReported[t.Share.Subvolume] = isReported[t.Share.Subvolume] || t.Kind == lifecycle.Replicate
 	}
 	for _, c := range tree.Copies() {
 		if _, hasWriter := tree.Writer(c.Route()); hasWriter || isReported[c.Share] || c.ID.Source.IsZero() {
@@ -170,6 +172,11 @@ func (tree *Tree) ShareOf(t inventory.Task) *Share {
 		return nil
 	}
 	return tree.byKey[keyOf(t.Share, t.PoolName, t.ShareName)]
+}
+
+// SourceOf returns the share that c is a copy of, on the appliance that sent it, or nil.
+func (tree *Tree) SourceOf(c inventory.Copy) *Share {
+	return tree.byKey[keyOf(inventory.ShareID{Appliance: c.ID.Source, Subvolume: c.Share}, "", string(c.ID.Key))]
 }
 
 // PromotedFrom returns the share that was made from c, or nil.

@@ -13,6 +13,7 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/recoverykey"
@@ -104,7 +105,7 @@ func errKeyNeeded(req Request) error {
 func errOwned(req Request, owner string) error {
 	return control.Errorf(control.CodeVaultExists, "the vault at %s is written by %s. Only one appliance can write a vault.", req.Location, owner).
 		Fact("to stop %s from writing it and continue here, add --take-over", owner).
-		Hint(shell.Command("to restore its shares onto this appliance: sudo btrmesh recover --from %s", string(req.Location)))
+		Hint(step.RecoverFrom(string(req.Location)).Intro("to restore its shares onto this appliance").String())
 }
 
 func (s *Set) withID(id format.ID) *Vault {

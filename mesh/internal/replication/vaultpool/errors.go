@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/rest"
@@ -46,7 +47,7 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 	case errors.Is(err, repo.ErrNoRepository) && state.Location.Kind() == AtFriend:
 		return fmt.Sprintf("vault %s is gone from your friend's appliance", v.name), []string{
 			"if your friend's disk was replaced, to copy everything again: " + addAgain,
-			shell.Command("if an attacker has deleted it: sudo btrmesh recover --from %s --as-of TIME", location),
+			step.RecoverFrom(location).With(step.AsOf, "TIME").Intro("if an attacker has deleted it").String(),
 		}
 	case isOtherVault(err):
 		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), []string{"btrmesh vault list"}

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/placement"
@@ -42,7 +43,8 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
 		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
 			return "vault " + vault + " has not been added to this appliance",
-				shell.Command("sudo btrmesh recover --from LOCATION  # see the sheet of vault %s; if it is lost, disable policy %s", vault, g.Policy)
+				step.RecoverFrom(step.Location).
+					Remark(shell.Command("see the sheet of vault %s; if it is lost, disable policy %s", vault, g.Policy)).String()
 		}
 		return "vault " + vault + " is not available", "btrmesh vault list"
 	}

@@ -1,14 +1,14 @@
 package apiview
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
+	"btrmesh/mesh/internal/facts/advice"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -75,7 +75,7 @@ func awayVerdict(shares []health.Protection) control.Verdict {
 	away := seq.Filter(shares, isAway)
 	var age time.Duration
 	for _, p := range away {
-		age = max(age, bestCopy(p).Age)
+		age = max(age, p.BestCopy().Age)
 	}
 	copied := " last copied " + control.Ago(age.Round(time.Second))
 	text := "the replicated shares were" + copied
@@ -146,37 +146,7 @@ func (svc *Service) ShareCondition(p health.Protection) control.Condition {
 	if problem, hint := svc.goalProblem(p); problem != "" {
 		return Condition(code, subject, Level(p.Severity), []string{hint}, "%s: %s.", name, problem)
 	}
-	return Condition(code, subject, Level(p.Severity), svc.shareHints(p), "%s %s.", name, svc.shareProblem(p))
-}
-
-// bestCopy returns the newest intact copy, or else any copy, or else the zero Copy.
-func bestCopy(p health.Protection) (best health.Copy) {
-	for _, c := range p.Copies {
-		if best.State != inventory.Intact || (c.State == inventory.Intact && c.Age < best.Age) {
-			best = c
-		}
-	}
-	return best
-}
-
-// mainTask returns the task that hints should name: the one to the appliance that took over from a diverged share,
-// the one that writes the best copy, or else the first.
-func mainTask(p health.Protection) inventory.Task {
-	if len(p.Tasks) == 0 {
-		return inventory.Task{}
-	}
-	if i := slices.IndexFunc(p.Tasks, func(t inventory.Task) bool { return t.Drift == inventory.Diverged }); i >= 0 {
-		return p.Tasks[i]
-	}
-	route := bestCopy(p).Route()
-	return p.Tasks[max(0, slices.IndexFunc(p.Tasks, func(t inventory.Task) bool { return t.Route() == route }))]
-}
-
-func displacedBy(p health.Protection) (name string) {
-	for _, t := range p.Tasks {
-		name = cmp.Or(name, t.DisplacedBy)
-	}
-	return name
+	return Condition(code, subject, Level(p.Severity), step.Hints(svc.Adviser.Next(p)...), "%s %s.", name, svc.shareProblem(p))
 }
 
 // offlineCopy returns the best of the copies that cannot be confirmed. A disk that is away as planned is not the problem.
@@ -185,7 +155,7 @@ func offlineCopy(p health.Protection) health.Copy {
 	if len(unplanned) > 0 {
 		p.Copies = unplanned
 	}
-	return bestCopy(p)
+	return p.BestCopy()
 }
 
 func (svc *Service) lastSeen(c health.Copy) string {
@@ -193,10 +163,10 @@ func (svc *Service) lastSeen(c health.Copy) string {
 }
 
 func (svc *Service) shareProblem(p health.Protection) string {
-	best := bestCopy(p)
+	best := p.BestCopy()
 	switch p.Status {
 	case health.Pending:
-		return "is waiting for " + svc.Peers.NameOf(mainTask(p).Target) + " to confirm its first copy"
+		return "is waiting for " + svc.Peers.NameOf(p.MainTask().Target) + " to confirm its first copy"
 	case health.Late:
 		text := "has no current copy: the newest is on " + svc.Place(best.Copy)
 		if !best.AsOf.IsZero() {
@@ -224,9 +194,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Restoring:
 		return "is only partly restored: its rollback or failback has not finished"
 	case health.Displaced:
-		return "is replicated, but " + displacedBy(p) + " has taken its place and has no copy"
+		return "is replicated, but " + p.DisplacedBy() + " has taken its place and has no copy"
 	case health.Diverged:
-		return "has changes that were never replicated to " + svc.Peers.NameOf(mainTask(p).Target) + ", which took over from it"
+		return "has changes that were never replicated to " + svc.Peers.NameOf(p.MainTask().Target) + ", which took over from it"
 	case health.Split:
 		return "was also promoted on " + svc.Place(p.Rivals[0]) + ", so two live versions exist; keep one and delete the other"
 	case health.SourceOffline:
@@ -236,15 +206,15 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Undecided:
 		return "was replaced by a subvolume that may also belong to another share of that name"
 	case health.Deleted:
-		if outer := mainTask(p).AbsorbedBy; outer != "" {
+		if outer := p.MainTask().AbsorbedBy; outer != "" {
 			return "is no longer a subvolume; the files now at its path belong to " + outer
 		}
-		if svc.IsLostWithDisk(p) {
+		if svc.Adviser.IsLostWithDisk(p) {
 			return "is missing together with its local snapshots, and has not been recovered"
 		}
 		return "was deleted, or replaced by a new share of the same name"
 	case health.Orphaned:
-		if svc.AwaitsRecovery(p) {
+		if advice.AwaitsRecovery(p) {
 			return "has not been recovered from " + svc.Place(best.Copy)
 		}
 		if p.IntactCopies() > 1 {
@@ -254,10 +224,4 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	default:
 		return "has no intact copy"
 	}
-}
-
-// AwaitsRecovery reports whether a member has taken over the vault with the best copy of a lost share.
-func (svc *Service) AwaitsRecovery(p health.Protection) bool {
-	best := bestCopy(p)
-	return p.Status == health.Orphaned && model.IsVault(best.PoolName) && (best.ID.Holder == svc.Me || svc.Members.Has(best.ID.Holder))
 }

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/inventory"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -42,10 +43,14 @@ type Deps struct {
 // Service renders the state of an appliance. It reads no pool and asks no peer.
 type Service struct {
 	Deps
+	Adviser advice.Adviser
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d} }
+func New(d Deps) *Service {
+	pathOf := func(c inventory.Copy) string { return d.Pools.Of(c.ID.Pool, c.PoolName).Path }
+	return &Service{Deps: d, Adviser: advice.Adviser{Me: d.Me, NameOf: d.Peers.NameOf, PathOf: pathOf}}
+}
 
 // Condition returns a condition with a formatted text.
 func Condition(code, subject, level string, hints []string, text string, args ...any) control.Condition {

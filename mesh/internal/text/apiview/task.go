@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -29,24 +30,24 @@ func (svc *Service) ArchivedTasks() ([]control.Task, error) { return svc.tasks(t
 func (svc *Service) tasks(archived bool) ([]control.Task, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	all = slices.DeleteFunc(all, func(t state.Task) bool { return (t.Phase == task.Archived) != archived })
-	inv := svc.inventoryFor(all...)
+	tree := svc.treeFor(all...)
 	list := make([]control.Task, len(all))
 	for i, t := range all {
-		list[i] = svc.task(t, inv)
+		list[i] = svc.task(t, tree)
 	}
 	return list, err
 }
 
 // Task renders one task.
-func (svc *Service) Task(t state.Task) control.Task { return svc.task(t, svc.inventoryFor(t)) }
+func (svc *Service) Task(t state.Task) control.Task { return svc.task(t, svc.treeFor(t)) }
 
-// inventoryFor indexes only the reports of both ends of the tasks.
-func (svc *Service) inventoryFor(tasks ...state.Task) *inventory.Inventory {
+// treeFor derives the tree only from the reports of both ends of the tasks.
+func (svc *Service) treeFor(tasks ...state.Task) *sharetree.Tree {
 	isTarget := map[certs.ID]bool{}
 	for _, t := range tasks {
 		isTarget[t.Target] = true
 	}
-	return svc.Inventory.Among(func(id certs.ID) bool { return isTarget[id] })
+	return sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return isTarget[id] }))
 }
 
 // Lateness judges the lag of a task. One without a lag is not late, and one to a rotating disk only if that is overdue.
@@ -83,7 +84,7 @@ func (svc *Service) removedTargetHints(t state.Task) []string {
 }
 
 // task renders a task for a list.
-func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
+func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	shown := control.Task{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
 		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t), Policy: t.Policy, BacklogProblem: t.BacklogProblem,
@@ -105,10 +106,10 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.HandedOverAt = record.Handover.Began
 	}
 	entry := svc.Inventory.Task(t)
-	if scanned, ok := inv.Writer(entry.Route()); ok && scanned.Share == entry.Share && scanned.ShareName != record.Renamed.From {
+	if scanned, ok := tree.Writer(entry.Route()); ok && scanned.Share == entry.Share && scanned.ShareName != record.Renamed.From {
 		shown.Share = scanned.ShareName // the stored name changes only with the next run
 	}
-	missing := inv.Missing(entry)
+	missing := tree.Missing(entry)
 	lag, known := plan.Lag(svc.Fresh.Task(t), svc.Now())
 	known = known && !missing
 	if known {
@@ -140,7 +141,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if shown.State == control.StateFailed && last.Code == "" {
 		shown.Hints = []string{shell.Command("sudo btrmesh task run %s --wait", t.Name)}
 	}
-	if !running && (step.Away || inv.IsAway(entry) && !step.Blocked) {
+	if !running && (step.Away || tree.IsAway(entry) && !step.Blocked) {
 		shown.State, shown.Reason = control.StateAway, plan.AwayReason
 		shown.Code, shown.Hints, shown.NextAt = "", nil, time.Time{}
 	}
@@ -153,15 +154,12 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if missing && t.Failures == 0 && !running {
 		shown.Reason = "the replica is missing on " + shown.Target
 	}
-	scanned, _ := inv.Writer(entry.Route())
+	scanned, _ := tree.Writer(entry.Route())
 	if missing && scanned.Drift == inventory.Replaced && shown.Code == control.CodeNoCommonSnapshot {
 		shown.Hints = replacedHints(scanned)
 	}
-	if shown.Code != "" {
-		shown.Hints = append(svc.undoHints(scanned), shown.Hints...)
-	}
-	if hints := svc.failbackHints(scanned); len(hints) > 0 && shown.Code != "" {
-		shown.Hints = hints
+	if l, isShare := tree.LinkOf(scanned); isShare && shown.Code != "" {
+		shown.Hints = svc.FailureHints(l, shown.Hints)
 	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}

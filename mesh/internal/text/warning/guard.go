@@ -11,10 +11,12 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state/task"
 )
@@ -32,21 +34,21 @@ var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, hea
 
 // guardConditions reports the alarms of the snapshots that this appliance sends or holds, and the local
 // shares and replicas that the guard cannot check.
-func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Condition) {
+func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condition) {
 	var places []alarmPlace
-	for _, c := range inv.Copies() {
+	for _, c := range tree.Copies() {
 		if err := svc.Guard.Failure(c.ID); err != nil {
 			failed := apiview.Condition("guard.failed", c.Address, control.Degraded,
 				[]string{shell.Command("btrmesh snapshot list %s", c.Address)},
 				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err)
-			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(inv, c), "are not pruned, because the mass-change guard failed")
+			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(tree.Inventory, c), "are not pruned, because the mass-change guard failed")
 			list = append(list, failed)
 		}
 		if len(c.Alarms) > 0 && (c.ID.Source == svc.Me || c.ID.Holder == svc.Me) {
-			places = append(places, svc.replicaAlarms(inv, c))
+			places = append(places, svc.replicaAlarms(tree, c))
 		}
 		if len(c.Accepted) > 0 {
-			list = append(list, svc.acceptedNote(inv, c))
+			list = append(list, svc.acceptedNote(tree, c))
 		}
 	}
 	checked := map[inventory.ShareID]bool{}
@@ -56,7 +58,7 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 		snapshot string
 	}
 	reported := map[sourceAlarm]bool{} // the tasks of a share hold the same snapshots
-	for _, t := range inv.TasksOf(svc.Me) {
+	for _, t := range tree.TasksOf(svc.Me) {
 		if err := svc.Guard.SourceFailure(t.Share.Subvolume); err != nil && t.Phase == task.Active && !checked[t.Share] {
 			checked[t.Share] = true
 			share := t.PoolName + ":" + t.ShareName
@@ -68,7 +70,7 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 			reported[sourceAlarm{t.Share, a.Kind, a.Snapshot}] = true
 		}
 		if len(t.Alarms) > 0 {
-			places = append(places, svc.sourceAlarms(t))
+			places = append(places, svc.sourceAlarms(tree, t))
 		}
 	}
 	for i := range places {
@@ -112,8 +114,8 @@ func (svc *Service) incidentConditions(places []alarmPlace) (list []control.Cond
 }
 
 // acceptedNote says that a holder still has the alarms that this appliance has accepted.
-func (svc *Service) acceptedNote(inv *inventory.Inventory, c inventory.Copy) control.Condition {
-	at := svc.replicaAlarms(inv, c)
+func (svc *Service) acceptedNote(tree *sharetree.Tree, c inventory.Copy) control.Condition {
+	at := svc.replicaAlarms(tree, c)
 	note := apiview.Condition("guard.accepted", at.subject, control.Note, []string{cmp.Or(at.acknowledgeAll, at.acknowledge(c.Accepted[0].Snapshot))},
 		"%s keeps its own warning about the mass change in %s until you end it there.", at.holder, at.share)
 	note.Scope = noteScope(note.Code, at.share, "other appliances keep their own warnings about a mass change until you end them there")
@@ -164,7 +166,7 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 			c.Scope.CommonHints = []string{cmp.Or(at.rollBackAll, at.restore(a.Snapshot)), at.acknowledgeAll}
 		}
 		if a.NeedsOwnDecision() {
-			c.Scope.CommonHints = []string{rollBackAll, at.acknowledge(a.Snapshot)}
+			c.Scope.CommonHints = []string{step.RollBackAlarm().String(), at.acknowledge(a.Snapshot)}
 		}
 		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
 			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
@@ -222,8 +224,6 @@ func massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.C
 		ransomwarePrefix+text, a.Lost, a.Files, at.name, "", a.Snapshot, at.place)
 }
 
-const rollBackAll = "sudo btrmesh rollback --before-alarm"
-
 // alarmScope groups the alarms with one code about the shares of a source, in whichever place they were
 // raised.
 func (svc *Service) alarmScope(code string, source certs.ID, share string) control.Scope {
@@ -240,10 +240,10 @@ func (svc *Service) alarmScope(code string, source certs.ID, share string) contr
 	return scope
 }
 
-func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) alarmPlace {
-	writer, hasWriter := inv.Writer(c.Route())
+func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmPlace {
+	writer, hasWriter := tree.Writer(c.Route())
 	at := alarmPlace{
-		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
+		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
@@ -268,24 +268,16 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
 	}
 	if isBetweenNewReleases && writer.Kind.OfShare() {
-		host, live := c.ID.Source, writer
-		for _, t := range inv.TasksOf(c.ID.Holder) {
-			if t.Continues(c) { // a failover or failback has moved the share
-				host, live = c.ID.Holder, t
-			}
-		}
-		at.rollBack = svc.View.On(host, shell.Command("sudo btrmesh rollback %s --before-alarm", live.PoolName+":"+live.ShareName))
-		at.rollBackAll = svc.View.On(host, rollBackAll)
+		at.rollBack, at.rollBackAll = svc.rollBackHints(tree.Host(c))
 		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", c.Address))
 	}
 	return at
 }
 
-func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
+func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPlace {
 	at := alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
 		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
-		rollBack: shell.Command("sudo btrmesh rollback %s --before-alarm", t.PoolName+":"+t.ShareName), rollBackAll: rollBackAll,
 		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()),
 		restore: func(snapshot string) string {
 			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
@@ -294,10 +286,20 @@ func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
 			return shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.Name, snapshot)
 		},
 	}
+	at.rollBack, at.rollBackAll = svc.rollBackHints(tree.ShareOf(t))
 	if t.Kind == lifecycle.Local {
 		at.routine = shell.Command("sudo btrmesh replica guard %s off  # if it always replaces its files", at.subject)
 	}
 	return at
+}
+
+// rollBackHints returns the commands that roll back one share and all shares. s is nil for a relay, which has none.
+func (svc *Service) rollBackHints(s *sharetree.Share) (one, all string) {
+	if s == nil {
+		return "", ""
+	}
+	ofShare, ofAll := svc.View.Adviser.BeforeAlarm(s)
+	return ofShare.String(), ofAll.String()
 }
 
 // restoredName returns a name for a restored snapshot that needs no enclosing share.

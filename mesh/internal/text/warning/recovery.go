@@ -6,6 +6,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/apiview"
@@ -41,27 +42,15 @@ func (svc *Service) formerPlace(place state.FormerPlace, inv *inventory.Inventor
 		subject = svc.Peers.NameOf(place.Holder) + ":" + place.Pool
 	}
 	name := subject
-	var hints []string
-	replace := shell.Command("sudo btrmesh appliance replace %s", place.Lost.Short())
 	switch vault, isVault := model.VaultOf(place.Pool); {
 	case isVault:
 		name = "vault " + vault
-		hints = []string{"sudo btrmesh recover --from LOCATION  # see its recovery sheet"}
 	case place.Holder == svc.Me:
 		name = "the disk " + place.Pool
-		hints = []string{"sudo btrmesh recover --from LOCATION  # where it is mounted"}
-	case svc.Members.Has(place.Holder):
-		hints = []string{svc.View.On(place.Holder, replace+" "+shell.Quote(svc.Name())), "sudo btrmesh recover"}
-	default:
+	case !svc.Members.Has(place.Holder):
 		name = "the appliance of task " + place.Task
-		hints = []string{"if it still exists, run there: " + replace}
 	}
-	hasPassedCopies := slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool {
-		return c.ID.Source == svc.Me && c.ID.Holder == place.Holder && c.PoolName == place.Pool && c.Inherited
-	})
-	if hasPassedCopies {
-		hints = []string{"sudo btrmesh recover"}
-	}
+	hints := step.Hints(svc.View.Adviser.ForFormerPlace(inv, place)...)
 	hints = append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeFormerPlace, subject))
 	return apiview.Condition(codeFormerPlace, subject, control.Degraded, hints,
 		"%s had copies before the recovery, and gets none now. It may have newer work.", name)
@@ -86,7 +75,7 @@ func failedRecoveryTests(tests []control.LastRecoveryTest) (list []control.Condi
 	for _, test := range seq.Filter(tests, func(t control.LastRecoveryTest) bool { return !t.FailedAt.IsZero() }) {
 		place := test.Appliance + ":" + test.Pool
 		list = append(list, apiview.Condition("recovery.test_failed", place, control.Degraded,
-			[]string{shell.Command("sudo btrmesh recover --test --from %s  # shows the cause, or ends this warning", place)},
+			step.Hints(step.TestRecovery(place).Remark("shows the cause, or ends this warning")),
 			"%s did not pass its last recovery test.", place))
 	}
 	return list

@@ -8,7 +8,9 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/apiview"
@@ -197,13 +199,13 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		Cause: control.CauseID{Code: "share." + string(p.Status), Subject: name}, Shares: []string{p.Name}, Appliances: []string{name},
 		Summary: "shares of " + name + " " + cmp.Or(shareSummaries[p.Status], "are not safe"),
 	}
-	if svc.View.AwaitsRecovery(p) {
+	if advice.AwaitsRecovery(p) {
 		scope.Summary = "shares have not been recovered from their vault"
 	}
-	if svc.View.IsLostWithDisk(p) {
+	if svc.View.Adviser.IsLostWithDisk(p) {
 		scope.Cause.Code = codeLost
 		scope.Summary = "shares of " + name + " are missing together with their local snapshots, and have not been recovered"
-		scope.CommonHints = append([]string{svc.View.On(source, "sudo btrmesh recover")}, svc.View.GiveUpHints(p)...)
+		scope.CommonHints = step.Hints(svc.View.Adviser.ForLostDisk(p)...)
 	}
 	lacksParts := p.Status == health.Incomplete && len(p.Omits) == 0
 	if !lacksParts && !slices.Contains(symptoms, p.Status) {

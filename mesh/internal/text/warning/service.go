@@ -20,6 +20,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/guard"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/text/apiview"
@@ -182,12 +183,13 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 		return r, fmt.Errorf("read appliance: %w", err)
 	}
 	tasks := withStandingFailures(r.Tasks)
-	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv), svc.twinWarnings(inv))
+	tree := sharetree.Of(inv)
+	moves := svc.moveConditions(tree)
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, safe)
 	scopeAppliances(list)
 	svc.scopeTasks(list, tasks)
-	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
-	list = append(list, svc.uniqueWorkNotes(inv)...)
+	list = append(list, svc.guardConditions(tree)...) // after withTasks, because their alerts cannot wait
+	list = append(list, svc.uniqueWorkNotes(tree)...)
 	overdue := svc.overdueDisks(r.Disks, svc.Now())
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)

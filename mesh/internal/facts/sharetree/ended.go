@@ -1,4 +1,4 @@
-package health
+package sharetree
 
 import (
 	"slices"
@@ -9,9 +9,11 @@ import (
 	"btrmesh/state/task"
 )
 
-// FailoverHasEnded reports whether the share of t has left for its target, is still expected on its source, and is known to be
+// FailoverHasEnded reports whether the share of l has left for its target, is still expected on its source, and is known to be
 // in use nowhere else. Work that has come back and awaits a failback keeps the failover open.
-func FailoverHasEnded(inv *inventory.Inventory, t inventory.Task) bool {
+func (l Link) FailoverHasEnded() bool {
+	inv := l.From.tree.Inventory
+	t := l.Task
 	hasLeft := (t.Role == shares.Superseded && t.Phase == task.Retired) || t.Phase == task.HandedOver
 	if !hasLeft {
 		return false
@@ -70,31 +72,5 @@ func awaitsFailback(inv *inventory.Inventory, t inventory.Task) bool {
 		}
 		writer, hasWriter := inv.Writer(c.Route())
 		return !hasWriter || writer.Phase == task.HandedOver
-	})
-}
-
-// LiveTwin returns a task of the share for which that of t stands in, if both are live and no promotion shows that.
-func LiveTwin(inv *inventory.Inventory, t inventory.Task) (inventory.Task, bool) {
-	isLive := func(t inventory.Task) bool { return t.Role == shares.Live && t.Phase.Runs() && !t.IsGone() }
-	if !t.StandIn || !isLive(t) {
-		return inventory.Task{}, false
-	}
-	home, _ := inv.Member(t.Target)
-	for _, own := range home.Tasks {
-		if own.ID == t.ID && !own.ID.IsZero() && isLive(own) && !isPromoted(inv, own) {
-			return own, true
-		}
-	}
-	return inventory.Task{}, false
-}
-
-// IsTakenOver reports whether the target of t has made its replica live, and still uses that share.
-func IsTakenOver(inv *inventory.Inventory, t inventory.Task) bool {
-	replica, _ := inv.Copy(t.Route())
-	if replica.State != inventory.Promoted {
-		return false
-	}
-	return !slices.ContainsFunc(inv.TasksOf(t.Target), func(twin inventory.Task) bool {
-		return twin.Share.Subvolume == replica.Promotion.Subvolume && twin.Role != shares.Live
 	})
 }

@@ -1,0 +1,143 @@
+package advice
+
+import (
+	"slices"
+
+	"btrmesh/certs"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
+)
+
+// WayHome returns the remaining steps of a failback for shares of one appliance that stand in for home, or nil if it
+// cannot hand them over. With preferAll, it names them only if it has to.
+func (a Adviser) WayHome(heirs []*sharetree.Share, home certs.ID, preferAll bool) (steps []step.Step) {
+	heirs = seq.Filter(heirs, func(s *sharetree.Share) bool { return s.CanBeHandedTo(home) })
+	if len(heirs) == 0 {
+		return nil
+	}
+	if slices.ContainsFunc(heirs, func(s *sharetree.Share) bool { return !s.IsHandedTo(home) }) {
+		steps = append(steps, a.HandOver(heirs, home, preferAll))
+	}
+	standIn := heirs[0].Appliance
+	names := operands(heirs...)
+	if preferAll {
+		names = selection(heirs, sharetree.SharesOf(heirs[0].Tree().AllToTakeOver(standIn, home, true)))
+	}
+	return append(steps, a.on(home, step.FailBack(a.NameOf(standIn), names...)))
+}
+
+// heirsOf returns the shares that have taken over from those of the links.
+func heirsOf(links []sharetree.Link) (heirs []*sharetree.Share) {
+	for _, l := range links {
+		if heir := l.Heir(); heir != nil {
+			heirs = append(heirs, heir)
+		}
+	}
+	return heirs
+}
+
+// waysToEnd returns the three ends of a failover for shares that one appliance has taken over without a handover.
+func (a Adviser) waysToEnd(links []sharetree.Link) []step.Step {
+	home := links[0].From.Appliance
+	standIn := links[0].Target
+	heirs := heirsOf(links)
+	steps := a.WayHome(heirs, home, false)
+	switch {
+	case len(steps) == 0: // the stand-in has not reported, or has a problem of its own
+		return a.runAll(standIn, "btrmesh status")
+	case steps[0].Action == step.Failback:
+		return steps
+	}
+	return []step.Step{
+		steps[0].Intro("to fail back, first"),
+		steps[1].Intro("then,"),
+		a.on(standIn, step.UndoFailover(a.NameOf(home), operands(heirs...)...)).Intro("or, to keep using the shares here,"),
+		a.on(home, step.Leave(a.NameOf(standIn), operands(sharetree.SharesOf(links)...)...)).Intro("or, to leave them there,"),
+	}
+}
+
+// isOnStandIn reports whether the newest work on the share of l is on its target, and has yet to come back.
+func isOnStandIn(l sharetree.Link) bool {
+	if l.LeadsHome() || l.ID.IsZero() {
+		return false
+	}
+	heir := l.Heir()
+	if heir == nil || !heir.StandsInFor(l.From.Appliance) || heir.IsGone() {
+		return false
+	}
+	return heir.IsInUse() || (l.IsGone() && heir.IsHandedTo(l.From.Appliance) && heir.PromotedFrom != nil)
+}
+
+// fromStandIn returns the way home if the share of one of the links is on a stand-in, or nil. The steps include the other
+// shares that have met the same fate, so that the owner moves them together.
+func (a Adviser) fromStandIn(links []sharetree.Link) []step.Step {
+	i := slices.IndexFunc(links, isOnStandIn)
+	if i < 0 {
+		return nil
+	}
+	l := links[i]
+	alike := seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
+		return (other.IsGone() == l.IsGone() || other.From.Contains(l.From)) && !other.From.IsArchived() && isOnStandIn(other)
+	})
+	return a.WayHome(heirsOf(alike), l.From.Appliance, true)
+}
+
+// insteadOfRestore returns the way home for a share that is gone from its home and in use on a stand-in, or nil. A restore
+// would lack the work done there.
+func (a Adviser) insteadOfRestore(links []sharetree.Link) []step.Step {
+	return a.fromStandIn(seq.Filter(links, func(l sharetree.Link) bool { return l.Drift == inventory.Deleted }))
+}
+
+// forDiverged returns the steps for a share that has changed since the target of l took it over.
+func (a Adviser) forDiverged(l sharetree.Link) []step.Step {
+	tree := l.From.Tree()
+	home := l.From.Appliance
+	end := step.Command(shell.Command("sudo btrmesh task disable %s --release", l.Name)).Remark("once you have saved the changes")
+	switch _, isMember := tree.Member(l.Target); {
+	case l.AwaitsDecision() && !isMember:
+		end = step.FailBack(a.NameOf(l.Target)).Remark("pins these changes first")
+	case l.AwaitsDecision() && l.IsTakenOver():
+		all := sharetree.SharesOf(seq.Filter(tree.LinksBetween(home, l.Target), sharetree.Link.IsTakenOver))
+		whole := seq.Filter(all, func(s *sharetree.Share) bool { return s.Contains(l.From) })
+		end = step.Leave(a.NameOf(l.Target), selection(whole, all)...).Remark("unless you fail back or undo")
+	}
+	return []step.Step{a.run(home, shell.Command("sudo btrmesh task conflicts %s", l.Name)), a.on(home, end)}
+}
+
+// undoDeleted returns the step that ends a failover if s is a deleted stand-in whose home is online, or nil. For a part, the
+// share around it decides.
+func (a Adviser) undoDeleted(s *sharetree.Share) []step.Step {
+	if !slices.ContainsFunc(s.Links(), func(l sharetree.Link) bool { return l.LeadsHome() && l.Drift == inventory.Deleted }) {
+		return nil
+	}
+	open := seq.Filter(s.Tree().AllToUndo(s.Appliance, s.Home), func(other *sharetree.Share) bool { return !other.HasMoved() })
+	whole := s
+	for slices.Contains(open, whole.Parent) {
+		whole = whole.Parent
+	}
+	_, isAtHome := whole.Original()
+	home, _ := s.Tree().Member(s.Home)
+	if !whole.IsGone() || !isAtHome || !home.Online {
+		return nil
+	}
+	var names []string
+	if slices.ContainsFunc(open, func(other *sharetree.Share) bool { return !other.IsGone() }) {
+		names = operands(whole)
+	}
+	return []step.Step{a.on(s.Appliance, step.UndoFailover(a.NameOf(s.Home), names...)).Remark("if you deleted it to end the failover")}
+}
+
+// ForFailure returns the steps for a link whose runs fail or have stopped, if its share is part of a failover. A run knows only its
+// own task, so the hints of its error come afterwards, and not at all if the steps are complete.
+func (a Adviser) ForFailure(l sharetree.Link) (steps []step.Step, areComplete bool) {
+	if steps := a.insteadOfRestore([]sharetree.Link{l}); len(steps) > 0 {
+		return steps, true
+	}
+	if whole, isTakenOver := l.TakenOverWith(); isTakenOver {
+		return a.waysToEnd([]sharetree.Link{whole}), true
+	}
+	return a.undoDeleted(l.From), false
+}

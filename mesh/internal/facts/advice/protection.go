@@ -1,0 +1,116 @@
+package advice
+
+import (
+	"cmp"
+	"slices"
+
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
+	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/state/task"
+)
+
+// defaultEvery is the interval, in seconds, that a step suggests if none is known.
+const defaultEvery = 300
+
+// Next returns the steps for a share that is at risk.
+func (a Adviser) Next(p health.Protection) []step.Step {
+	source := p.Share.Appliance
+	switch {
+	case p.Status == health.Orphaned:
+		return a.forOrphan(p)
+	case p.Status == health.MassChange, p.Status == health.NewerWork:
+		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
+			return a.runAll(p.Copies[i].ID.Holder, "btrmesh status")
+		}
+		return a.runAll(source, "btrmesh status")
+	case p.Status == health.Split:
+		return a.runAll(a.Me, "btrmesh share list --all")
+	case len(p.Tasks) == 0:
+		return a.forUnsent(p.Node)
+	}
+	t := p.MainTask()
+	switch p.Status {
+	case health.Incomplete:
+		return a.runAll(source, a.complete(p))
+	case health.Uncovered:
+		return a.runAll(source, "btrmesh status")
+	case health.Restoring:
+		return []step.Step{a.on(source, step.ResumeRollback(p.Node.Address()))}
+	case health.Displaced:
+		return a.runAll(source, a.addTaskLike(t, p.DisplacedBy()))
+	case health.Diverged:
+		return a.forDiverged(sharetree.Link{Task: t, From: p.Node})
+	case health.Undecided:
+		return a.runAll(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
+	case health.Deleted:
+		return a.forGone(p)
+	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
+		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
+		return []step.Step{a.restore(p), a.run(verified.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", verified.Address))}
+	case health.Offline, health.SourceOffline:
+		return a.runAll(a.Me, "btrmesh pool list --all")
+	default:
+		if p.Status == health.NoCopy {
+			if steps := a.fromStandIn(p.Node.Links()); len(steps) > 0 {
+				return steps
+			}
+		}
+		return a.runAll(source, shell.Command("btrmesh task show %s", t.Name))
+	}
+}
+
+// forUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.
+func (a Adviser) forUnsent(s *sharetree.Share) []step.Step {
+	replica := cmp.Or(s.PromotedFrom, &inventory.Copy{})
+	if _, isMember := s.Tree().Member(replica.ID.Source); !isMember {
+		return a.runAll(s.Appliance, shell.Command("sudo btrmesh protect %s", s.Address()))
+	}
+	if outer := s.Parent; outer != nil && outer.WasPromotedFrom(replica.ID.Source) && len(outer.Tasks) == 0 {
+		return nil
+	}
+	every := input.SecondsText(cmp.Or(replica.Settings.EverySeconds, defaultEvery))
+	return a.runAll(s.Appliance, shell.Command("sudo btrmesh replica reverse %s --every %s", replica.Address, every))
+}
+
+// addTaskLike returns the command that sends another share of the pool of t to its place.
+func (a Adviser) addTaskLike(t inventory.Task, share string) string {
+	return shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
+		t.PoolName+":"+share, a.NameOf(t.Target), t.TargetPool, input.SecondsText(t.Settings.EverySeconds))
+}
+
+// complete returns the command that gives the first missing part of an incomplete share a copy.
+func (a Adviser) complete(p health.Protection) string {
+	missing := slices.Concat(p.Omits, p.BestCopy().Missing)
+	outer := p.MainTask()
+	if len(missing) == 0 {
+		return shell.Command("btrmesh task show %s", outer.Name)
+	}
+	isPresent := func(part inventory.Part) bool { return nesting.Contains(part.Path, missing[0]) }
+	if len(p.Omits) == 0 && !slices.ContainsFunc(outer.Parts, isPresent) { // it was deleted after the snapshot
+		return shell.Command("sudo btrmesh task run %s", outer.Name)
+	}
+	name := p.Name + "/" + missing[0]
+	for _, part := range sharetree.Select(p.Node.WithParts(), name) {
+		for _, t := range part.TasksTo(outer.Target) {
+			switch {
+			case t.TargetPool != outer.TargetPool || t.Phase == task.Archived:
+			case t.Phase == task.Disabled:
+				return shell.Command("sudo btrmesh task enable %s", t.Name)
+			case t.Drift == "":
+				return shell.Command("btrmesh task show %s", t.Name)
+			}
+		}
+	}
+	return a.addTaskLike(outer, name)
+}
+
+// BeforeAlarm returns the steps that roll back s, and all shares with an alarm on its appliance.
+func (a Adviser) BeforeAlarm(s *sharetree.Share) (one, all step.Step) {
+	return a.on(s.Appliance, step.RollBackAlarm(s.Address())), a.on(s.Appliance, step.RollBackAlarm())
+}
