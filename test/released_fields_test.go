@@ -20,10 +20,10 @@ var releasedFields = []string{
 	"Handover", "HandedOver", "StandIn", "TookOverShare", "TookOverSnapshot",
 }
 
-// exportData returns an importer for the compiled packages that mesh depends on.
+// exportData returns an importer for the compiled packages that the program depends on.
 func exportData(t *testing.T, files *token.FileSet) types.Importer {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "btrmesh/mesh/...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "btrmesh/cmd/...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
