@@ -153,7 +153,7 @@ var serviceOrder = slices.Concat(
 	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "advice", "placement", "traffic"),
 	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
-	inFolder("commands", "recovery", "verify", "files", "space"),
+	inFolder("commands", "restore", "revert", "rollback", "recovery", "failover", "verify", "files", "space"),
 	inFolder("text", "apiview", "warning", "doctor", "samba"),
 	[]string{"services"},
 )

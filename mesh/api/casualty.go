@@ -7,25 +7,25 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/commands/snapshots"
 )
 
-func (a *API) findCasualties(ctx context.Context) ([]recovery.Casualty, error) {
+func (a *API) findCasualties(ctx context.Context) ([]revert.Casualty, error) {
 	found, err := a.svc.Files.Casualties(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var casualties []recovery.Casualty
+	var casualties []revert.Casualty
 	for _, c := range found {
-		target := recovery.Target{Pool: c.PoolUUID, PoolName: c.Pool, Share: c.Share}
-		casualties = append(casualties, recovery.Casualty{Target: target, Loss: c.Loss, Err: c.Err})
+		target := revert.Target{Pool: c.PoolUUID, PoolName: c.Pool, Share: c.Share}
+		casualties = append(casualties, revert.Casualty{Target: target, Loss: c.Loss, Err: c.Err})
 	}
 	return casualties, nil
 }
 
 // offerCasualties adds the shares that a rollback leaves out although the incident has probably hit them.
-func offerCasualties(o *control.ShareOperation, result recovery.Changes) {
+func offerCasualties(o *control.ShareOperation, result revert.Changes) {
 	if result.CasualtiesErr != nil {
 		o.Warnings = append(o.Warnings, "the shares without an alarm were not checked: "+control.AsError(result.CasualtiesErr).Msg)
 	}

@@ -61,7 +61,7 @@ func (a *API) beginHandover(ctx context.Context, req control.TaskRequest, watch 
 		return tasks.Handover{}, err
 	}
 	if !planned.Unchanged { // repeating a handover does not need the target
-		if err := a.svc.Recovery.CheckStillHeld(ctx, planned); err != nil {
+		if err := a.svc.Failover.CheckStillHeld(ctx, planned); err != nil {
 			return tasks.Handover{}, err
 		}
 	}
@@ -78,7 +78,7 @@ func (a *API) TakeBack(ctx context.Context, req control.TaskRequest) (control.Ta
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	if err := a.svc.Recovery.CheckTakeBack(ctx, t); err != nil {
+	if err := a.svc.Failover.CheckTakeBack(ctx, t); err != nil {
 		return control.TaskChange{}, err
 	}
 	h, err := a.svc.Tasks.TakeBack(ctx, t, req.DryRun)
@@ -101,7 +101,7 @@ func (a *API) showHandover(h tasks.Handover, dryRun *control.Plan) control.TaskC
 	if len(h.Omitted) > 0 {
 		change.Warnings = []string{"the handover omits the nested subvolumes " + btrfs.Some(h.Omitted)}
 	}
-	forgotten := describeNotices(a.svc.Recovery.FreezeNotices(h.Share))
+	forgotten := describeNotices(a.svc.Failover.FreezeNotices(h.Share))
 	change.Warnings = append(change.Warnings, forgotten...)
 	if dryRun != nil {
 		dryRun.Facts = say.Warnings(forgotten)

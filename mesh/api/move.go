@@ -9,7 +9,10 @@ import (
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/failover"
+	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/commands/rollback"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/state"
@@ -39,11 +42,11 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	if err != nil {
 		return err
 	}
-	work := a.svc.Recovery.Rollback(recovery.RollbackRequest{
+	work := a.svc.Rollbacks.Rollback(rollback.Request{
 		Shares: shares, To: to, BeforeAlarm: req.BeforeAlarm, Undo: req.Undo, Resume: req.Resume, AllowMissing: req.AllowMissing,
 		Exact: req.Exact, FindCasualties: a.findCasualties,
 	})
-	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
+	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
 		offerCasualties(o, result)
 		if warning := browse.FutureWarning(req.To, a.Now().In(a.Zone())); warning != "" {
 			o.Warnings = append(o.Warnings, warning)
@@ -56,7 +59,7 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 			o.Next = append(o.Next, "to undo it: sudo btrmesh rollback "+shell.Words(changed)+" --undo")
 		}
 		for _, n := range result.Notices {
-			if n.Kind == recovery.EarlierRollback {
+			if n.Kind == restore.EarlierRollback {
 				o.Next = append(o.Next, shell.Command("for the state before the first: sudo btrmesh rollback %s --to %s", n.Share, n.Snapshot))
 			}
 		}
@@ -77,7 +80,7 @@ func changedInPlace(changes []control.ShareChange) []string {
 }
 
 // findTargets resolves the names of local shares. A share that was deleted is found through its tasks.
-func (a *API) findTargets(ctx context.Context, names []string) ([]recovery.Target, error) {
+func (a *API) findTargets(ctx context.Context, names []string) ([]revert.Target, error) {
 	if len(names) > maxNamedShares {
 		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
 	}
@@ -85,11 +88,11 @@ func (a *API) findTargets(ctx context.Context, names []string) ([]recovery.Targe
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
-	var targets []recovery.Target
+	var targets []revert.Target
 	for _, name := range names {
 		pool, share, err := a.FindShare(ctx, name)
 		if err == nil {
-			targets = append(targets, recovery.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name})
+			targets = append(targets, revert.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name})
 			continue
 		}
 		i := slices.IndexFunc(all, func(t state.Task) bool {
@@ -99,7 +102,7 @@ func (a *API) findTargets(ctx context.Context, names []string) ([]recovery.Targe
 		if i < 0 || control.AsError(err).Code == control.CodeAmbiguous {
 			return nil, a.explainForeignShare(ctx, name, err)
 		}
-		targets = append(targets, recovery.Target{Pool: all[i].Pool, PoolName: all[i].PoolName, Share: all[i].Share})
+		targets = append(targets, revert.Target{Pool: all[i].Pool, PoolName: all[i].PoolName, Share: all[i].Share})
 	}
 	return targets, nil
 }
@@ -169,16 +172,16 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 		return err
 	}
 	if kind == control.KindUndo {
-		undo := a.svc.Recovery.UndoFailover(source, shares)
-		return a.doShareWork(ctx, undo, kind, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) { o.Peer = source.Name })
+		undo := a.svc.Failover.UndoFailover(source, shares)
+		return a.doShareWork(ctx, undo, kind, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) { o.Peer = source.Name })
 	}
-	work := a.svc.Recovery.Takeover(recovery.TakeoverRequest{
+	work := a.svc.Failover.Takeover(failover.TakeoverRequest{
 		Source: source, Shares: shares, Back: kind == control.KindFailback, Accept: toleranceOf(req.Tolerance),
 	})
 	which := selection(shares)
-	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
+	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
 		o.Peer = source.Name
-		o.PeerOffline = slices.ContainsFunc(result.Notices, func(n recovery.Notice) bool { return n.Kind == recovery.SourceOffline })
+		o.PeerOffline = slices.ContainsFunc(result.Notices, func(n restore.Notice) bool { return n.Kind == restore.SourceOffline })
 		if o.Error != nil {
 			o.Error = suggestTolerance(o.Error, "sudo btrmesh "+kind+" "+which+shell.Command(" --from %s", source.Name), req.Tolerance)
 			return
@@ -260,15 +263,15 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 	if err != nil {
 		return err
 	}
-	asked := recovery.HandoverRequest{Target: target, Shares: shares}
+	asked := failover.HandoverRequest{Target: target, Shares: shares}
 	if req.ForGood {
-		leave := a.svc.Recovery.Leave(asked)
-		return a.doShareWork(ctx, leave, control.KindLeave, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) {
+		leave := a.svc.Failover.Leave(asked)
+		return a.doShareWork(ctx, leave, control.KindLeave, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) {
 			o.Peer = target.Name
 		})
 	}
-	work := a.svc.Recovery.Handover(asked)
-	return a.doShareWork(ctx, work, control.KindHandover, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
+	work := a.svc.Failover.Handover(asked)
+	return a.doShareWork(ctx, work, control.KindHandover, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
 		o.Peer = target.Name
 		if o.Error != nil {
 			return
@@ -291,10 +294,10 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 // doShareWork previews work, or starts it and sends its progress. complete adds to the last item what only the
 // command knows.
 func (a *API) doShareWork(
-	ctx context.Context, work recovery.ShareWork, kind string, dry control.Dry,
-	send func(control.ShareOperation) error, complete func(*control.ShareOperation, recovery.Changes),
+	ctx context.Context, work revert.Work, kind string, dry control.Dry,
+	send func(control.ShareOperation) error, complete func(*control.ShareOperation, revert.Changes),
 ) error {
-	sendStatus := func(status operation.Status, result recovery.Changes) error {
+	sendStatus := func(status operation.Status, result revert.Changes) error {
 		shown := describeShareOperation(status, result)
 		if !status.EndedAt.IsZero() {
 			warnings, hints := a.checkMounts(ctx, shareAddresses(shown.Shares)...)
@@ -309,7 +312,7 @@ func (a *API) doShareWork(
 	}
 	if dry.DryRun {
 		status := operation.Status{Kind: kind, StartedAt: a.Now()}
-		if err := sendStatus(status, recovery.Changes{}); err != nil { // the client waits only briefly for a first answer
+		if err := sendStatus(status, revert.Changes{}); err != nil { // the client waits only briefly for a first answer
 			return err
 		}
 		result, err := work.Preview(ctx)
@@ -324,7 +327,7 @@ func (a *API) doShareWork(
 	return o.Follow(ctx, sendStatus)
 }
 
-func describeShareOperation(status operation.Status, result recovery.Changes) control.ShareOperation {
+func describeShareOperation(status operation.Status, result revert.Changes) control.ShareOperation {
 	shown := control.ShareOperation{Operation: describeOperation(status), Warnings: describeNotices(result.Notices)}
 	shown.Restore = describePlan(result.Plan())
 	if !status.EndedAt.IsZero() {

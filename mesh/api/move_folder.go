@@ -6,19 +6,19 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/revert"
 )
 
 // findRollbackTargets is like findTargets, but also accepts folders in shares.
-func (a *API) findRollbackTargets(ctx context.Context, names []string) ([]recovery.Target, error) {
+func (a *API) findRollbackTargets(ctx context.Context, names []string) ([]revert.Target, error) {
 	if len(names) > maxNamedShares {
 		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
 	}
-	var targets []recovery.Target
+	var targets []revert.Target
 	for _, name := range names {
 		found, err := a.findTargets(ctx, []string{name})
 		if isNoShare(err) {
-			found = make([]recovery.Target, 1)
+			found = make([]revert.Target, 1)
 			found[0], err = a.findFolder(ctx, name, err)
 		}
 		if err != nil {
@@ -34,19 +34,19 @@ func isNoShare(err error) bool {
 }
 
 // findFolder finds the innermost live share around a path, which may have been deleted. Without one, it returns notFound.
-func (a *API) findFolder(ctx context.Context, name string, notFound error) (recovery.Target, error) {
+func (a *API) findFolder(ctx context.Context, name string, notFound error) (revert.Target, error) {
 	const maxPathBytes = 4096
 	name = path.Clean(name)
 	if len(name) > maxPathBytes {
-		return recovery.Target{}, notFound
+		return revert.Target{}, notFound
 	}
 	for dir := path.Dir(name); dir != "." && dir != "/"; dir = path.Dir(dir) {
 		switch pool, share, err := a.FindShare(ctx, dir); {
 		case err == nil:
-			return recovery.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name, Folder: name[len(dir)+1:]}, nil
+			return revert.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name, Folder: name[len(dir)+1:]}, nil
 		case control.AsError(err).Code == control.CodeAmbiguous:
-			return recovery.Target{}, err
+			return revert.Target{}, err
 		}
 	}
-	return recovery.Target{}, notFound
+	return revert.Target{}, notFound
 }

@@ -8,108 +8,108 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 )
 
 // describeMoveNotice is describeNotice for the kinds that belong to a rollback, handover, failover or failback.
-func describeMoveNotice(n recovery.Notice) (string, bool) {
+func describeMoveNotice(n restore.Notice) (string, bool) {
 	subject := path.Join(n.Share, n.Part)
 	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", n.Appliance, n.Pool, n.Successor)
 	switch n.Kind { //nolint:exhaustive // describeNotice has the others
-	case recovery.PartNotReverted:
+	case restore.PartNotReverted:
 		return "the nested subvolume " + subject + " stays as it is, because no copy of it was found", true
-	case recovery.PartIsNewer:
+	case restore.PartIsNewer:
 		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
-	case recovery.PartUnrelated:
+	case restore.PartUnrelated:
 		return fmt.Sprintf("%s stays as it is. To get the files that %s saved in its place, run: ", subject, n.Appliance) +
 			shell.Command("sudo btrmesh replica restore %s --as %s", n.Names[0], n.Names[1]), true
-	case recovery.WritesPinned:
+	case restore.WritesPinned:
 		return "programs wrote to restored files meanwhile; their versions are pinned as snapshot " + strings.Join(n.Names, ", "), true
-	case recovery.WritesLeft:
+	case restore.WritesLeft:
 		return "these stay as programs saved or deleted them meanwhile: " + control.EscapePath(btrfs.Some(n.Names)), true
-	case recovery.ChangedSinceRollback:
+	case restore.ChangedSinceRollback:
 		return fmt.Sprintf("%s of %s changed during or after its rollback, too few for a mass change. To discard that as well, run: ",
 			control.Count(int64(n.Count), "file"), subject) + shell.Command("sudo btrmesh rollback %s --to %s", subject, n.Snapshot), true
-	case recovery.UnjudgedSnapshot:
+	case restore.UnjudgedSnapshot:
 		return fmt.Sprintf("snapshot %s of %s is newer and may also precede the mass change; if it is intact, choose it with --to",
 			n.Snapshot, subject), true
-	case recovery.PinOutOfReach:
+	case restore.PinOutOfReach:
 		return fmt.Sprintf("%s cannot be searched, and has pinned a newer state of %s; once it is back, choose snapshot %s with --to",
 			n.Appliance, subject, n.Snapshot), true
-	case recovery.PinOnOtherHost:
+	case restore.PinOnOtherHost:
 		return fmt.Sprintf("this rollback may lack the work that was done on %s, which has pinned a newer state of %s. To get it, run on %s: ",
 			n.Appliance, subject, n.Appliance) + restoreBeside(n), true
-	case recovery.InterimPins:
+	case restore.InterimPins:
 		return fmt.Sprintf("any files that programs saved during the interruption are pinned as snapshot %s, and the state before it as %s",
 			strings.Join(n.Names, ", "), n.Snapshot), true
-	case recovery.EarlierStart:
+	case restore.EarlierStart:
 		return fmt.Sprintf("at least %s of %s had changed before that state; if the attack began there, choose snapshot %s with --to",
 			control.Count(int64(n.Count), "file"), subject, n.Snapshot), true
-	case recovery.EarlierAlarm:
+	case restore.EarlierAlarm:
 		return fmt.Sprintf("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, n.Snapshot), true
-	case recovery.EarlierRollback:
+	case restore.EarlierRollback:
 		return fmt.Sprintf("%s was rolled back several times, and an undo reverses only the last time", subject), true
-	case recovery.UnsentWork:
+	case restore.UnsentWork:
 		return fmt.Sprintf("%s had changes in %s that never reached %s; only the pinned previous state has them",
 			subject, control.Count(int64(n.Count), "file"), n.Appliance), true
-	case recovery.WorkLeft:
+	case restore.WorkLeft:
 		if n.Count == 0 {
 			return "whatever was written here since the failover stays only in " + n.Names[0], true
 		}
 		return fmt.Sprintf("the changes to %s since the failover stay only in %s", control.Count(int64(n.Count), "file"), n.Names[0]), true
-	case recovery.UnsentWorkLeft:
+	case restore.UnsentWorkLeft:
 		if n.Snapshot == "" {
 			return subject + " has changes that never reached " + n.Appliance + "; they stay only here, and would be pinned", true
 		}
 		return subject + " has a pinned state that never reached " + n.Appliance + "; to make it a share here: " + restoreBeside(n), true
-	case recovery.UnsentPartsLeft:
+	case restore.UnsentPartsLeft:
 		return fmt.Sprintf("the files in %s stay writable here and are not sent to %s; save them before you delete %s",
 			btrfs.Some(n.Names), n.Appliance, subject), true
-	case recovery.PartStaysDeleted:
+	case restore.PartStaysDeleted:
 		return subject + " was deleted and cannot be recreated: " + n.Problem, true
-	case recovery.PartNotMoved:
+	case restore.PartNotMoved:
 		return subject + " has the new state, but is still called " + n.Names[0] + ": " + n.Problem, true
-	case recovery.RemnantLeft:
+	case restore.RemnantLeft:
 		restore := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, path.Base(n.Names[0])+"-restored")
 		return n.Names[0] + " was deleted here; to get its last snapshot back: " + restore, true
-	case recovery.HomeHandedOver:
+	case restore.HomeHandedOver:
 		return shell.Command("it stays read-only there too until you run, on %s: sudo btrmesh task takeback %s", n.Appliance, n.Task), true
-	case recovery.HomeStopped:
+	case restore.HomeStopped:
 		return shell.Command("to resume its replication, on %s: sudo btrmesh task enable %s", n.Appliance, n.Task), true
-	case recovery.SourceOffline:
+	case restore.SourceOffline:
 		return n.Appliance + " cannot be reached; whatever was written there after the last snapshots stays there", true
-	case recovery.SourceTooOld:
+	case restore.SourceTooOld:
 		return fmt.Sprintf("%s runs an older release, and refuses new copies of %s until you delete its read-only share %s",
 			n.Appliance, subject, n.Names[0]), true
-	case recovery.NotHandedOver:
+	case restore.NotHandedOver:
 		return fmt.Sprintf("%s still has %s in use, and its latest changes stay there. To lose none, first run on %[1]s: ",
 			n.Appliance, btrfs.Some(n.Names)) + "sudo btrmesh handover " + shell.Words(n.Names) + shell.Command(" --to %s", n.Successor), true
-	case recovery.ReturnGranted:
+	case restore.ReturnGranted:
 		return fmt.Sprintf("%s may from now on write replicas of %s into pool %s", n.Appliance, btrfs.Some(n.Names), n.Pool), true
-	case recovery.ReturnNotGranted:
+	case restore.ReturnNotGranted:
 		return fmt.Sprintf("the shares have no copy until %s grants a pool. Run %s", n.Appliance, allow), true
-	case recovery.HandoverUnsent:
+	case restore.HandoverUnsent:
 		return fmt.Sprintf("%s has not granted a pool, so the changes travel only during the failback. To send them earlier, run %s",
 			n.Appliance, allow), true
-	case recovery.FirstRunFailed:
+	case restore.FirstRunFailed:
 		return fmt.Sprintf("the first run to %s failed and will be retried: %s", n.Appliance, n.Problem), true
-	case recovery.HolderUnavailable:
+	case restore.HolderUnavailable:
 		return fmt.Sprintf("%s also kept copies of %s, but gets none from here: %s", n.Appliance, subject, n.Problem), true
-	case recovery.RockstorSeesSnapshot:
+	case restore.RockstorSeesSnapshot:
 		return "Rockstor may list " + n.Names[0] + " as a snapshot. It is live data, so do not delete it there", true
-	case recovery.RockstorNeedsName:
+	case restore.RockstorNeedsName:
 		return fmt.Sprintf("%q is called %s here, because Rockstor cannot read that name or already uses it", n.Names[0], n.Names[1]), true
-	case recovery.RockstorForgets:
+	case restore.RockstorForgets:
 		return "Rockstor forgets " + n.Names[0] + " once it is read-only, with its exports and Rock-on volumes, " +
 			"because it was made from a snapshot. Note those settings first", true
-	case recovery.PoolUnread:
+	case restore.PoolUnread:
 		return fmt.Sprintf("pool %s was not searched, and may have other or newer copies: %s", n.Pool, n.Problem), true
 	}
 	return "", false
 }
 
 // restoreBeside returns the command that restores the snapshot of a notice as a new share, under the name that status suggests.
-func restoreBeside(n recovery.Notice) string {
+func restoreBeside(n restore.Notice) string {
 	as := strings.ReplaceAll(n.Share, "/", "-") + "-" + n.Snapshot
 	return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, as)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/verify"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/internal/text/apiview"
@@ -52,7 +52,7 @@ func describeVerification(status operation.Status, result *verify.Result) contro
 	return shown
 }
 
-func describeOutcome(status operation.Status, result recovery.Outcome) control.Operation {
+func describeOutcome(status operation.Status, result restore.Outcome) control.Operation {
 	shown := describeOperation(status)
 	shown.Snapshot = result.Snapshot
 	shown.Restore = describePlan(result.Plan)

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/say"
@@ -105,7 +106,7 @@ func (a *API) findOrigin(replicas []inventory.Replica, given string, successor c
 func (a *API) recoveryOptions(req control.Recover) (recovery.Options, error) {
 	scope := cmp.Or(req.Scope, &control.RecoveryScope{})
 	options := recovery.Options{
-		Pool: req.Pool, Accept: recovery.Tolerance{Missing: req.AllowMissing, Damage: req.SkipDamaged},
+		Pool: req.Pool, Accept: restore.Tolerance{Missing: req.AllowMissing, Damage: req.SkipDamaged},
 		Adopt: scope.Adopt, Disk: scope.Disk, Place: scope.Place,
 	}
 	sources := slices.DeleteFunc([]bool{scope.Disk != "", scope.Vault != nil, scope.Place != ""}, func(set bool) bool { return !set })
@@ -188,7 +189,7 @@ func describeProblem(problem error) string {
 	if e := control.AsError(problem); e.Code == control.CodeSnapshotDamaged {
 		return strings.TrimSuffix(e.Msg, ".") + "; --skip-damaged restores the readable files and lists the rest"
 	}
-	return recovery.Reason(problem)
+	return restore.Reason(problem)
 }
 
 func (a *API) describeRecoveredPolicy(p state.Policy) control.Policy {
@@ -217,7 +218,7 @@ func (a *API) Recover(ctx context.Context, req control.Recover, send func(contro
 	if err != nil {
 		return err
 	}
-	describe := func(status operation.Status, result recovery.Outcome) control.Operation {
+	describe := func(status operation.Status, result restore.Outcome) control.Operation {
 		return a.withMounts(ctx, describeOutcome(status, result), result.Shares...)
 	}
 	return follow(ctx, o, describe, send)

@@ -9,7 +9,8 @@ import (
 	"btrmesh/internal/text/parse"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/failover"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"
@@ -18,12 +19,12 @@ import (
 	"btrmesh/state/task"
 )
 
-func toleranceOf(t control.Tolerance) recovery.Tolerance {
-	return recovery.Tolerance{Missing: t.AllowMissing, Damage: t.SkipDamaged}
+func toleranceOf(t control.Tolerance) restore.Tolerance {
+	return restore.Tolerance{Missing: t.AllowMissing, Damage: t.SkipDamaged}
 }
 
 // describePlan returns nil if nothing is restored.
-func describePlan(plan recovery.Plan) *control.RestorePlan {
+func describePlan(plan restore.Plan) *control.RestorePlan {
 	if len(plan.Parts) == 0 {
 		return nil
 	}
@@ -82,7 +83,7 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 	if err != nil {
 		return err
 	}
-	request := recovery.Request{Snapshot: which, As: req.As, Accept: toleranceOf(req.Tolerance)}
+	request := restore.Request{Snapshot: which, As: req.As, Accept: toleranceOf(req.Tolerance)}
 	command := shell.Command("sudo btrmesh task restore %s", t.Name) + option("--snapshot", req.Snapshot) + option("--as", req.As)
 	sendWithHints := func(progress control.Operation) error {
 		if which.Before.IsZero() {
@@ -98,16 +99,16 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 		if err := send(describeOperation(status)); err != nil { // the client waits only briefly for a first answer
 			return err
 		}
-		outcome, err := a.svc.Recovery.PreviewTaskRestore(ctx, t, request)
+		outcome, err := a.svc.Restores.PreviewTaskRestore(ctx, t, request)
 		status.EndedAt = a.Now()
 		status.Err = err
 		return sendWithHints(describeOutcome(status, outcome))
 	}
-	o, err := a.svc.Recovery.RestoreTask(ctx, t, request)
+	o, err := a.svc.Restores.RestoreTask(ctx, t, request)
 	if err != nil {
 		return err
 	}
-	describe := func(status operation.Status, result recovery.Outcome) control.Operation {
+	describe := func(status operation.Status, result restore.Outcome) control.Operation {
 		shown := describeOutcome(status, result)
 		if len(result.Plan.Parts) == 0 {
 			return shown
@@ -118,18 +119,18 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 }
 
 // selectorOf reads the name or time of a snapshot.
-func (a *API) selectorOf(given string) (recovery.Selector, error) {
+func (a *API) selectorOf(given string) (restore.Selector, error) {
 	if given == "" || parse.IsLatest(given) {
-		return recovery.Selector{}, nil
+		return restore.Selector{}, nil
 	}
 	if snapshots.IsName(given) {
-		return recovery.Selector{Text: given}, nil
+		return restore.Selector{Text: given}, nil
 	}
 	before, err := parse.Moment(given, a.Now().In(a.Zone()))
 	if err != nil {
-		return recovery.Selector{}, fail.NotATime(given, err)
+		return restore.Selector{}, fail.NotATime(given, err)
 	}
-	return recovery.Selector{Text: given, Before: before}, nil
+	return restore.Selector{Text: given, Before: before}, nil
 }
 
 // RestoreReplica creates a writable share from a snapshot of a replica.
@@ -143,11 +144,11 @@ func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (c
 	if err != nil {
 		return control.RestoredShare{}, err
 	}
-	request := recovery.Request{As: req.As, Accept: toleranceOf(req.Tolerance)}
+	request := restore.Request{As: req.As, Accept: toleranceOf(req.Tolerance)}
 	if req.Snapshot != "" && !parse.IsLatest(req.Snapshot) {
 		request.Snapshot.Text = snap.Dir
 	}
-	restored, err := a.svc.Recovery.Restore(ctx, r, request, req.Pool, req.DryRun)
+	restored, err := a.svc.Restores.Restore(ctx, r, request, req.Pool, req.DryRun)
 	if err != nil {
 		command := shell.Command("sudo btrmesh replica restore %s", r.Address) +
 			option("--snapshot", req.Snapshot) + option("--as", req.As) + option("--pool", req.Pool)
@@ -181,7 +182,7 @@ func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (c
 	}
 	as := cmp.Or(req.As, r.Share)
 	plan := req.Would("promote %s", r.Address)
-	restored, err := a.svc.Recovery.Promote(ctx, r, as, toleranceOf(req.Tolerance), req.DryRun)
+	restored, err := a.svc.Failover.Promote(ctx, r, as, toleranceOf(req.Tolerance), req.DryRun)
 	if err != nil {
 		command := shell.Command("sudo btrmesh replica promote %s", r.Address) + option("--as", req.As)
 		return control.RestoredShare{Plan: plan}, withTolerance(err, command, req.Tolerance)
@@ -198,14 +199,14 @@ func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (c
 	return a.restoredWithMounts(ctx, done), nil
 }
 
-func (a *API) describeRestored(r inventory.Replica, as string, restored recovery.Restored) control.RestoredShare {
+func (a *API) describeRestored(r inventory.Replica, as string, restored restore.Restored) control.RestoredShare {
 	source := a.Peers.Get(r.ID.Source)
 	writer, _ := a.svc.Inventory.Current().Writer(r.Route())
 	return control.RestoredShare{
 		Appliance: a.Name(), Replica: r.Address, Source: r.From, Task: r.Newest().Task,
 		Snapshot: restored.Snapshot.Name, TakenAt: restored.Snapshot.Taken,
 		Share: as, Pool: restored.Pool.Name, Path: restored.Pool.Path + "/" + as,
-		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, recovery.DefaultEverySeconds)),
+		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, failover.DefaultEverySeconds)),
 		SourceOnline: source.IsAlive(), SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
 		Restore:       describePlan(restored.Plan),
 		SourceRemoved: !a.Members.Has(r.ID.Source), HandedOver: writer.Phase == task.HandedOver,
@@ -233,7 +234,7 @@ func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (c
 		return control.ReversedReplica{}, err
 	}
 	var last control.ReversedReplica // that of r itself
-	err = a.svc.Recovery.Reverse(ctx, r, source, func(reversal recovery.Reversal) (err error) {
+	err = a.svc.Failover.Reverse(ctx, r, source, func(reversal failover.Reversal) (err error) {
 		last, err = a.addReversal(ctx, reversal, req)
 		return err
 	})
@@ -243,7 +244,7 @@ func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (c
 	return last, nil
 }
 
-func (a *API) addReversal(ctx context.Context, reversal recovery.Reversal, req control.ReverseReplica) (control.ReversedReplica, error) {
+func (a *API) addReversal(ctx context.Context, reversal failover.Reversal, req control.ReverseReplica) (control.ReversedReplica, error) {
 	r := reversal.Replica
 	if t := reversal.Existing; t != nil {
 		if req.EverySeconds != 0 && req.EverySeconds != t.EverySeconds {

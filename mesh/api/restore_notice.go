@@ -13,24 +13,24 @@ import (
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/say"
 )
 
 // joinNotices returns the distinct notices of a restore as one line.
-func joinNotices(notices []recovery.Notice) string {
+func joinNotices(notices []restore.Notice) string {
 	return strings.Join(describeNotices(notices), "; ")
 }
 
 // setWarnings gives o the notices in both of its forms.
-func setWarnings(o *control.Operation, notices []recovery.Notice) {
+func setWarnings(o *control.Operation, notices []restore.Notice) {
 	o.Warning = joinNotices(notices)
 	if list := describeNotices(notices); len(list) > 0 {
 		o.WarningList = &list
 	}
 }
 
-func describeNotices(notices []recovery.Notice) []string {
+func describeNotices(notices []restore.Notice) []string {
 	var lines []string
 	for _, n := range notices {
 		if line := describeNotice(n); !slices.Contains(lines, line) {
@@ -41,14 +41,14 @@ func describeNotices(notices []recovery.Notice) []string {
 }
 
 // describeTip names the last snapshot of a place.
-func describeTip(n recovery.Notice) string {
+func describeTip(n restore.Notice) string {
 	if n.Snapshot == "" {
 		return "the last snapshot on " + n.Appliance
 	}
 	return "snapshot " + n.Snapshot + " on " + n.Appliance
 }
 
-func describeNotice(n recovery.Notice) string {
+func describeNotice(n restore.Notice) string {
 	subject := path.Join(n.Share, n.Part)
 	about := func(text string) string {
 		if subject == "" {
@@ -60,100 +60,100 @@ func describeNotice(n recovery.Notice) string {
 		return text
 	}
 	switch n.Kind { //nolint:exhaustive // describeMoveNotice has the others
-	case recovery.Modified:
+	case restore.Modified:
 		return about("the snapshot changed after it was received: " + n.Problem)
-	case recovery.PassedOver:
+	case restore.PassedOver:
 		return about("the newer snapshot " + n.Snapshot + " is damaged; --skip-damaged restores its readable files")
-	case recovery.PassedModified:
+	case restore.PassedModified:
 		return about("the newer snapshot " + n.Snapshot + " changed after it was received; --snapshot restores it as it is")
-	case recovery.InDoubt:
+	case restore.InDoubt:
 		return about("verification found damaged files in this replica, although all files of this snapshot could be read")
-	case recovery.AfterMassChange:
+	case restore.AfterMassChange:
 		return about("many files were deleted or rewritten after the earlier snapshot " + n.Snapshot)
-	case recovery.FlagsLost:
+	case restore.FlagsLost:
 		return about(n.Flags.Warning())
-	case recovery.Omitted:
+	case restore.Omitted:
 		return about("the replica omits the nested subvolumes " + btrfs.Some(n.Names))
-	case recovery.PromotedElsewhere:
+	case restore.PromotedElsewhere:
 		return about("the share was already promoted on " + n.Appliance)
-	case recovery.NewerElsewhere:
+	case restore.NewerElsewhere:
 		return about(n.Appliance + " has a newer snapshot" + say.Prefixed(", ", n.Snapshot))
-	case recovery.DivergedElsewhere:
+	case restore.DivergedElsewhere:
 		return about("the history has branched, and " + describeTip(n) + " may have work that the chosen snapshot lacks")
-	case recovery.UnorderedElsewhere:
+	case restore.UnorderedElsewhere:
 		return about("no record shows whether " + describeTip(n) + " is older or newer than the chosen snapshot")
-	case recovery.NewerMayExist:
+	case restore.NewerMayExist:
 		return about(n.Appliance + say.Prefixed(":", n.Pool) + " was not searched, and may have a newer snapshot: " + n.Problem)
-	case recovery.PartOfOtherTime:
+	case restore.PartOfOtherTime:
 		return subject + " is from snapshot " + n.Snapshot + ", which was not taken together with the share around it"
-	case recovery.PartLeftEmpty:
+	case restore.PartLeftEmpty:
 		return "the nested subvolume " + subject + " is left empty, because no copy of it was found for this snapshot"
-	case recovery.PartNotPlaced:
+	case restore.PartNotPlaced:
 		return "the nested subvolume " + subject + " is left out, because the snapshot has other data at its path"
-	case recovery.PartInHandover:
+	case restore.PartInHandover:
 		return fmt.Sprintf("the handover of the nested subvolume %s had not finished, so %s may have later changes", subject, n.Appliance)
-	case recovery.NotAnAncestor:
+	case restore.NotAnAncestor:
 		return shell.Command("the files were copied one by one, so if this replaces the share, run: sudo btrmesh task run %s --full", n.Task)
-	case recovery.NoCommonSnapshot:
+	case restore.NoCommonSnapshot:
 		return n.Task + " has no snapshot in common with its target, so its first run is full"
-	case recovery.LeftOutPromoted:
+	case restore.LeftOutPromoted:
 		return subject + " is left out: it was promoted on another appliance. To fail back, first " +
 			shell.Command("on %s: sudo btrmesh handover --all --to %s", n.Appliance, n.Successor)
-	case recovery.LeftOutArchived:
+	case restore.LeftOutArchived:
 		return subject + " is left out: it was excluded or deleted on purpose, or its tasks were archived. To restore its last copy, " +
 			shell.Command("on %s: sudo btrmesh replica restore %s --as %s", n.Appliance, n.Names[0], strings.ReplaceAll(n.Share, "/", "-")+"-last")
-	case recovery.LeftOutDeleted:
+	case restore.LeftOutDeleted:
 		return subject + " is left out, because it was deleted. To get it back: " + shell.Command("sudo btrmesh recover %s", n.Share)
-	case recovery.LeftOutStopped:
+	case restore.LeftOutStopped:
 		return subject + " is left out, because it is no longer copied. To restore its last copy: " +
 			shell.Command("sudo btrmesh task restore %s --as %s", n.Task, strings.ReplaceAll(n.Share, "/", "-")+"-last")
-	case recovery.LeftOutUncopied:
+	case restore.LeftOutUncopied:
 		return subject + " is lost: it had no copy on another disk. To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
-	case recovery.Postponed:
+	case restore.Postponed:
 		return "this leaves " + btrfs.Some(n.Names) + " for later. To recover the rest: sudo btrmesh recover"
-	case recovery.NoRoom:
+	case restore.NoRoom:
 		return "the pool has no room for " + btrfs.Some(n.Names) + ", which will come last and probably fail; " +
 			"name the shares to recover, or add space"
-	case recovery.DiskOnlyRead:
+	case restore.DiskOnlyRead:
 		return "the disk at " + n.Names[0] + " is only read, because it is read-only or not one of this appliance's pools. " +
 			"To continue its copies, make it the writable pool " + n.Pool + ", and repeat the command"
-	case recovery.NotAssembled:
+	case restore.NotAssembled:
 		return "the subvolumes were tested one by one, but not put together: " + n.Problem
-	case recovery.ForeignSnapshots:
+	case restore.ForeignSnapshots:
 		return "passed over " + control.Count(int64(n.Count), "snapshot") + " of other programs in vault " + n.Pool + "; see restic snapshots"
-	case recovery.Edited:
+	case restore.Edited:
 		return about("restic has changed snapshot " + n.Snapshot + ", so files may be missing or incomplete in it")
-	case recovery.EditedInVault:
+	case restore.EditedInVault:
 		return "restic has rewritten or repaired " + btrfs.Some(n.Names) + " in vault " + n.Pool + ", so files may be missing or incomplete there"
-	case recovery.AbsentFromVault:
+	case restore.AbsentFromVault:
 		return "vault " + n.Pool + " has no snapshot of " + btrfs.Some(n.Names)
-	case recovery.OtherVault:
+	case restore.OtherVault:
 		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: sudo btrmesh recover --from LOCATION"
-	case recovery.NewerWorkFound:
+	case restore.NewerWorkFound:
 		return n.Appliance + " has work that " + subject + " lacks. Restore it beside the share: " + restoreBeside(n)
-	case recovery.DiskAway:
+	case restore.DiskAway:
 		return n.Appliance + ":" + n.Pool + " is unplugged, and was not searched"
-	case recovery.LeftOutNameTaken:
+	case restore.LeftOutNameTaken:
 		return subject + " is left out: only a relayed copy of it was found, and a share has its name already"
-	case recovery.PlannedAfterMassChange:
+	case restore.PlannedAfterMassChange:
 		return fmt.Sprintf("many files of %s were deleted or rewritten after snapshot %s, and this restores the newest state; "+
 			"afterwards, status shows how to restore the earlier one", subject, n.Snapshot)
-	case recovery.StaysDisabled:
+	case restore.StaysDisabled:
 		return shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", n.Task)
-	case recovery.PolicyKept:
+	case restore.PolicyKept:
 		return "the earlier policy " + n.Policy.Name + " is not restored, because one with other rules has its name here. " +
 			"To have both: " + addPolicyCommand(*n.Policy)
-	case recovery.SettingsGuessed:
+	case restore.SettingsGuessed:
 		return "the settings of " + subject + " are only partly known; check its tasks afterwards, and add any policy again"
-	case recovery.OtherHolder:
+	case restore.OtherHolder:
 		return shell.Command("%s has copies too. They may be newer. To use and continue them, run there: sudo btrmesh appliance replace %s %s",
 			n.Appliance, n.Lost, n.Successor)
-	case recovery.RelayOfMember:
+	case restore.RelayOfMember:
 		return shell.Command("%s has a relayed copy of %s, which belongs to %s. If that is lost, run there: "+
 			"sudo btrmesh appliance replace %[3]s %[4]s", n.Appliance, subject, n.Lost, n.Successor)
-	case recovery.NoTask:
+	case restore.NoTask:
 		return subject + " comes from a relayed copy and gets no task; add one afterwards"
-	case recovery.HolderUntrusted:
+	case restore.HolderUntrusted:
 		return fmt.Sprintf("%s is not trusted with this appliance's files, so its copies of %s do not continue. If it is your holder: %s",
 			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))
 	}
@@ -161,7 +161,7 @@ func describeNotice(n recovery.Notice) string {
 }
 
 // addPolicyCommand returns the command that adds an omitted policy under its free name.
-func addPolicyCommand(p recovery.OmittedPolicy) string {
+func addPolicyCommand(p restore.OmittedPolicy) string {
 	words := []string{shell.Command("sudo btrmesh policy add %s", p.FreeName)}
 	add := func(flag string, values ...string) {
 		for _, value := range values {

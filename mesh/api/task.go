@@ -211,7 +211,7 @@ func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.T
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	if restore := a.svc.Recovery.RunningRestore(t); restore != nil {
+	if restore := a.svc.Restores.RunningRestore(t); restore != nil {
 		restore.Cancel()
 		err := follow(ctx, restore, describeOutcome, func(control.Operation) error { return nil })
 		return control.TaskChange{Task: new(a.svc.View.Task(t)), Cancelled: true}, err

@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/commands/failover"
 	"btrmesh/mesh/internal/commands/files"
 	"btrmesh/mesh/internal/commands/gateways"
 	"btrmesh/mesh/internal/commands/hosting"
@@ -22,6 +23,9 @@ import (
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/commands/rollback"
 	"btrmesh/mesh/internal/commands/roster"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/space"
@@ -107,7 +111,11 @@ type Set struct {
 	Tasks      *tasks.Service
 	Policies   *policy.Service
 	Verify     *verify.Service
+	Restores   *restore.Service
+	Reverts    *revert.Service
+	Rollbacks  *rollback.Service
 	Recovery   *recovery.Service
+	Failover   *failover.Service
 	Files      *files.Service
 	Doctor     *doctor.Service
 	Roster     *roster.Service
@@ -193,7 +201,7 @@ func New(a Appliance) *Set {
 		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview, Question: s.VaultJobs.Question,
 		VaultOutage:      s.VaultJobs.Outage,
 		MayTakeBack:      s.Source.MayTakeBack,
-		ReversionStopped: func(share btrfs.UUID) error { return s.Recovery.Stopped(share) }, // it is built later
+		ReversionStopped: func(share btrfs.UUID) error { return s.Reverts.Stopped(share) }, // it is built later
 	})
 	s.Policies = policy.New(policy.Deps{
 		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage, Keys: a.Machine.Keys,
@@ -211,7 +219,7 @@ func New(a Appliance) *Set {
 	})
 	noteUnreadable := func(ctx context.Context, found catalog.Unreadable) { s.Verify.NoteUnreadable(ctx, found) } // it is built later
 	recreate := func(ctx context.Context, t state.Task, snapshot string, allowMissing bool) (int64, error) {
-		return s.Recovery.Recreate(ctx, t, snapshot, allowMissing) // likewise
+		return s.Restores.Recreate(ctx, t, snapshot, allowMissing) // likewise
 	}
 	s.Files = files.New(files.Deps{
 		Limits: a.Limits,
@@ -222,15 +230,33 @@ func New(a Appliance) *Set {
 	s.Storage = pooladmin.New(pooladmin.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Source: s.Source,
 	})
+	s.Restores = restore.New(restore.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers, Log: a.Log,
+		Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Tasks: s.Tasks,
+		NoteUnreadable: noteUnreadable, Rockstor: a.Machine.Rockstor,
+	})
+	s.Reverts = revert.New(revert.Deps{
+		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Contact: s.Contact, Log: a.Log, Now: a.Now,
+		Inventory: s.Inventory, Operations: s.Operations, Source: s.Source, Tasks: s.Tasks, Restores: s.Restores,
+	})
+	s.Rollbacks = rollback.New(rollback.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Peers: a.Peers, Now: a.Now,
+		Inventory: s.Inventory, Restores: s.Restores, Reverts: s.Reverts,
+	})
 	s.Recovery = recovery.New(recovery.Deps{
-		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
-		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
-		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
-		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs, NoteUnreadable: noteUnreadable,
-		Keys: a.Machine.Keys, Rockstor: a.Machine.Rockstor,
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members, Peers: a.Peers,
+		Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations,
+		Holders: s.Holders, Trusts: s.Policies.Trusts, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
+		Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
+	})
+	s.Failover = failover.New(failover.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members, Peers: a.Peers,
+		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Holders: s.Holders, Source: s.Source, Tasks: s.Tasks,
+		Storage: s.Storage, Keys: a.Machine.Keys, Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
+		Recovery: s.Recovery,
 	})
 	s.Verify = verify.New(verify.Deps{
-		Limits: a.Limits, Recovery: s.Recovery,
+		Limits: a.Limits, Restores: s.Restores,
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate, Vaults: s.Vaults,
 	})

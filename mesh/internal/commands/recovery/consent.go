@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/state"
@@ -25,15 +26,15 @@ func (svc *Service) checkConsent(s *lostShare) error {
 		if isStored || t.LocalOnly {
 			continue
 		}
-		t.Unconfirmed = !slices.ContainsFunc(witnesses, func(w *shelf) bool { return w.vouchesFor(t.Target) })
+		t.Unconfirmed = !slices.ContainsFunc(witnesses, func(w *restore.Shelf) bool { return vouchesFor(w, t.Target) })
 	}
 	return nil
 }
 
 // witnessesOf returns the replicas of s whose holders are believed: the trusted ones, or else the one from which
 // the owner is about to restore the share.
-func (svc *Service) witnessesOf(s *lostShare) ([]*shelf, error) {
-	var witnesses []*shelf
+func (svc *Service) witnessesOf(s *lostShare) ([]*restore.Shelf, error) {
+	var witnesses []*restore.Shelf
 	for _, at := range s.shelves {
 		trusted, err := svc.trustsHolder(at)
 		if err != nil {
@@ -49,7 +50,7 @@ func (svc *Service) witnessesOf(s *lostShare) ([]*shelf, error) {
 	return witnesses, nil
 }
 
-func (svc *Service) trustsHolder(at *shelf) (bool, error) {
+func (svc *Service) trustsHolder(at *restore.Shelf) (bool, error) {
 	holder := at.Copy.ID.Holder
 	trusted, err := svc.Trusts(holder)
 	if err != nil {
@@ -59,22 +60,22 @@ func (svc *Service) trustsHolder(at *shelf) (bool, error) {
 }
 
 // vouchesFor reports whether target holds s, or is known to its holder as another target of the share.
-func (s *shelf) vouchesFor(target certs.ID) bool {
+func vouchesFor(s *restore.Shelf, target certs.ID) bool {
 	return s.Copy.ID.Holder == target || slices.ContainsFunc(s.Siblings, func(t inventory.Task) bool { return t.Target == target })
 }
 
 // untrustedHolders returns a notice for each holder whose tasks will wait for the owner's trust.
-func untrustedHolders(shares []*lostShare) []Notice {
-	var notices []Notice
+func untrustedHolders(shares []*lostShare) []restore.Notice {
+	var notices []restore.Notice
 	for _, s := range shares {
 		for _, t := range s.tasks {
 			if s.problem != nil || !t.Recovering || !t.Unconfirmed {
 				continue
 			}
-			i := slices.IndexFunc(notices, func(n Notice) bool { return n.Appliance == t.targetName })
+			i := slices.IndexFunc(notices, func(n restore.Notice) bool { return n.Appliance == t.targetName })
 			if i < 0 {
 				i = len(notices)
-				notices = append(notices, Notice{Kind: HolderUntrusted, Appliance: t.targetName})
+				notices = append(notices, restore.Notice{Kind: restore.HolderUntrusted, Appliance: t.targetName})
 			}
 			notices[i].Names = append(notices[i].Names, s.name)
 		}

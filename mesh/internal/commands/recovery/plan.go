@@ -1,178 +1,370 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"path"
+	"reflect"
 	"slices"
+	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
-	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
-// Plan describes a restore of any kind, before or after it runs.
-type Plan struct {
-	Parts []PlannedPart // each share before its parts
-	Space []Space
-	Gaps  []model.Gap // places that have copies of these shares and were not searched
+// Options select the work of a recovery.
+type Options struct {
+	Pool   string // for the shares whose old pool has no namesake here
+	Accept restore.Tolerance
+	Shares []string // only these, in this order; none means all
+	Adopt  bool     // the owner consents to Rebuild.Adopts
+
+	// At most one of these is set.
+	Disk  string             // the mount point of a lost appliance's backup disk
+	Vault *vaultpool.Request // is only read, so it serves only a plan or a test
+	Place string             // limits a test
 }
 
-// PartAction says what a restore does with a subvolume.
-type PartAction string
+// identity tells a repeated command from another one.
+func (o Options) identity() string {
+	var vault vaultpool.Location
+	if o.Vault != nil {
+		vault = o.Vault.Location
+	}
+	return fmt.Sprintf("%q %v %q %q %q %q", o.Pool, o.Accept, o.Shares, o.Disk, vault, o.Place)
+}
 
-// The actions, as the API names them.
-const (
-	Create  PartAction = "create"
-	Revert  PartAction = "in_place"
-	Keep    PartAction = "keep"    // the live subvolume stays as it is
-	Empty   PartAction = "empty"   // it was excluded
-	Missing PartAction = "missing" // no copy was found
-)
+// Rebuild is the work that remains to rebuild this appliance. It is derived from the holders, the pools and
+// the stored tasks, so a recovery can be repeated after any interruption.
+type Rebuild struct {
+	Shares   []PlannedShare // outer before nested
+	Policies []state.Policy // as they will be stored
+	Adopts   []pools.Place  // the disks that become pools first
+	Plan     restore.Plan
+	Notices  []restore.Notice
+	Blocked  bool // there are Shares, and none can be restored
+}
 
-// PlannedPart is a share or a subvolume inside it.
-type PlannedPart struct {
+// PlannedShare is a share of a Rebuild.
+type PlannedShare struct {
 	Name, Pool string
-	Action     PartAction
-	Snapshot   string
+	From       string // APPLIANCE:POOL; empty if the share is here already
 	Taken      time.Time
-	From       string // APPLIANCE:POOL
-	Bytes      int64  // zero if unknown
-
-	Alarm     bool // the snapshot follows a mass change
-	Damage    bool // it or a newer one is damaged
-	NewerWork bool // another snapshot has, or may have, work that it lacks
+	Bytes      int64
+	Tasks      []string
+	Problem    error           // why it cannot be recovered
+	Newer      []NewerSnapshot // than the share that is here
 }
 
-// Space compares the data that a restore brings into a pool with its free space, in bytes.
-type Space struct {
-	Pool       string
-	Need, Free int64
+// recoveryPlan is a Rebuild with the means to execute it.
+type recoveryPlan struct {
+	options   Options
+	finder    *restore.Finder
+	ofTasks   map[btrfs.UUID]*restore.Finder // by pool, for the shares whose tasks have survived
+	endVisit  func()                         // nil unless a vault or disk is only read
+	shares    []*lostShare                   // outer before nested
+	postponed []*lostShare                   // that the owner has not named
+	notices   []restore.Notice
+	gaps      []model.Gap
+	policies  []state.Policy // the stored ones
+	// inherited are the policies from vaults that this appliance lacks. Only the owner's key can have written them.
+	inherited []state.Policy
 }
 
-// Fits reports whether the pool has room. If not, it may still take the data by compressing it.
-func (s Space) Fits() bool { return s.Need <= s.Free }
+// lostShare is a share with at least one replica that no task continues, or one whose tasks have outlived it.
+type lostShare struct {
+	task    *state.Task      // in the second case, instead of shelves and tasks
+	shelves []*restore.Shelf // best first
+	history []model.Snapshot // oldest first
+	name    string
+	as      string // its name here, if that may differ; see localName
+	pool    pools.View
+	present btrfs.UUID // the subvolume, if it is already here
+	vacant  bool       // an empty share has its name, and receives it in place
+	chosen  model.Snapshot
+	planned restore.Planned // unless the share is here or has an outer
+	notices []restore.Notice
+	outer   *lostShare // restores this one as a part, or nil
+	tasks   []recoveredTask
+	newer   []NewerSnapshot
+	problem error
 
-// add includes the plan of another share.
-func (p *Plan) add(other Plan) {
-	p.Parts = append(p.Parts, other.Parts...)
-	p.Gaps = sortGaps(slices.Concat(p.Gaps, other.Gaps))
-	for _, space := range other.Space {
-		if i := slices.IndexFunc(p.Space, func(s Space) bool { return s.Pool == space.Pool }); i >= 0 {
-			p.Space[i].Need += space.Need
-		} else {
-			p.Space = append(p.Space, space)
+	elsewhere bool // the subvolume with its name is outside the pool's path, like @/home on a system disk
+	salvaged  bool // its files were copied, so it descends from no snapshot
+}
+
+// localName returns the name that s has in its new pool.
+func (s *lostShare) localName() string { return cmp.Or(s.as, s.name) }
+
+// nameIn returns the local name of s, which lies in outer.
+func (s *lostShare) nameIn(outer *lostShare) string {
+	return outer.localName() + strings.TrimPrefix(s.name, outer.name)
+}
+
+// Plan returns the work that Recover would do.
+func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) {
+	defer svc.VaultJobs.Vaults.Hold(ctx)()
+	p, err := svc.plan(ctx, options)
+	if err != nil {
+		return Rebuild{}, err
+	}
+	defer p.close()
+	policies, err := svc.policiesFor(p, p.shares)
+	if err != nil {
+		return Rebuild{}, err
+	}
+	shown := Rebuild{Policies: policies, Plan: p.describe(), Notices: append(p.notices, untrustedHolders(p.shares)...)}
+	shown.Blocked = p.isBlocked()
+	for _, v := range svc.poolsToAdopt(ctx, p) {
+		disk, _ := svc.replacementOf(ctx, v)
+		shown.Adopts = append(shown.Adopts, disk)
+	}
+	for _, s := range p.shares {
+		shown.Shares = append(shown.Shares, svc.describeShare(s))
+	}
+	return shown, nil
+}
+
+func (svc *Service) describeShare(s *lostShare) PlannedShare {
+	one := PlannedShare{Name: s.name, Pool: s.pool.Name, Taken: s.chosen.Taken, Problem: s.problem, Newer: s.newer}
+	rows := cmp.Or(s.outer, s).planned.Plan.Parts
+	if i := slices.IndexFunc(rows, func(row restore.PlannedPart) bool { return row.Name == s.localName() }); i >= 0 {
+		one.From = rows[i].From
+		one.Taken = rows[i].Taken
+		one.Bytes = rows[i].Bytes
+	} else if s.present.IsZero() && s.task == nil {
+		one.From = svc.Restores.PlaceOf(s.shelves[0].Copy)
+		one.Bytes = s.shelves[0].Bytes
+	}
+	for _, t := range s.tasks {
+		if t.Recovering {
+			one.Tasks = append(one.Tasks, t.Name)
 		}
 	}
+	return one
 }
 
-// planned is a choice with all that the owner should know about it.
-type planned struct {
-	choice
-	plan    Plan
-	notices []Notice
+// describe returns the Plan of all shares. Any place that was not searched may have further shares.
+func (p *recoveryPlan) describe() (all restore.Plan) {
+	for _, s := range p.shares {
+		all.Add(s.planned.Plan)
+	}
+	all.Gaps = p.gaps
+	return all
 }
 
-// plan chooses and describes the snapshots of o. If they fall short in a way that the owner has not accepted, the
-// description accompanies the error.
-func (o *order) plan(ctx context.Context) (planned, error) {
-	c, err := o.choose(ctx)
-	if err != nil {
-		return planned{}, err
+func (p *recoveryPlan) close() {
+	if p.endVisit != nil {
+		p.endVisit()
 	}
-	p, err := o.describe(ctx, c, nil)
-	if err != nil {
-		return planned{}, err
-	}
-	return p, o.finder.check(c, o.subject, o.Accept)
 }
 
-// describe returns the plan of a choice. used has the copies that a finished restore has read, by path.
-func (o *order) describe(ctx context.Context, c choice, used map[string]storedCopy) (planned, error) {
-	room, err := o.pool.Space()
+func (svc *Service) newRecoveryPlan(ctx context.Context, options Options) (*recoveryPlan, error) {
+	if _, known := svc.Pools.Named(options.Pool); options.Pool != "" && !known {
+		return nil, fail.PoolNotFound(svc.Name(), options.Pool, svc.Pools.Names(ctx))
+	}
+	options.Accept = options.Accept.WithUncopied()
+	return &recoveryPlan{options: options, finder: svc.Restores.NewFinder(ctx), ofTasks: map[btrfs.UUID]*restore.Finder{}}, nil
+}
+
+// plan surveys the places and the pools. The caller must close the result.
+func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, error) {
+	p, err := svc.newRecoveryPlan(ctx, options)
 	if err != nil {
-		return planned{}, fmt.Errorf("read the free space of pool %s: %w", o.pool.Name, err)
+		return nil, err
 	}
-	space := Space{Pool: o.pool.Name, Free: int64(room.Free - min(pools.Reserve(room), room.Free))}
-	p := planned{choice: c}
-	for _, part := range c.subvolumes() {
-		row := PlannedPart{Name: path.Join(o.As, part.Path), Pool: o.pool.Name, Action: Empty}
-		switch {
-		case part.State == nesting.Found:
-			from, isUsed := used[part.Path]
-			if !isUsed {
-				from = o.finder.bestCopyOf(part.Snapshot)
-			}
-			notices := o.findings(c, part, from)
-			row = o.describeFound(ctx, row, part, from, notices)
-			p.notices = append(p.notices, notices...)
-			p.plan.Gaps = append(p.plan.Gaps, o.unsearched(part.Snapshot)...)
-			if !from.isAtHand() {
-				space.Need += row.Bytes
-			}
-		case part.Tentative:
-			continue
-		case part.State == nesting.Missing:
-			row.Action = Missing
-			p.notices = append(p.notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
-		case part.Elsewhere:
-			p.notices = append(p.notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
-		}
-		p.plan.Parts = append(p.plan.Parts, row)
+	p.inherited = svc.VaultJobs.InheritedPolicies()
+	svc.askAll(ctx, p)
+	if err := svc.visit(ctx, p); err != nil {
+		return nil, err
 	}
-	p.plan.Space = []Space{space}
-	p.plan.Gaps = sortGaps(p.plan.Gaps)
+	if err := svc.planShares(ctx, p); err != nil {
+		p.close()
+		return nil, err
+	}
 	return p, nil
 }
 
-func (o *order) describeFound(ctx context.Context, row PlannedPart, part nesting.Part, from storedCopy, notices []Notice) PlannedPart {
-	has := func(kinds ...NoticeKind) bool {
-		return slices.ContainsFunc(notices, func(n Notice) bool { return slices.Contains(kinds, n.Kind) })
+func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return err
 	}
-	row.Action = Create
-	row.Snapshot = part.Snapshot.Name
-	row.Taken = part.Snapshot.Taken
-	row.From = o.Name() + ":" + o.pool.Name
-	if from.shelf != nil {
-		row.From = o.placeOf(from.shelf.Copy)
+	if p.policies, err = state.Read(svc.Store, (*state.Tx).Policies); err != nil {
+		return fmt.Errorf("read policies: %w", err)
 	}
-	row.Bytes = o.sizeOf(ctx, from)
-	row.Alarm = has(AfterMassChange)
-	row.Damage = has(PassedOver, PassedModified) || !from.isIntact()
-	row.NewerWork = has(NewerElsewhere, DivergedElsewhere, UnorderedElsewhere)
-	return row
+	svc.dropTakenNames(p)
+	known, err := svc.planInherited(ctx, p, slices.Clone(table.Tasks))
+	if err != nil {
+		return err
+	}
+	if err := svc.planVanished(ctx, p, table); err != nil {
+		return err
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	svc.noteGaps(ctx, p, known)
+	return p.arrange(table.Tasks)
 }
 
-func (svc *Service) placeOf(c inventory.Copy) string {
-	return svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
+// planInherited adds the shares with replicas that no task continues. It returns known with the tasks for those.
+func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []state.Task) ([]state.Task, error) {
+	inferPolicies(p.finder.Shelves)
+	for _, s := range p.groupByShare(known) {
+		known = svc.planTasks(s, known)
+		isUsurped := slices.ContainsFunc(s.tasks, recoveredTask.isUsurped) && svc.locate(ctx, p, s) == nil && s.vacant
+		if !isUsurped && !svc.needsRecovery(p, s, known) {
+			svc.noteNewerWork(p, s)
+			continue
+		}
+		s.problem = svc.locate(ctx, p, s)
+		if len(s.tasks) == 0 && errors.Is(s.problem, errNameTaken) { // no task tells whether that is the recovered share
+			p.note(restore.Notice{Kind: restore.LeftOutNameTaken, Share: s.name})
+			continue
+		}
+		if s.problem == nil {
+			s.problem = svc.chooseFor(ctx, p, s)
+		}
+		if err := svc.checkConsent(s); err != nil {
+			return nil, err
+		}
+		p.shares = append(p.shares, s)
+		svc.addNotices(p, s)
+	}
+	return known, nil
 }
 
-// maxLocalMeasuring limits the time that one command spends on the sizes of snapshots that need no space.
-const maxLocalMeasuring = time.Second
+// noteGaps names the places that were not searched. A disk that is about to receive the shares is none.
+func (svc *Service) noteGaps(ctx context.Context, p *recoveryPlan, known []state.Task) {
+	adopted := svc.poolsToAdopt(ctx, p)
+	for _, gap := range p.finder.AllGaps() {
+		switch {
+		case gap.Appliance == svc.Name() && slices.ContainsFunc(adopted, func(v pools.View) bool { return v.Name == gap.Pool }):
+		case svc.isAwayAndContinued(gap, known) && !p.dependsOn(gap):
+			p.note(restore.Notice{Kind: restore.DiskAway, Appliance: gap.Appliance, Pool: gap.Pool})
+		default:
+			p.gaps = append(p.gaps, gap)
+		}
+	}
+	p.gaps = append(p.gaps, svc.VaultJobs.InheritedGaps()...)
+	for _, v := range svc.VaultJobs.Vaults.All() {
+		p.noteCaveats(v.Caveats())
+	}
+}
 
-// sizeOf returns the bytes in the files of a snapshot. If they cannot be counted quickly, it returns the estimate that
-// the replica has recorded, or zero.
-func (x fetcher) sizeOf(ctx context.Context, c storedCopy) int64 {
-	f := x.finder
-	if size, isKnown := f.sizes[c.Origin]; isKnown {
-		return size
+func (p *recoveryPlan) noteCaveats(c vaultpool.Caveats) {
+	if c.Foreign > 0 {
+		p.note(restore.Notice{Kind: restore.ForeignSnapshots, Pool: c.Vault, Count: c.Foreign})
 	}
-	var size int64
-	var err error
-	if c.isAtHand() {
-		started := time.Now()
-		size, err = places.Measure(ctx, x.pool, c.Local, maxLocalMeasuring-f.measuring)
-		f.measuring += time.Since(started)
-	} else {
-		size, err = c.shelf.holder.Size(ctx, c.shelf.Replica, c.Origin)
+	if len(c.Edited) > 0 {
+		p.note(restore.Notice{Kind: restore.EditedInVault, Pool: c.Vault, Names: c.Edited})
 	}
-	if err != nil && c.shelf != nil {
-		x.Log.Debug("snapshot not measured", "snapshot", c.Name, "err", err)
-		size = c.shelf.Bytes
+	if len(c.Absent) > 0 {
+		p.note(restore.Notice{Kind: restore.AbsentFromVault, Pool: c.Vault, Names: c.Absent})
 	}
-	f.sizes[c.Origin] = size
-	return size
+}
+
+// isAwayAndContinued reports whether a gap is a rotating or unlisted disk that this appliance has already written to.
+func (svc *Service) isAwayAndContinued(gap model.Gap, known []state.Task) bool {
+	there := seq.Filter(known, func(t state.Task) bool {
+		return t.TargetPool == gap.Pool && svc.Peers.NameOf(t.Target) == gap.Appliance
+	})
+	isUnfinished := slices.ContainsFunc(there, func(t state.Task) bool { return t.Recovering })
+	isAway := func(t state.Task) bool {
+		_, isUnlisted := svc.Inventory.UnlistedDisk(t)
+		return isUnlisted || (t.LastCommitted != "" && svc.Inventory.IsAway(t))
+	}
+	return !isUnfinished && slices.ContainsFunc(there, isAway)
+}
+
+// dependsOn reports whether a gap may hide a snapshot that a planned share lacks, or a newer one than it gets.
+func (p *recoveryPlan) dependsOn(gap model.Gap) bool {
+	hidesNewer := func(n restore.Notice) bool {
+		return n.Kind == restore.NewerMayExist && n.Appliance == gap.Appliance && n.Pool == gap.Pool
+	}
+	return slices.ContainsFunc(p.shares, func(s *lostShare) bool {
+		return slices.ContainsFunc(s.notices, hidesNewer) || isNotFound(s.problem)
+	})
+}
+
+// isNotFound reports whether a share cannot be restored because the searched places lack a snapshot of it or of a part.
+func isNotFound(problem error) bool {
+	e, isExplained := errors.AsType[*control.Error](problem)
+	return isExplained && (e.Code == control.CodePeerUnreachable || e.Code == control.CodePartMissing)
+}
+
+func (p *recoveryPlan) note(n restore.Notice) {
+	if !slices.ContainsFunc(p.notices, func(other restore.Notice) bool { return reflect.DeepEqual(other, n) }) {
+		p.notices = append(p.notices, n)
+	}
+}
+
+// chooseFor checks that s can be restored, or compares the share that is here with its replicas.
+func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare) error {
+	if !s.present.IsZero() {
+		return svc.findNewer(ctx, p, s)
+	}
+	if s.outer != nil {
+		return nil
+	}
+	pool, leave, err := svc.lookAt(ctx, s.pool)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	o, err := svc.orderOf(ctx, p, s, pool, restore.Progress{})
+	if err != nil {
+		return err
+	}
+	if s.task != nil && !s.vacant { // its tasks would not follow it to another name
+		if err := o.CheckNamespace(ctx); err != nil {
+			return withHintsAsFacts(restore.WithTaskRestore(err, *s.task, o.Snapshot))
+		}
+	}
+	s.notices = append(s.notices, restore.RenamedNotices(s.name, s.localName())...)
+	s.planned, err = o.Prepare(ctx)
+	if rows := s.planned.Plan.Parts; s.vacant && len(rows) > 0 {
+		rows[0].Action = restore.Revert
+	}
+	if err != nil {
+		return err
+	}
+	for _, notice := range s.planned.Notices {
+		notice.Share = s.name
+		if notice.Kind == restore.AfterMassChange {
+			notice.Kind = restore.PlannedAfterMassChange
+		}
+		s.notices = append(s.notices, notice)
+	}
+	return nil
+}
+
+// orderOf returns the order that brings s into its pool.
+func (svc *Service) orderOf(
+	ctx context.Context, p *recoveryPlan, s *lostShare, pool *pools.Pool, pr restore.Progress,
+) (*restore.Order, error) {
+	req := restore.Request{As: s.localName(), Accept: p.options.Accept}
+	f := p.finder
+	if s.task != nil {
+		f = p.ofTasks[s.task.Pool]
+	}
+	if err := svc.Restores.ReadOwn(ctx, f, pool); err != nil { // an interrupted recovery may have fetched parts
+		return nil, err
+	}
+	x := svc.Restores.NewFetcher(f, pool, pr)
+	if s.task != nil {
+		return x.OrderOfTask(*s.task, req), nil
+	}
+	return &restore.Order{Fetcher: x, Request: req, Purpose: restore.ForRecovery, Subject: s.name, Shelves: s.shelves}, nil
 }

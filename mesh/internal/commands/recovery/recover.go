@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/browse"
@@ -16,6 +14,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/operation"
@@ -25,22 +24,22 @@ import (
 
 // Recover starts to restore the shares that this appliance has lost, and the tasks and policies that their places
 // know of. A share that fails does not stop the others.
-func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Handle[Outcome], error) {
+func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Handle[restore.Outcome], error) {
 	job := operation.Job{Kind: "recover", Subject: "recovery", Description: "the recovery", Options: options.identity()}
 	if options.Pool != "" {
 		job.Description += " into pool " + options.Pool
 	}
-	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
+	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (restore.Outcome, error) {
 		defer svc.VaultJobs.Vaults.Hold(ctx)()
 		p, err := svc.prepare(ctx, options)
 		if err != nil {
-			return Outcome{}, err
+			return restore.Outcome{}, err
 		}
 		defer p.close()
 		defer svc.Inventory.Expire()
-		r := &recovering{Service: svc, plan: p, operation: o}
+		r := &recovering{Service: svc, plan: p, progress: restore.ProgressOf(o)}
 		err = r.run(ctx)
-		return Outcome{Plan: p.describe(), Notices: r.notices, Shares: r.live}, err
+		return restore.Outcome{Plan: p.describe(), Notices: r.notices, Shares: r.live}, err
 	})
 }
 
@@ -81,11 +80,11 @@ func (svc *Service) prepare(ctx context.Context, options Options) (*recoveryPlan
 // recovering is a recovery in progress.
 type recovering struct {
 	*Service
-	plan      *recoveryPlan
-	operation *operation.Operation
+	plan     *recoveryPlan
+	progress restore.Progress
 
 	live    []string // see Outcome.Shares
-	notices []Notice
+	notices []restore.Notice
 	skipped browse.Skipped
 }
 
@@ -98,7 +97,7 @@ func (r *recovering) run(ctx context.Context) error {
 			s.problem = errOuterFailed
 		}
 		if s.problem == nil {
-			r.operation.SetStep(s.name)
+			r.progress.Step("%s", s.name)
 			s.problem = r.recoverShare(ctx, s)
 		}
 		if s.problem != nil {
@@ -126,7 +125,7 @@ func (r *recovering) run(ctx context.Context) error {
 		return err
 	}
 	r.WakeUp()
-	omitted := seq.Filter(r.plan.notices, func(n Notice) bool { return n.Kind == PolicyKept })
+	omitted := seq.Filter(r.plan.notices, func(n restore.Notice) bool { return n.Kind == restore.PolicyKept })
 	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered))
 	return r.shortfall(ctx, failed)
 }
@@ -172,7 +171,7 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 	case len(failed) > 0:
 		e = control.Errorf(control.CodeRunFailed, "%d of %s could not be recovered.", len(failed), countShares(len(r.plan.shares)))
 		for _, s := range failed {
-			e = e.Fact("%s: %s", s.name, Reason(s.problem))
+			e = e.Fact("%s: %s", s.name, restore.Reason(s.problem))
 		}
 		for _, file := range r.skipped.Files {
 			e = e.Fact("skipped: %s", file)
@@ -181,14 +180,14 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 			e = e.Hint("first add space to the pool, or free some; to see what uses it: btrmesh space")
 		}
 	case !r.skipped.IsZero():
-		return withGaps(fail.FilesSkipped("the data", r.skipped.Files, r.skipped.More), r.plan.gaps)
+		return restore.WithGaps(fail.FilesSkipped("the data", r.skipped.Files, r.skipped.More), r.plan.gaps)
 	case len(r.plan.gaps) > 0:
 		e = control.Errorf(control.CodeRestoreIncomplete, "recovered %s, but other shares or newer snapshots may exist.",
 			countShares(len(r.plan.shares)))
 	default:
 		return nil
 	}
-	return withGaps(e, r.plan.gaps).Hint("to continue: sudo btrmesh recover" + r.flagsFor(ctx, failed))
+	return restore.WithGaps(e, r.plan.gaps).Hint("to continue: sudo btrmesh recover" + r.flagsFor(ctx, failed))
 }
 
 // flagsFor returns the options that a recovery needs to get past the problems of some shares.
@@ -223,15 +222,6 @@ func countShares(n int) string {
 		return "1 share"
 	}
 	return fmt.Sprint(n, " shares")
-}
-
-// Reason returns the problem of a share as one line.
-func Reason(problem error) string {
-	e, isExplained := errors.AsType[*control.Error](problem)
-	if !isExplained {
-		return problem.Error()
-	}
-	return strings.Join(append([]string{strings.TrimSuffix(e.Msg, ".")}, e.Facts...), "; ")
 }
 
 // withHintsAsFacts makes Reason include the hints of a problem.
@@ -284,67 +274,67 @@ func (r *recovering) recoverShare(ctx context.Context, s *lostShare) error {
 // restore brings back the first of members with its parts, which include the others.
 func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*lostShare) error {
 	s := members[0]
-	o, err := r.orderOf(ctx, r.plan, s, pool, progress{r.operation})
+	o, err := r.orderOf(ctx, r.plan, s, pool, r.progress)
 	if err != nil {
 		return err
 	}
-	defer func() { r.plan.finder.own = nil }()
-	o.keepers = map[btrfs.UUID]string{}
+	defer func() { r.plan.finder.Own = nil }()
+	o.Keepers = map[btrfs.UUID]string{}
 	for _, member := range seq.Filter(members, func(m *lostShare) bool { return len(m.tasks) > 0 && m.tasks[0].Recovering }) {
 		for _, snap := range member.history {
-			o.keepers[snap.Origin] = member.tasks[0].Name
+			o.Keepers[snap.Origin] = member.tasks[0].Name
 		}
 	}
 	result, err := r.carryOutOrder(ctx, o, members)
 	if err != nil {
-		return withoutOtherName(err, "")
+		return restore.WithoutOtherName(err, "")
 	}
-	for _, one := range result.placed {
+	for _, one := range result.Placed {
 		if member := memberAt(members, one); member != nil {
-			member.present = one.uuid
-			member.salvaged = one.madeFrom.IsZero()
+			member.present = one.UUID
+			member.salvaged = one.MadeFrom.IsZero()
 		}
 	}
-	r.notices = append(r.notices, renamedNotices(s.name, s.localName())...)
-	for _, notice := range result.notices {
+	r.notices = append(r.notices, restore.RenamedNotices(s.name, s.localName())...)
+	for _, notice := range result.Notices {
 		notice.Share = s.name
 		r.notices = append(r.notices, notice)
 	}
-	s.planned = result.planned
-	r.skipped.Add(result.skipped.Below(s.name))
+	s.planned = result.Planned
+	r.skipped.Add(result.Skipped.Below(s.name))
 	return nil
 }
 
-func (r *recovering) carryOutOrder(ctx context.Context, o *order, members []*lostShare) (built, error) {
+func (r *recovering) carryOutOrder(ctx context.Context, o *restore.Order, members []*lostShare) (restore.Built, error) {
 	if members[0].vacant {
-		result, err := o.fill(ctx)
+		result, err := r.Reverts.Fill(ctx, o)
 		if err != nil {
-			return built{}, err
+			return restore.Built{}, err
 		}
-		return result, r.bind(members, result.placed)
+		return result, r.bind(members, result.Placed)
 	}
-	if err := makeParents(o.pool, o.As); err != nil {
-		return built{}, fmt.Errorf("create the directories above %s: %w", o.As, err)
+	if err := restore.MakeParents(o.Pool, o.As); err != nil {
+		return restore.Built{}, fmt.Errorf("create the directories above %s: %w", o.As, err)
 	}
-	p, err := o.planNew(ctx)
+	p, err := o.PrepareNew(ctx)
 	if err != nil {
-		return built{}, err
+		return restore.Built{}, err
 	}
-	if o.task != nil {
-		return o.createForTask(ctx, p)
+	if o.Task != nil {
+		return o.CreateForTask(ctx, p)
 	}
-	return o.assemble(ctx, p, func(a *assembling) error {
-		if err := r.bind(members, a.placed); err != nil {
+	return o.Assemble(ctx, p, func(a *restore.Assembling) error {
+		if err := r.bind(members, a.Placed); err != nil {
 			return err
 		}
-		return a.publish(ctx)
+		return a.Publish(ctx)
 	})
 }
 
 // memberAt returns the share that a subvolume of the first of members is, or nil.
-func memberAt(members []*lostShare, one placed) *lostShare {
+func memberAt(members []*lostShare, one restore.Placed) *lostShare {
 	for _, s := range members {
-		if s.name == path.Join(members[0].name, one.path) {
+		if s.name == path.Join(members[0].name, one.Path) {
 			return s
 		}
 	}
@@ -352,7 +342,7 @@ func memberAt(members []*lostShare, one placed) *lostShare {
 }
 
 // bind records the new subvolumes with their unfinished tasks, so that a repeated recovery recognises them.
-func (r *recovering) bind(members []*lostShare, subvolumes []placed) error {
+func (r *recovering) bind(members []*lostShare, subvolumes []restore.Placed) error {
 	return r.Store.Update(func(tx *state.Tx) error {
 		for _, one := range subvolumes {
 			member := memberAt(members, one)
@@ -365,7 +355,7 @@ func (r *recovering) bind(members []*lostShare, subvolumes []placed) error {
 					continue
 				}
 				var err error
-				if t.Task, err = shares.Bind(tx, t.Name, shares.Successor(btrfs.Share{UUID: one.uuid, Name: member.localName()})); err != nil {
+				if t.Task, err = shares.Bind(tx, t.Name, shares.Successor(btrfs.Share{UUID: one.UUID, Name: member.localName()})); err != nil {
 					return fmt.Errorf("update task %s: %w", t.Name, err)
 				}
 			}
@@ -374,30 +364,18 @@ func (r *recovering) bind(members []*lostShare, subvolumes []placed) error {
 	})
 }
 
-// makeParents creates the plain directories above a share.
-func makeParents(pool *pools.Pool, name string) error {
-	if path.Dir(name) == "." {
-		return nil
-	}
-	root, err := os.OpenRoot(pool.Path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(root.MkdirAll(path.Dir(name), 0o755), root.Close())
-}
-
 // provideParent makes t hold a snapshot that its target has. Without one, the first run of t has to be full.
 func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *lostShare, t *recoveredTask) error {
 	if t.shelf.Copy.State == inventory.Promoted { // the run builds on the snapshots of the stand-in
 		return nil
 	}
 	if !s.salvaged {
-		hasParent, err := r.newFetcher(r.plan.finder, pool, progress{r.operation}).holdParent(ctx, t.shelf, t.Name)
+		hasParent, err := r.Restores.NewFetcher(r.plan.finder, pool, r.progress).HoldParent(ctx, t.shelf, t.Name)
 		if err != nil || hasParent {
 			return err
 		}
 	}
 	t.FullRequested = true
-	r.notices = append(r.notices, Notice{Kind: NoCommonSnapshot, Task: t.Name})
+	r.notices = append(r.notices, restore.Notice{Kind: restore.NoCommonSnapshot, Task: t.Name})
 	return nil
 }

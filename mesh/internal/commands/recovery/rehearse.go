@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/support/contact"
@@ -25,14 +26,14 @@ import (
 // Rehearsal is the result of TestRecovery.
 type Rehearsal struct {
 	Places  []TestedPlace
-	Notices []Notice
+	Notices []restore.Notice
 }
 
 // TestedPlace is the result of recovering from one place alone.
 type TestedPlace struct {
 	Place    string // APPLIANCE:POOL
-	Plan     Plan
-	Notices  []Notice
+	Plan     restore.Plan
+	Notices  []restore.Notice
 	Failures []string // none if it has passed
 }
 
@@ -52,7 +53,7 @@ func (svc *Service) TestRecovery(ctx context.Context, options Options) (*operati
 			return Rehearsal{}, err
 		}
 		defer p.close()
-		r := &rehearsing{Service: svc, survey: p, progress: progress{o}}
+		r := &rehearsing{Service: svc, survey: p, progress: restore.ProgressOf(o)}
 		err = r.run(ctx)
 		return r.result, err
 	})
@@ -63,7 +64,7 @@ type rehearsing struct {
 	*Service
 	survey   *recoveryPlan // has the replicas in all places
 	senders  []state.Task  // whose places should have a copy
-	progress progress
+	progress restore.Progress
 	result   Rehearsal
 }
 
@@ -71,9 +72,9 @@ func (r *rehearsing) run(ctx context.Context) error {
 	if err := r.findCopies(ctx); err != nil {
 		return err
 	}
-	for _, s := range r.survey.finder.shelves {
-		if s.stored != nil { // its turn may come after many runs
-			defer r.Catalog.InUse.Acquire(s.stored.Newest().UUID)()
+	for _, s := range r.survey.finder.Shelves {
+		if s.Stored != nil { // its turn may come after many runs
+			defer r.Catalog.InUse.Acquire(s.Stored.Newest().UUID)()
 		}
 	}
 	selected, err := r.selectPlaces()
@@ -84,7 +85,7 @@ func (r *rehearsing) run(ctx context.Context) error {
 	for _, at := range selected {
 		senders := seq.Filter(r.senders, func(t state.Task) bool { return t.Target == at.holder && t.TargetPool == at.pool })
 		if slices.ContainsFunc(senders, r.Inventory.IsAway) && len(selected) > 1 {
-			r.result.Notices = append(r.result.Notices, Notice{Kind: DiskAway, Appliance: r.Peers.NameOf(at.holder), Pool: at.pool})
+			r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.DiskAway, Appliance: r.Peers.NameOf(at.holder), Pool: at.pool})
 			continue
 		}
 		tested := r.testPlace(ctx, at, senders)
@@ -121,7 +122,7 @@ func (r *rehearsing) findCopies(ctx context.Context) error {
 	for _, replica := range held.Items {
 		isFetched := strings.HasPrefix(replica.Newest().Task, contact.RestoreTaskPrefix) && strings.HasSuffix(replica.Share, "@"+r.Name())
 		if replica.ID.Source != r.Me && !replica.ID.Source.IsZero() && !isFetched {
-			r.addLocal(r.survey.finder, replica, replica)
+			r.Restores.AddLocal(r.survey.finder, replica, replica)
 		}
 	}
 	all, err := state.Read(r.Store, (*state.Tx).Tasks)
@@ -143,7 +144,7 @@ func (r *rehearsing) isNamed(share string) bool {
 }
 
 // wouldRecover reports whether a recovery with these options restores the share of a replica.
-func (r *rehearsing) wouldRecover(s *shelf) bool {
+func (r *rehearsing) wouldRecover(s *restore.Shelf) bool {
 	return r.isNamed(s.ShareName()) && !s.IsGivenUp() && s.Copy.State != inventory.Promoted
 }
 
@@ -159,24 +160,24 @@ func (r *rehearsing) selectPlaces() ([]place, error) {
 			shares[share] = true
 		}
 	}
-	for _, s := range seq.Filter(r.survey.finder.shelves, r.wouldRecover) {
+	for _, s := range seq.Filter(r.survey.finder.Shelves, r.wouldRecover) {
 		add(place{s.Copy.ID.Holder, s.Copy.PoolName}, s.ShareName())
 	}
 	for _, t := range r.senders {
 		add(place{t.Target, t.TargetPool}, t.Share)
 	}
-	gaps := r.survey.finder.allGaps()
+	gaps := r.survey.finder.AllGaps()
 	if wanted := r.survey.options.Place; wanted != "" && len(names) == 0 {
 		return nil, control.Errorf(control.CodeReplicaNotFound, "no place called %.80q has such copies.", wanted).Hint("btrmesh status")
 	}
 	for _, name := range r.survey.options.Shares {
 		if !shares[name] {
-			return nil, withGaps(control.Errorf(control.CodeShareNotFound, "no copy of a share called %.80q was found.", name), gaps)
+			return nil, restore.WithGaps(control.Errorf(control.CodeShareNotFound, "no copy of a share called %.80q was found.", name), gaps)
 		}
 	}
 	if len(names) == 0 {
 		e := control.Errorf(control.CodeReplicaNotFound, "no copies were found to test.")
-		return nil, withGaps(e, gaps).Hint("for a vault or disk of another appliance: sudo btrmesh recover --test --from LOCATION")
+		return nil, restore.WithGaps(e, gaps).Hint("for a vault or disk of another appliance: sudo btrmesh recover --test --from LOCATION")
 	}
 	return slices.SortedFunc(maps.Keys(names), func(a, b place) int { return cmp.Compare(names[a], names[b]) }), nil
 }
@@ -189,22 +190,24 @@ type placeTest struct {
 
 func (r *rehearsing) testPlace(ctx context.Context, at place, senders []state.Task) placeTest {
 	test := placeTest{TestedPlace: TestedPlace{Place: r.Peers.NameOf(at.holder) + ":" + at.pool}}
-	there := seq.Filter(r.survey.finder.shelves, func(s *shelf) bool { return s.Copy.ID.Holder == at.holder && s.Copy.PoolName == at.pool })
+	there := seq.Filter(r.survey.finder.Shelves, func(s *restore.Shelf) bool {
+		return s.Copy.ID.Holder == at.holder && s.Copy.PoolName == at.pool
+	})
 	var sources []certs.ID
 	for _, s := range there {
 		if !slices.Contains(sources, s.Copy.ID.Source) {
 			sources = append(sources, s.Copy.ID.Source)
-			r.testShares(ctx, &test, seq.Filter(there, func(other *shelf) bool { return other.Copy.ID.Source == s.Copy.ID.Source }))
+			r.testShares(ctx, &test, seq.Filter(there, func(other *restore.Shelf) bool { return other.Copy.ID.Source == s.Copy.ID.Source }))
 		}
 	}
-	gaps := sortGaps(r.survey.finder.gapsAt(at.holder, at.pool))
-	test.Plan.add(Plan{Gaps: gaps})
+	gaps := restore.SortGaps(r.survey.finder.GapsAt(at.holder, at.pool))
+	test.Plan.Add(restore.Plan{Gaps: gaps})
 	test.hasFaultyCopy = test.hasFaultyCopy && len(gaps) == 0
 	for _, gap := range gaps {
 		test.Failures = append(test.Failures, "it was not searched: "+gap.Reason)
 	}
 	for _, t := range senders {
-		if len(gaps) == 0 && !slices.ContainsFunc(there, func(s *shelf) bool { return s.isWrittenBy(t) }) {
+		if len(gaps) == 0 && !slices.ContainsFunc(there, func(s *restore.Shelf) bool { return s.IsWrittenBy(t) }) {
 			test.Failures = append(test.Failures, t.Share+": it has no copy there")
 		}
 	}
@@ -212,72 +215,67 @@ func (r *rehearsing) testPlace(ctx context.Context, at place, senders []state.Ta
 }
 
 // testShares tests the replicas that one source has in one place.
-func (r *rehearsing) testShares(ctx context.Context, test *placeTest, shelves []*shelf) {
-	f := r.newFinder(ctx)
-	f.shelves = shelves
-	f.isOnHolder = true
-	slices.SortStableFunc(shelves, func(a, b *shelf) int { return cmp.Compare(a.ShareName(), b.ShareName()) })
+func (r *rehearsing) testShares(ctx context.Context, test *placeTest, shelves []*restore.Shelf) {
+	f := r.Restores.NewFinder(ctx)
+	f.Shelves = shelves
+	f.IsOnHolder = true
+	slices.SortStableFunc(shelves, func(a, b *restore.Shelf) int { return cmp.Compare(a.ShareName(), b.ShareName()) })
 	tested := map[btrfs.UUID]bool{} // the parts
 	for _, s := range seq.Filter(shelves, r.wouldRecover) {
 		if tested[s.Copy.Share] || ctx.Err() != nil {
 			continue
 		}
-		r.progress.step("%s from %s", s.ShareName(), test.Place)
+		r.progress.Step("%s from %s", s.ShareName(), test.Place)
 		result, err := r.testShare(ctx, f, s)
-		for _, part := range result.parts {
+		for _, part := range result.Parts {
 			tested[part.Share] = part.State == nesting.Found
 		}
-		test.Plan.add(Plan{Parts: result.plan.Parts, Gaps: result.plan.Gaps})
-		if cmp.Or(result.plan.Space...).Need >= cmp.Or(test.Plan.Space...).Need { // the largest share decides
-			test.Plan.Space = result.plan.Space
+		test.Plan.Add(restore.Plan{Parts: result.Plan.Parts, Gaps: result.Plan.Gaps})
+		if cmp.Or(result.Plan.Space...).Need >= cmp.Or(test.Plan.Space...).Need { // the largest share decides
+			test.Plan.Space = result.Plan.Space
 		}
-		for _, notice := range result.notices {
+		for _, notice := range result.Notices {
 			notice.Share = s.ShareName()
 			test.Notices = append(test.Notices, notice)
 		}
 		if err != nil {
-			test.Failures = append(test.Failures, s.ShareName()+": "+Reason(err))
-			test.hasFaultyCopy = test.hasFaultyCopy || !slices.Contains(obstacles, control.AsError(err).Code)
+			test.Failures = append(test.Failures, s.ShareName()+": "+restore.Reason(err))
+			test.hasFaultyCopy = test.hasFaultyCopy || !slices.Contains(restore.Obstacles, control.AsError(err).Code)
 		}
 	}
 }
 
-// obstacles are the codes of the errors that keep a test from running, and say nothing about the copy.
-var obstacles = []string{
-	control.CodeUsage, control.CodeNoSpace, control.CodePoolAbsent, control.CodePeerUnreachable, control.CodeOperationRunning,
-}
-
-func (r *rehearsing) testShare(ctx context.Context, f *finder, s *shelf) (planned, error) {
+func (r *rehearsing) testShare(ctx context.Context, f *restore.Finder, s *restore.Shelf) (restore.Planned, error) {
 	view, err := r.scratchPool(s)
 	if err != nil {
-		return planned{}, err
+		return restore.Planned{}, err
 	}
 	if view, err = r.Pools.Claim(ctx, view, false); err != nil {
-		return planned{}, err
+		return restore.Planned{}, err
 	}
 	pool, leave, err := r.Pools.Writable(ctx, view.UUID, view.Name)
 	if err != nil {
-		return planned{}, err
+		return restore.Planned{}, err
 	}
 	defer leave()
-	o := &order{
-		fetcher: r.newFetcher(f, pool, r.progress), Request: Request{As: s.ShareName(), Accept: r.survey.options.Accept},
-		purpose: forTest, subject: s.ShareName(), shelves: []*shelf{s},
+	o := &restore.Order{
+		Fetcher: r.Restores.NewFetcher(f, pool, r.progress), Request: restore.Request{As: s.ShareName(), Accept: r.survey.options.Accept},
+		Purpose: restore.ForTest, Subject: s.ShareName(), Shelves: []*restore.Shelf{s},
 	}
-	result, err := o.rehearse(ctx)
+	result, err := o.Rehearse(ctx)
 	if err != nil {
-		return result.planned, err
+		return result.Planned, err
 	}
-	if i := slices.IndexFunc(result.plan.Parts, func(p PlannedPart) bool { return p.Damage }); i >= 0 {
-		return result.planned, control.Errorf(control.CodeSnapshotDamaged, "the newest snapshot of %s is damaged.", result.plan.Parts[i].Name)
+	if i := slices.IndexFunc(result.Plan.Parts, func(p restore.PlannedPart) bool { return p.Damage }); i >= 0 {
+		return result.Planned, control.Errorf(control.CodeSnapshotDamaged, "the newest snapshot of %s is damaged.", result.Plan.Parts[i].Name)
 	}
-	return result.planned, result.incomplete(o.As)
+	return result.Planned, result.Incomplete(o.As)
 }
 
 // scratchPool returns the pool in which a share is assembled. A replica that is kept for another appliance needs no space.
-func (r *rehearsing) scratchPool(s *shelf) (pools.View, error) {
-	if s.stored != nil {
-		return s.stored.Pool, nil
+func (r *rehearsing) scratchPool(s *restore.Shelf) (pools.View, error) {
+	if s.Stored != nil {
+		return s.Stored.Pool, nil
 	}
 	candidates := seq.Filter(r.Pools.List(), func(v pools.View) bool { return v.IsOpen() && v.UUID != s.Copy.ID.Pool })
 	given := r.survey.options.Pool

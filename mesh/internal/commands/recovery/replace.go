@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -83,7 +84,7 @@ func (svc *Service) deleteIfEmpty(ctx context.Context, r inventory.Replica, dry 
 	}
 	defer leave()
 	for _, e := range r.Entries {
-		empty, err := isEmpty(ctx, pool, btrfs.Share{UUID: e.Local, Name: r.Address})
+		empty, err := revert.IsEmpty(ctx, pool, btrfs.Share{UUID: e.Local, Name: r.Address})
 		if err != nil {
 			return err
 		}

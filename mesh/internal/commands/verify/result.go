@@ -3,7 +3,7 @@ package verify
 import (
 	"slices"
 
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 )
 
 // Result is the outcome of a verification. Its counts include the nested replicas.
@@ -15,7 +15,7 @@ type Result struct {
 	ReadBytes  int64              // from the compared snapshots
 	Repair     Repair
 	Nested     []NestedResult
-	Restore    recovery.Outcome // of a test restore
+	Restore    restore.Outcome // of a test restore
 }
 
 // NestedResult is the outcome for the replica of a nested subvolume.

@@ -3,7 +3,7 @@ package verify
 import (
 	"context"
 
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/operation"
 )
@@ -11,7 +11,7 @@ import (
 // StartSnapshotTest starts to restore a snapshot of a replica and to read all of its files. The source may no longer have an
 // older snapshot, so only the newest is also compared.
 func (svc *Service) StartSnapshotTest(
-	ctx context.Context, r inventory.Replica, which recovery.Selector, allowMissing bool,
+	ctx context.Context, r inventory.Replica, which restore.Selector, allowMissing bool,
 ) (*operation.Handle[*Result], error) {
 	if which.IsNewest() || which.Text == r.Newest().Dir {
 		return svc.startTree(ctx, r, testRestore, Scope{AllowMissing: allowMissing})
@@ -24,7 +24,7 @@ func (svc *Service) StartSnapshotTest(
 	job.Subject += treeSuffix
 	job.Options = options{which.Text, allowMissing}
 	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (*Result, error) {
-		outcome, err := svc.Recovery.TestSnapshot(ctx, r, which, allowMissing, o)
+		outcome, err := svc.Restores.TestSnapshot(ctx, r, which, allowMissing, o)
 		if err != nil {
 			return &Result{Restore: outcome}, err
 		}

@@ -13,7 +13,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/operation"
 )
@@ -64,10 +64,10 @@ func (svc *Service) startTree(ctx context.Context, r inventory.Replica, m mode, 
 
 // testTree assembles the share of a replica as a restore does, and then compares each subvolume with its source.
 func (svc *Service) testTree(ctx context.Context, tree *operation.Operation, r inventory.Replica, scope Scope) (*Result, error) {
-	var test recovery.ReplicaTest
+	var test restore.ReplicaTest
 	var assemblyErr error
 	if !scope.NoNested { // first, because retention may delete these snapshots during the comparisons
-		test, assemblyErr = svc.Recovery.TestReplica(ctx, r, scope.AllowMissing, tree)
+		test, assemblyErr = svc.Restores.TestReplica(ctx, r, scope.AllowMissing, tree)
 	}
 	result, err := svc.eachReplica(ctx, r, scope, testRestore, func(one inventory.Replica) (*Result, error) {
 		if one.Pool.IsVault() && test.IsAssembled {

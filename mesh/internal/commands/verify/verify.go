@@ -18,7 +18,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -57,7 +57,7 @@ type Deps struct {
 	Operations *operation.Set
 	Gate       *target.Gate
 	Vaults     *vaultpool.Set
-	Recovery   *recovery.Service
+	Restores   *restore.Service
 }
 
 // Service verifies the replicas of an appliance. It is safe for concurrent use.

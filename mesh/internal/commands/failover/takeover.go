@@ -1,0 +1,326 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// A failover and a failback are both takeovers: the newest state of another appliance's share becomes the live share
+// here, and is replicated back. If this appliance had the share before, its own subvolumes get that state in place.
+// Otherwise the replica is promoted.
+
+// TakeoverRequest selects the shares of a failover or failback.
+type TakeoverRequest struct {
+	Source state.Peer
+	Shares []string // as named on Source; none means all
+	Back   bool     // the shares belong here, and Source has stood in
+	Accept restore.Tolerance
+}
+
+func (req TakeoverRequest) kind() model.ReversionKind {
+	if req.Back {
+		return model.FailedBack
+	}
+	return model.FailedOver
+}
+
+// Takeover returns the work of a failover or failback. A share that fails does not stop the others.
+func (svc *Service) Takeover(req TakeoverRequest) revert.Work {
+	type options struct {
+		source certs.ID
+		accept restore.Tolerance
+	}
+	job := revert.NewJob(string(req.kind()), req.Shares, options{req.Source.ID, req.Accept})
+	return svc.Reverts.NewWork(job, func(ctx context.Context, p restore.Progress, dry bool) (revert.Changes, error) {
+		t := &takingOver{Service: svc, req: req, progress: p, dry: dry, included: map[btrfs.UUID]bool{}}
+		err := t.run(ctx)
+		return t.result, err
+	})
+}
+
+// takingOver is one execution of a TakeoverRequest.
+type takingOver struct {
+	*Service
+	req      TakeoverRequest
+	progress restore.Progress
+	dry      bool
+
+	table     shares.Table        // before any share is changed
+	reachable bool                // the source has just reported
+	included  map[btrfs.UUID]bool // the source's subvolumes that are parts of a share that was dealt with
+	result    revert.Changes
+}
+
+func (t *takingOver) run(ctx context.Context) error {
+	unsent, err := t.awaitSource(ctx)
+	if err != nil {
+		return err
+	}
+	if len(unsent) > 0 { // only in a dry run
+		t.result.Shares = unsent
+		return nil
+	}
+	done, err := t.Reverts.TakeTurn(ctx, t.progress, t.dry)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if t.table, err = state.Read(t.Store, shares.Read); err != nil {
+		return err
+	}
+	replicas, err := t.selectReplicas(ctx)
+	if err != nil {
+		return err
+	}
+	var taken []inventory.Replica // corresponds to t.result.Shares
+	for _, r := range replicas {
+		if t.included[r.Newest().ShareUUID] {
+			continue
+		}
+		change, err := t.takeOver(ctx, r)
+		change.Share = cmp.Or(change.Share, t.shareName(r))
+		change.Pool = r.Pool.Name
+		change.Err = err
+		t.result.Shares = append(t.result.Shares, change)
+		taken = append(taken, r)
+	}
+	if err := t.inheritTasks(ctx); err != nil {
+		return err
+	}
+	t.protectAll(ctx, taken) // afterwards, so that no share stays unavailable meanwhile
+	return t.result.Failure()
+}
+
+// shareName returns the name that the share of a replica has on its source.
+func (t *takingOver) shareName(r inventory.Replica) string { return t.Holders.Describe(r).ShareName() }
+
+func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.Change, error) {
+	t.progress.Step("%s: taking over", t.shareName(r))
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	pool, leave, err := t.Pools.Use(ctx, r.Pool, cancel)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	defer leave()
+	o, err := t.Restores.OrderOfReplica(ctx, pool, r, restore.Request{As: t.shareName(r), Accept: t.req.Accept})
+	if err != nil {
+		return revert.Change{}, err
+	}
+	o.Progress = t.progress
+	o.HandedOver = t.handedOverIn(r)
+	c, err := o.Choose(ctx)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	for _, part := range c.Parts {
+		t.included[part.Share] = true
+	}
+	shares, err := t.Reverts.BoundShares(ctx, pool)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	former, hadShare := t.formerShare(shares, r)
+	reversions, err := t.Catalog.In(pool).Reversions()
+	if err != nil {
+		return revert.Change{}, err
+	}
+	if pending, isPending := reversions.Pending(former.UUID); isPending && pending.Kind.IsTakeover() {
+		return t.Reverts.Resume(ctx, pool, pending, t.progress, t.dry)
+	}
+	switch {
+	case r.Promoted != nil:
+		return t.describePromoted(ctx, pool, r, reversions)
+	case hadShare:
+		return t.inPlace(ctx, o, c, shares, former)
+	}
+	name, renamed, err := t.standInName(ctx, o)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	o.As = name
+	promoted, err := t.promote(ctx, o, t.dry)
+	change := revert.Change{
+		Share: o.As, Path: path.Join(pool.Path, o.As), Nested: restore.CountFound(c.Parts),
+		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Plan: promoted.Plan, Notices: slices.Concat(renamed, promoted.Notices),
+	}
+	return change, restore.WithoutOtherName(err, shell.Command("to use another name: sudo btrmesh replica promote %s", r.Address))
+}
+
+// describePromoted reports a takeover that has already finished, perhaps unseen after a crash.
+func (svc *Service) describePromoted(
+	ctx context.Context, pool *pools.Pool, r inventory.Replica, reversions catalog.Reversions,
+) (revert.Change, error) {
+	share, err := pool.ShareByUUID(ctx, r.Promoted.UUID)
+	if err != nil {
+		return revert.Change{}, fmt.Errorf("find the promoted share: %w", err)
+	}
+	change := revert.Change{Share: share.Name, Path: share.Path, Unchanged: true}
+	if last, found := reversions.Of(share.UUID); found && last.Kind.IsTakeover() {
+		change.Notices, err = svc.Reverts.ReadInterimPins(ctx, pool, last)
+	}
+	return change, err
+}
+
+// formerShare returns the local share whose history the share of a replica continues.
+func (t *takingOver) formerShare(shares map[string]revert.BoundShare, r inventory.Replica) (revert.BoundShare, bool) {
+	for _, s := range shares {
+		if slices.ContainsFunc(s.Tasks, func(own state.Task) bool { return t.continues(r, own) }) {
+			return s, true
+		}
+	}
+	return revert.BoundShare{}, false
+}
+
+// continues reports whether the share of a replica was promoted from the replica of a local task.
+func (t *takingOver) continues(r inventory.Replica, own state.Task) bool {
+	if own.Target != r.ID.Source || own.Pool != r.ID.Pool || lifecycle.KindOf(own) != lifecycle.Replicate {
+		return false
+	}
+	newest := r.NewestEntry()
+	record := t.table.Of(own)
+	if r.Promoted != nil && r.Promoted.UUID == own.ShareUUID { // by an earlier attempt
+		return true
+	}
+	if shares.HasMoved(record.Role) && newest.ShareID() == record.ID {
+		return true
+	}
+	// The share may not have noticed the failover, and the snapshots of an earlier release have no ID.
+	if promoted := t.promotionOf(own).Subvolume; promoted == newest.Share || promoted == newest.Lineage {
+		return !promoted.IsZero()
+	}
+	// A share that was merely restored from the replica has the same fork.
+	writer, _ := t.Inventory.Current().Writer(r.Route())
+	hasStopped := lifecycle.PhaseOf(own) != task.Active && lifecycle.PhaseOf(own) != task.Disabled
+	return restore.DescendsFrom(newest.Snapshot, own.ShareUUID) && (hasStopped || writer.StandIn)
+}
+
+// promotionOf returns what the target of a local task has last reported about the promotion of its replica.
+func (t *takingOver) promotionOf(own state.Task) inventory.Promotion {
+	replica, _ := t.Inventory.Current().Copy(t.Inventory.Task(own).Route())
+	return replica.Promotion
+}
+
+// inPlace gives the former share the state c of the replica of o.
+func (t *takingOver) inPlace(
+	ctx context.Context, o *restore.Order, c restore.Choice, shares map[string]revert.BoundShare, former revert.BoundShare,
+) (revert.Change, error) {
+	r := *o.Replica
+	if err := t.checkThaw(ctx, o.Pool, former.Share); err != nil {
+		return revert.Change{}, err
+	}
+	o.As = former.Name
+	o.Accept.Damage = false // salvaged files cannot be restored in place
+	if err := o.Finder.Check(c, r.Address, o.Accept); err != nil {
+		return revert.Change{}, err
+	}
+	notices, err := t.checkParts(o.Finder, r, c)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	p := &revert.Plan{Fetcher: o.Fetcher, Kind: t.req.kind(), Source: r.Source, Notices: notices}
+	c, err = t.spareUnsentParts(ctx, p, r, c, shares, former.Name)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	described, err := o.Describe(ctx, c, nil)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	if err := p.Match(ctx, o, shares, former, described); err != nil {
+		return revert.Change{}, err
+	}
+	for _, step := range p.Steps {
+		if err := t.completeStep(ctx, p, r, step); err != nil {
+			return revert.Change{}, err
+		}
+	}
+	s := revert.NewStaging(t.progress, t.dry)
+	defer s.Close()
+	if err := s.Stage(ctx, p); err != nil {
+		return revert.Change{}, err
+	}
+	p.LeavesWork = p.LeavesWork || slices.ContainsFunc(p.Steps, t.mayDiscardWork)
+	change := p.Describe()
+	change.SavedUntil = t.Reverts.SavedPin(p).Until
+	if t.dry {
+		return change, nil
+	}
+	begun, err := t.Reverts.Begin(ctx, p)
+	if err != nil {
+		return revert.Change{}, err
+	}
+	err = t.Reverts.Finish(ctx, &begun, t.progress)
+	change.Saved = begun.Saved
+	change.Notices = append(change.Notices, begun.Notices()...)
+	return change, err
+}
+
+// completeStep adds the two replicas of a subvolume to its step, and looks for work that the source never received.
+func (t *takingOver) completeStep(ctx context.Context, p *revert.Plan, root inventory.Replica, step *revert.Step) error {
+	if step == p.Root() {
+		step.Replica = root.Share
+	} else if inner, found := p.Finder.StoredReplica(root, step.Snapshot.Share); found && step.HasSnapshot() {
+		step.Replica = inner.Share
+	}
+	for _, own := range step.Live.Tasks {
+		if own.Target != root.ID.Source {
+			continue
+		}
+		promotion := t.promotionOf(own)
+		writesElsewhere := lifecycle.PhaseOf(own) == task.Active && promotion.Name == "" && len(step.Live.Tasks) > 1
+		switch {
+		case !promotion.Snapshot.IsZero():
+			step.Ends = model.Promotion{Share: promotion.Subvolume, Snapshot: promotion.Snapshot}
+		case promotion.Name != "" && step == p.Root():
+			p.Notices = append(p.Notices, restore.Notice{Kind: restore.SourceTooOld, Appliance: root.From, Names: []string{promotion.Name}})
+		case step.Ends.Share.IsZero() && !writesElsewhere: // the source was lost before it reported the promotion
+			step.Ends = model.Promotion{Share: step.Snapshot.Share, Snapshot: own.Base}
+		}
+		if !step.HasSnapshot() || writesElsewhere {
+			continue
+		}
+		role := t.table.Of(own).Role
+		wasUsedMeanwhile := role == shares.Copy || (role == shares.Live && promotion.Name == "")
+		p.KeepSaved = p.KeepSaved || wasUsedMeanwhile
+		conflicts, err := t.Tasks.Conflicts(ctx, own)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err != nil: // there is no base to compare with
+			p.KeepSaved = true
+		case conflicts.Count > 0:
+			p.LeavesWork = true
+			p.Notices = append(p.Notices, restore.Notice{Kind: restore.UnsentWork, Part: step.Path, Appliance: root.From, Count: conflicts.Count})
+		}
+	}
+	return nil
+}
+
+// mayDiscardWork reports whether a staged step replaces files with a state that does not descend from the last one that was sent,
+// as after a failover that passed over a damaged snapshot. The same applies if none was sent.
+func (t *takingOver) mayDiscardWork(step *revert.Step) bool {
+	isBypassed := func(own state.Task) bool {
+		writer, _ := t.Inventory.Current().Writer(t.Inventory.Task(own).Route())
+		hasSentMore := model.Compare(step.Snapshot.Position(), writer.BasePosition) == model.Diverged
+		return own.Target == t.req.Source.ID && (hasSentMore || own.Base.IsZero())
+	}
+	return step.Files.Replaced+step.Files.Removed > 0 && slices.ContainsFunc(step.Live.Tasks, isBypassed)
+}

@@ -1,0 +1,66 @@
+// Package recovery rebuilds an appliance from its copies, rehearses that, and passes on the replicas of a lost one.
+package recovery
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/commands/pooladmin"
+	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/replication/vaultjobs"
+	"btrmesh/mesh/internal/support/contact"
+	"btrmesh/mesh/internal/support/operation"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Runs    *runs.Set
+	Members *membership.Registry
+	Peers   *peers.Set
+	Contact *contact.Service
+	Log     *slog.Logger
+	WakeUp  func()           // makes the scheduler plan again
+	Now     func() time.Time // the wall clock
+
+	Rockstor bool // it manages the shares of this machine
+
+	Inventory  *inventory.Service
+	Operations *operation.Set
+	VaultJobs  *vaultjobs.Service
+	Holders    *places.Service
+	Tasks      *tasks.Service
+	Storage    *pooladmin.Service
+	Restores   *restore.Service
+	Reverts    *revert.Service
+	// Trusts reports whether the owner consents to copies on another member.
+	Trusts func(member certs.ID) (bool, error)
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	Deps
+
+	replacing operation.Turns // by the zero UUID
+	saving    operation.Turns // by pool; see SaveSetups
+	setups    sync.Map        // by the UUID of a pool: the setup that it has, as a string
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }

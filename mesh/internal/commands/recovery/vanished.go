@@ -1,0 +1,149 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// planVanished adds the shares whose tasks have survived them, as after the death of a data disk.
+func (svc *Service) planVanished(ctx context.Context, p *recoveryPlan, table shares.Table) error {
+	for _, v := range svc.Pools.List() {
+		tasks := seq.Filter(slices.Concat(table.Tasks, svc.leftOnFormerDisk(table.Tasks, v)), func(t state.Task) bool {
+			return t.Pool == v.UUID && lifecycle.KindOf(t).OfShare()
+		})
+		if _, isReplaced := svc.replacementOf(ctx, v); len(tasks) == 0 || (!v.IsOpen() && !isReplaced) { // it is one of the gaps
+			continue
+		}
+		slices.SortStableFunc(tasks, func(a, b state.Task) int {
+			return cmp.Or(cmp.Compare(a.Share, b.Share), seq.TrueFirst(a.Enabled, b.Enabled),
+				seq.TrueFirst(a.Phase != task.Archived, b.Phase != task.Archived), seq.TrueFirst(!a.LocalOnly, !b.LocalOnly))
+		})
+		tasks = slices.CompactFunc(tasks, func(a, b state.Task) bool { return a.Share == b.Share })
+		if err := svc.planVanishedIn(ctx, p, v, table, tasks); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// leftOnFormerDisk returns the archived tasks of the disk whose name v has taken, moved to v. A pool that has only such
+// tasks changes its disk without an adoption.
+func (svc *Service) leftOnFormerDisk(all []state.Task, v pools.View) (moved []state.Task) {
+	present := svc.Pools.List()
+	for _, t := range all {
+		hasPool := slices.ContainsFunc(present, func(other pools.View) bool { return other.UUID == t.Pool })
+		if t.Phase == task.Archived && t.PoolName == v.Name && !hasPool {
+			t.Pool = v.UUID
+			moved = append(moved, t)
+		}
+	}
+	return moved
+}
+
+// planVanishedIn is planVanished for one pool. tasks has one for each share, outer ones first.
+func (svc *Service) planVanishedIn(ctx context.Context, p *recoveryPlan, v pools.View, table shares.Table, tasks []state.Task) error {
+	pool, leave, err := svc.lookAt(ctx, v)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	for _, t := range tasks {
+		isPlanned := slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.name == t.Share && s.pool.Name == v.Name })
+		if isPlanned || t.Recovering {
+			continue
+		}
+		s, err := svc.findVanished(ctx, pool, t)
+		if err != nil {
+			return fmt.Errorf("find the share of %s: %w", t.Name, err)
+		}
+		if !s.present.IsZero() {
+			continue
+		}
+		if p.ofTasks[t.Pool] == nil {
+			if p.ofTasks[t.Pool], err = svc.Restores.FindCopiesOf(ctx, pool, tasks...); err != nil {
+				return err
+			}
+			p.ofTasks[t.Pool].AwaitLate() // any place may have taken the share over
+		}
+		s.pool = v
+		s.outer = p.restorerOf(s)
+		if s.outer == nil && !svc.isWantedBack(p, s, table.Of(t)) {
+			continue
+		}
+		if s.problem == nil {
+			s.problem = svc.chooseFor(ctx, p, s)
+		}
+		p.shares = append(p.shares, s)
+	}
+	return nil
+}
+
+// findVanished looks for the share of a task, and for whatever has its name instead.
+func (svc *Service) findVanished(ctx context.Context, pool *pools.Pool, t state.Task) (*lostShare, error) {
+	s := &lostShare{task: &t, name: t.Share}
+	found, err := svc.Catalog.In(pool).Find(ctx, t)
+	switch {
+	case shares.IsGone(err):
+		return s, nil
+	case err != nil:
+		return nil, err
+	case found.Relation.Continues():
+		s.present = found.Subvolume.UUID
+		return s, nil
+	}
+	s.vacant, err = revert.IsEmpty(ctx, pool, found.Subvolume)
+	if !s.vacant {
+		s.problem = nameTaken(found.Subvolume)
+	}
+	return s, err
+}
+
+// isWantedBack reports whether a recovery restores a share that is gone. If not, it notes the reason. A share whose local
+// snapshots remain was deleted rather than lost with its disk, so the owner has to name it.
+func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Share) bool {
+	t := *s.task
+	f := p.ofTasks[t.Pool]
+	siblings := f.SiblingsOf(t)
+	for _, at := range f.Shelves {
+		if at.Copy.State == inventory.Promoted && slices.ContainsFunc(siblings, at.IsWrittenBy) && t.Phase != task.Archived {
+			p.note(restore.Notice{
+				Kind: restore.LeftOutPromoted, Share: t.Share, Appliance: svc.Peers.NameOf(at.Copy.ID.Holder), Successor: svc.Name(),
+			})
+			return false
+		}
+	}
+	hasCopy := len(f.HistoryOf(t.ShareUUID, siblings)) > 0
+	wasSent := slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() })
+	wasDeleted := len(f.TakenOf(t.ShareUUID)) > 0
+	isDeselected := t.Phase == task.Archived && t.Policy != ""
+	switch {
+	case shares.HasMoved(record.Role):
+	case slices.Contains(p.options.Shares, t.Share):
+		return true
+	case t.Enabled && !hasCopy && !wasSent:
+		p.note(restore.Notice{Kind: restore.LeftOutUncopied, Share: t.Share, Task: t.Name})
+	case t.Enabled && !wasDeleted:
+		return true
+	case t.Enabled:
+		p.note(restore.Notice{Kind: restore.LeftOutDeleted, Share: t.Share})
+	case !hasCopy || record.Role == shares.Deleted:
+	case !wasDeleted && !isDeselected && s.problem == nil:
+		s.notices = append(s.notices, restore.Notice{Kind: restore.StaysDisabled, Task: t.Name})
+		return true
+	default:
+		p.note(restore.Notice{Kind: restore.LeftOutStopped, Share: t.Share, Task: t.Name})
+	}
+	return false
+}

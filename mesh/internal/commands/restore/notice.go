@@ -1,0 +1,130 @@
+package restore
+
+import (
+	"errors"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+)
+
+// NoticeKind says how a result falls short. The comments name the fields of Notice that each kind uses.
+type NoticeKind uint8
+
+// The kinds of Notice.
+const (
+	Modified           NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
+	PassedOver                               // Snapshot is newer than the restored one, but damaged
+	PassedModified                           // Snapshot is newer than the restored one, but was modified
+	InDoubt                                  // the copy may share damage that reading it did not show
+	AfterMassChange                          // Snapshot precedes a mass change
+	FlagsLost                                // Flags
+	Omitted                                  // Names are nested subvolumes without a task
+	PromotedElsewhere                        // Appliance
+	NewerElsewhere                           // the place Appliance has the newer Snapshot, whose name may be unknown
+	DivergedElsewhere                        // likewise, but Snapshot ends another branch of the history
+	UnorderedElsewhere                       // likewise, but no record orders Snapshot and the restored one
+	NewerMayExist                            // Pool of Appliance was not searched, because of Problem
+	PartOfOtherTime                          // Snapshot
+	PartLeftEmpty
+	PartNotPlaced  // other data is at its path
+	PartInHandover // on Appliance
+	NotAnAncestor  // the share was copied file by file, so Task cannot continue incrementally
+
+	NoCommonSnapshot // Task; this and the following kinds belong to a recovery, and use Share
+	LeftOutPromoted
+	LeftOutArchived // its copy is the replica Names[0] on Appliance
+	LeftOutNameTaken
+	LeftOutDeleted
+	LeftOutStopped         // Task has its last copy; also of a task restore or rollback
+	LeftOutUncopied        // Task has never sent it
+	Postponed              // the shares Names
+	NoRoom                 // for the shares Names
+	DiskOnlyRead           // the disk at Names[0] cannot become the pool Pool
+	NotAssembled           // by a test, because of Problem
+	PlannedAfterMassChange // Snapshot
+	StaysDisabled          // Task
+	SettingsGuessed
+	PolicyKept     // the stored namesake of Policy stays
+	OtherHolder    // Appliance has copies of the appliance Lost, which Successor replaces
+	OtherVault     // the lost appliance also wrote to the vault Pool
+	DiskAway       // Pool of Appliance was not searched, because it is unplugged
+	NewerWorkFound // Snapshot in the place Appliance has work that the recovered Share lacks; Task restores it
+	RelayOfMember  // the copy on Appliance is of the member Lost
+	NoTask
+	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
+
+	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a Work
+	PartIsNewer       // the snapshot lacks Part
+	PartStaysDeleted  // because of Problem
+	PartNotMoved      // it keeps the name Names[0], because of Problem
+	EarlierAlarm      // Share also has an alarm, from an earlier incident, on Snapshot
+	EarlierRollback   // Snapshot is the state of Share before the first of several rollbacks
+	UnsentWork        // Count files of Part never reached Appliance
+	SourceOffline     // Appliance may have later changes
+	SourceTooOld      // Appliance refuses runs until its share Names[0] is deleted
+	NotHandedOver     // Names are still in use on Appliance, and Successor takes them over
+	ReturnGranted     // Appliance may now write the shares Names into Pool
+	ReturnNotGranted  // Appliance does not let Successor write into Pool
+	HandoverUnsent    // the same, so the last changes wait for the failback
+	FirstRunFailed    // to Appliance, with Problem
+	HolderUnavailable // Appliance cannot get a copy, because of Problem
+	PoolUnread        // Pool, because of Problem
+
+	PartUnrelated        // the files that Appliance saved in the place of Part stay in the replica Names[0]; Names[1] is a free name
+	WritesPinned         // the snapshots Names have the writes that arrived meanwhile and were overwritten
+	WritesLeft           // programs changed the paths Names meanwhile, so they were not restored
+	UnjudgedSnapshot     // Snapshot of Share is newer than the restored one, and may precede the mass change too
+	EarlierStart         // Count files of Share changed between Snapshot and the restored one
+	ChangedSinceRollback // Count files differ from Snapshot, which is too few for a mass change
+	PinOutOfReach        // the place Appliance cannot be searched, and has pinned the newer Snapshot of Share
+	PinOnOtherHost       // Share was live on Appliance, whose Task keeps the newer Snapshot from before a mass change
+	InterimPins          // the snapshots Names have the files that programs saved while a reversion from Snapshot was unfinished
+
+	WorkLeft        // Count new or changed files, or an unknown number if 0, stay in the read-only subvolume at Names[0]
+	UnsentWorkLeft  // Share has changes that never reached Appliance; Task keeps them in Snapshot, if it is set
+	UnsentPartsLeft // the nested subvolumes Names were not sent to Appliance
+	RemnantLeft     // Task keeps Snapshot of the deleted subvolume Names[0]
+	HomeHandedOver  // Task on Appliance has to be taken back
+	HomeStopped     // Task on Appliance has to be enabled
+
+	ForeignSnapshots // the vault Pool has Count snapshots of other programs
+	Edited           // restic has changed the chosen Snapshot
+	EditedInVault    // restic has changed the newest snapshots of the shares Names in the vault Pool
+	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
+
+	RockstorSeesSnapshot // Rockstor takes the new subvolume Names[0] for a snapshot
+	RockstorForgets      // Rockstor drops the share Names[0] once it is read-only
+	RockstorNeedsName    // the share Names[0] is called Names[1] here
+)
+
+// Notice is a fact that the owner should know about a restore.
+type Notice struct {
+	Kind NoticeKind
+	Part string // the nested subvolume that it concerns, if any
+
+	Share, Snapshot, Task      string
+	Appliance, Lost, Successor string
+	Pool, Problem              string
+	Count                      int
+	Names                      []string
+	Flags                      btrfs.InodeFlags
+	Policy                     *OmittedPolicy
+}
+
+// Reason returns the problem of a share as one line.
+func Reason(problem error) string {
+	e, isExplained := errors.AsType[*control.Error](problem)
+	if !isExplained {
+		return problem.Error()
+	}
+	return strings.Join(append([]string{strings.TrimSuffix(e.Msg, ".")}, e.Facts...), "; ")
+}
+
+// OmittedPolicy is a policy of the lost appliance that is not restored, because another one has its name here.
+type OmittedPolicy struct {
+	state.Policy
+	FreeName string
+	To       []string // its targets, as a command takes them
+}

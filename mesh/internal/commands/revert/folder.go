@@ -1,0 +1,47 @@
+package revert
+
+import (
+	"context"
+	"errors"
+	"path"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/pools"
+)
+
+// noteSavedFolder starts the note of that pin. It does not satisfy model.Pin.SavesState, because the rest of the pinned
+// state stays live, and the guard must judge it.
+const noteSavedFolder = "state before rolling back the folder "
+
+// folderOf returns the directory to which a step is limited, or "".
+func (p *Plan) folderOf(step *Step) string {
+	if step != p.Root() {
+		return ""
+	}
+	return p.Folder
+}
+
+// checkIdleIn fails if a subvolume is in use. Given a folder, it tests only that.
+func checkIdleIn(ctx context.Context, pool *pools.Pool, share btrfs.Share, folder string) error {
+	if folder == "" {
+		return pool.CheckIdle(ctx, share)
+	}
+	return pool.CheckFolderIdle(ctx, share, folder)
+}
+
+// explainFolder turns the refusal of a folder into an error for users. It returns other errors as they are.
+func (p *Plan) explainFolder(err error) error {
+	root := p.Root()
+	name := path.Join(root.Live.Name, p.Folder)
+	switch {
+	case errors.Is(err, btrfs.ErrNoFolder):
+		return control.Errorf(control.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", root.Snapshot.Name, name).
+			Fact("for a single file, use btrmesh restore").Hint(shell.Command("sudo btrmesh file versions %s", name))
+	case errors.Is(err, btrfs.ErrFolderBlocked):
+		return fail.BadDestination(name, btrfs.ErrFolderBlocked.Error())
+	}
+	return err
+}

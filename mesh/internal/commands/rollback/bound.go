@@ -1,0 +1,146 @@
+package rollback
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/state"
+)
+
+// An alarm bounds the start of a mass change: it lies between the pinned snapshot and the next one in that place.
+// A place that gets few copies gives a loose bound. Other places and the local snapshots can tighten it.
+
+// unjudged returns the first state in the history of a share that lies within b. It may precede the change or not.
+func unjudged(b restore.Bound, pinned model.Snapshot, history []model.Snapshot) (model.Snapshot, bool) {
+	next, _ := b.Next()
+	for _, s := range history {
+		if slices.ContainsFunc(s.Pins, model.Pin.SavesState) { // the owner has rejected it
+			continue
+		}
+		sameShare := s.Share == pinned.Share && s.Share == next.Share
+		if at := s.Provenance.Sequence; sameShare && pinned.Provenance.Sequence < at && at < next.Provenance.Sequence {
+			return s, true
+		}
+	}
+	return model.Snapshot{}, false
+}
+
+// outOfReach returns the bound that would decide, if its place could be asked whether it tightens the others.
+func outOfReach(bounds []restore.Bound) (restore.Bound, bool) {
+	if len(bounds) == 0 {
+		return restore.Bound{}, false
+	}
+	first, _ := lastIncident(bounds)
+	loose := bounds[slices.IndexFunc(bounds, func(b restore.Bound) bool { return b.Snapshot == first })]
+	end := loose.Raised().UTC().Format(restore.SnapshotLayout)
+	if next, isKnown := loose.Next(); isKnown && next.Name != "" {
+		end = next.Name
+	}
+	incident := seq.Filter(bounds, func(b restore.Bound) bool { return !restore.IsNamedBefore(b.Snapshot, first) })
+	for _, b := range incident {
+		isWithin := b.Snapshot != first && restore.IsNamedBefore(b.Snapshot, end)
+		if b.IsOutOfReach() && isWithin && !b.FollowsAnother(incident) {
+			return b, true
+		}
+	}
+	return restore.Bound{}, false
+}
+
+// boundsOf returns the tightest bounds of the mass changes in one subvolume, which has the given tasks.
+func (in rollbackPool) boundsOf(ctx context.Context, inv *inventory.Inventory, tasks []inventory.Task) ([]restore.Bound, error) {
+	var bounds []restore.Bound
+	for _, t := range tasks {
+		bounds = append(bounds, restore.MassChanges(inv, t)...)
+	}
+	own := in.finder.TakenOf(tasks[0].Share.Subvolume)
+	for i, b := range bounds {
+		if b.IsLocal() {
+			bounds[i].History = own
+		} else if n := slices.IndexFunc(in.finder.Shelves, func(s *restore.Shelf) bool { return s.Copy.ID == b.Copy.ID }); n >= 0 {
+			bounds[i].History = in.finder.Records(in.finder.Shelves[n])
+		}
+	}
+	bounds = restore.Tightest(bounds)
+	for i, b := range bounds {
+		later, err := in.lastWithoutLoss(ctx, own, b.Snapshot)
+		if err != nil {
+			return nil, err
+		}
+		bounds[i].Pinned = b.Snapshot
+		bounds[i].Snapshot = later
+	}
+	return bounds, nil
+}
+
+// lastWithoutLoss returns the name of the last local snapshot that has only added files to the one called pinned.
+func (in rollbackPool) lastWithoutLoss(ctx context.Context, own []model.Snapshot, pinned string) (string, error) {
+	start := slices.IndexFunc(own, func(s model.Snapshot) bool { return s.Name == pinned })
+	if start < 0 {
+		return pinned, nil
+	}
+	last := own[start]
+	for _, s := range own[start+1:] {
+		if s.Provenance.Rollback != last.Provenance.Rollback {
+			break
+		}
+		changes, err := in.CountChanges(ctx, btrfs.CountRequest{Before: last.Local, After: s.Local})
+		if in.wasPruned(err, last, s) {
+			continue
+		}
+		if err != nil {
+			return "", fmt.Errorf("compare snapshots %s and %s: %w", last.Name, s.Name, err)
+		}
+		if changes.Modified+changes.Deleted > 0 {
+			break
+		}
+		last = s
+	}
+	return last.Name, nil
+}
+
+// wasPruned reports whether a comparison failed because retention has deleted one of its snapshots meanwhile.
+func (in rollbackPool) wasPruned(failure error, compared ...model.Snapshot) bool {
+	return failure != nil && slices.ContainsFunc(compared, func(s model.Snapshot) bool {
+		_, err := in.Subvolume(s.Local)
+		return errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+// HistoryIn returns the snapshots of a live subvolume in all places, oldest first.
+func (in rollbackPool) historyOf(share btrfs.UUID) []model.Snapshot {
+	return in.finder.HistoryOf(share, in.finder.TasksWhere(func(t state.Task) bool { return t.ShareUUID == share }))
+}
+
+// hasReversed reports whether the share of t has been rolled back past the mass change of an alarm.
+func (in rollbackPool) hasReversed(t inventory.Task, alarm restore.Bound) bool {
+	share := t.Share.Subvolume
+	last, found := in.reversions.Last(share)
+	if _, isPending := in.reversions.Pending(share); isPending {
+		return false
+	}
+	if alarm.OfFormerHost && alarm.Reversed {
+		return true
+	}
+	if !found { // only the holder of an alarm can tell whether a swap has reversed it
+		return alarm.Reversed && t.Drift == ""
+	}
+	next, _ := alarm.Next()
+	history := in.historyOf(share)
+	if s, isListed := (restore.Selector{Text: alarm.Snapshot}).Find(history); isListed {
+		staysAfterSwap := alarm.Reversed && s.Share != share && last.Rollback.Share == share
+		return staysAfterSwap || last.Rollback.ReversesChange(share, s, next, history)
+	}
+	// Its holder is offline, and may not know of the rollback.
+	r, _ := in.reversions.LastChanging(share)
+	wasPassedOver := r.Kind == model.RolledBack && restore.IsNamedBefore(r.Snapshot, alarm.Snapshot) &&
+		restore.IsNamedBefore(alarm.Snapshot, r.Saved)
+	return alarm.Reversed || wasPassedOver
+}
