@@ -52,7 +52,7 @@ var layers = map[string][]string{
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan",
 		"mesh/pools", "state", "stream", "stream/transfer", "stream/wire",
 	},
-	"mesh/say": {"mesh/control"},
+	"mesh/say": {"internal/snapshot/nesting", "mesh/control"},
 	"mesh/web": {
 		"internal/files/browse", "internal/vault/s3",
 		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
@@ -88,7 +88,8 @@ var layers = map[string][]string{
 	"btrfs/internal/memo":        {},
 	"btrfs/internal/property":    {},
 	"internal/snapshot/nesting":  {"btrfs"},
-	"internal/text/glossary":     {"internal/snapshot/nesting"},
+	"internal/text/glossary":     {},
+	"internal/text/sharecount":   {"btrfs", "mesh/control"},
 	"internal/files/filetree":    {"btrfs"},
 	"internal/files/browse": {
 		"btrfs", "btrfs/receive", "certs", "internal/files/filetree", "internal/snapshot/nesting", "mesh/control", "state/task",
@@ -275,7 +276,7 @@ func TestLayers(t *testing.T) {
 			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
 			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/text/glossary", "internal/machine/caller", "internal/machine/rockstor")
 		if slices.Contains(allowed, "mesh/control") {
-			allowed = append(allowed, "internal/text/fail", "internal/text/input", "internal/text/setting", "state/task")
+			allowed = append(allowed, "internal/text/fail", "internal/text/input", "internal/text/setting", "internal/text/sharecount", "state/task")
 		}
 		if strings.HasPrefix(p.name(), "mesh") {
 			allowed = append(allowed, "mesh/internal/support/event")

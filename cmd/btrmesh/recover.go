@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -112,8 +113,8 @@ func withNext(lines, next []string) []string {
 
 // recoveryResult describes a recovery whose plan has just been printed.
 func (s *session) recoveryResult(plan control.RecoveryPlan, done control.Operation) []string {
-	recovered := each(plan.Shares, func(share control.RecoveredShare) string { return share.Pool + ":" + share.Share })
-	result := "✓ Recovered " + s.CountShares(recovered) + ". Replication resumes now."
+	recovered := sharecount.Group(plan.Shares, sharecount.OfRecovered)
+	result := "✓ Recovered " + s.countShares(len(recovered), len(plan.Shares)) + ". Replication resumes now."
 	if !s.out.terminal {
 		return s.withWarnings(result, slices.Concat(warningsOf(done), say.NewerSnapshots(plan)))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -98,8 +99,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 	sent := each(st.Send, func(t control.Task) string { return string(t.State) })
 	elsewhere := each(st.MeshTasks, func(t control.MeshTask) string { return string(t.State) })
 	if len(st.Protection) > 0 {
-		names := each(st.Protection, func(p control.Protection) string { return p.Appliance + ":" + p.Pool + ":" + p.Share })
-		section("SHARES  "+s.CountShares(names), s.protectionTable(st), "")
+		section("SHARES  "+s.countShares(len(sharecount.Assessed(st.Protection)), len(st.Protection)), s.protectionTable(st), "")
 	}
 	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
 		newTable([]string{"NAME", "=STATE", "ADDRESS", "=RTT", "=VERSION", "=LAST SEEN", "PATH"}, st.Appliances,
@@ -211,4 +211,12 @@ func (s *session) protectionTable(st control.Status) *table {
 				s.namedCell(say.Copies(p, s.now)),
 			}}
 		})
+}
+
+// countShares formats the number of shares for an owner, and that of their subvolumes for a script.
+func (s *session) countShares(shares, subvolumes int) string {
+	if s.Owner == "" {
+		return control.Count(int64(subvolumes), "share")
+	}
+	return control.Count(int64(shares), "share")
 }

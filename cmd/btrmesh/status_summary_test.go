@@ -73,6 +73,7 @@ func TestSummary_UsesTheOwnersWordsOnlyOnATerminal(t *testing.T) {
 		copies := []control.Copy{{Appliance: "nas-a", Pool: "vault/cloud", State: control.CopyIntact}}
 		st.Protection = append(st.Protection, control.Protection{Appliance: "nas-a", Pool: "tank", Share: share, Copies: copies})
 	}
+	st.Protection[1].PartOf = "photos"
 	terminal := &session{out: screen{terminal: true, width: 80}}
 	terminal.answeredBy(control.Head{Appliance: "nas-a"})
 	if text := terminal.summary(st); !strings.HasPrefix(text, st.Verdict.Headline) || !strings.Contains(text, "\n    cloud       1 ") {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/text/glossary"
 	"btrmesh/internal/text/parse"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
@@ -89,7 +88,7 @@ func runVaultAdd(s *session) (err error) {
 
 func (s *session) addedVaultLines(c control.VaultChange) []string {
 	v := c.Vault
-	headline := "✓ Opened vault " + v.Name + ", which has " + s.CountShares(v.Shares) + "."
+	headline := "✓ Opened vault " + v.Name + ", which has " + s.countShares(len(v.Shares)-len(v.Parts), len(v.Shares)) + "."
 	switch {
 	case c.Created:
 		headline = "✓ Created vault " + v.Name + "."
@@ -172,7 +171,7 @@ func runVaultList(s *session) error {
 			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints, func(hint string) string { return "  hint: " + hint }))
 		}
 		shares := intCell(int64(len(v.Shares)))
-		shares.text = strconv.Itoa(len(glossary.Shares(v.Shares)))
+		shares.text = strconv.Itoa(len(v.Shares) - len(v.Parts))
 		return row{false, []cell{
 			textCell(v.Name), textCell(v.Location), textCell(string(v.State)), shares, intCell(v.Snapshots),
 			intCell(v.DamagedSnapshots), s.bytes(&v.StoredBytes), s.bytes(v.FreeBytes), s.ago(v.CheckedAt),

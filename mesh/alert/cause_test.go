@@ -70,7 +70,9 @@ func TestTeller_ReportsEachFurtherMassChange(t *testing.T) {
 	}
 	tellCauses(t, teller, alarm(shares...))
 	hook.want(t, "of 1500")
-	tellCauses(t, teller, alarm(append(shares[1:], shares[1]+"/nested")...))
+	withPart := alarm(append(shares[1:], shares[1]+"/nested")...)
+	withPart.Around = map[string][]string{shares[1] + "/nested": {shares[1]}}
+	tellCauses(t, teller, withPart)
 	hook.want(t)
 	tellCauses(t, teller, alarm(shares...)) // the first share was acknowledged and is hit again
 	hook.want(t, "of 1500")

@@ -25,6 +25,7 @@ type moment struct {
 type change struct {
 	kind     changeKind
 	delivery state.AlertDelivery // without its channels
+	around   map[string][]string // of a problem that began; see control.Scope
 }
 
 type changeKind uint8
@@ -66,13 +67,13 @@ func decide(open []state.AlertDelivery, causes []control.Cause, now moment) []ch
 			}
 		}
 		if !isAftermath && now.allows(c, c.Since) {
-			changes = append(changes, change{raised, deliveryOf(c, now.at)})
+			changes = append(changes, change{kind: raised, delivery: deliveryOf(c, now.at), around: c.Around})
 		}
 	}
 	for _, d := range ended {
 		if !lasts[idOf(d)] && !now.quiet && !now.holdEnds {
 			d.Resolved = now.at
-			changes = append(changes, change{resolved, d})
+			changes = append(changes, change{kind: resolved, delivery: d})
 		}
 	}
 	return changes
@@ -124,19 +125,19 @@ func continues(c control.Cause, d state.AlertDelivery, now moment) bool {
 	isSymptom := !slices.ContainsFunc(c.Warnings, func(w control.Condition) bool { return !w.Scope.Symptom && !w.Scope.Effect })
 	isWorse := c.Level == control.Critical && d.Level != control.Critical
 	isBrief := now.at.Sub(c.Since) < gracePeriod && !isWorse
-	return isSymptom && (c.Expected || isBrief) && slices.ContainsFunc(c.Shares, digestsOf(d).has)
+	return isSymptom && (c.Expected || isBrief) && slices.ContainsFunc(c.Shares, newShareSet(c.Around, d.ShareDigests).has)
 }
 
 // follow returns the changes for a cause that has been reported.
 func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change {
 	var changes []change
-	known := shareSet{}
+	known := newShareSet(c.Around, nil)
 	wasCritical, wasSnoozed := false, false
 	for i, d := range reports {
 		if d.Version == 0 { // an earlier release recorded no shares, and perhaps no level
 			d = upgraded(d, c)
 			reports[i] = d
-			changes = append(changes, change{followed, d})
+			changes = append(changes, change{kind: followed, delivery: d})
 		}
 		known.add(d.ShareDigests)
 		wasCritical = wasCritical || d.Level == control.Critical
@@ -155,7 +156,7 @@ func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change
 			next.ShareDigests = digests(reportedShares(c, known))
 		}
 		if next.Snoozed != d.Snoozed || !slices.Equal(next.ShareDigests, d.ShareDigests) {
-			changes = append(changes, change{followed, next})
+			changes = append(changes, change{kind: followed, delivery: next})
 		}
 	}
 	if !isNews {
@@ -166,7 +167,7 @@ func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change
 		next.SentCode = first.SentCode
 		next.SentSubject = first.SentSubject
 	}
-	return append(changes, change{escalated, next})
+	return append(changes, change{kind: escalated, delivery: next})
 }
 
 // leadingWithNews returns a repeated alert that begins with the shares which the earlier ones lacked.
@@ -254,30 +255,27 @@ func digests(shares []string) []byte {
 }
 
 // shareSet is a set of share names, by digest.
-type shareSet map[[digestSize]byte]bool
+type shareSet struct {
+	digests map[[digestSize]byte]bool
+	around  map[string][]string // see control.Scope
+}
 
-func digestsOf(d state.AlertDelivery) shareSet {
-	set := shareSet{}
-	set.add(d.ShareDigests)
+func newShareSet(around map[string][]string, digests []byte) shareSet {
+	set := shareSet{digests: map[[digestSize]byte]bool{}, around: around}
+	set.add(digests)
 	return set
 }
 
 func (s shareSet) add(digests []byte) {
 	for ; len(digests) >= digestSize; digests = digests[digestSize:] {
-		s[[digestSize]byte(digests)] = true
+		s.digests[[digestSize]byte(digests)] = true
 	}
 }
 
 // has reports whether s contains the share, or a share that it is nested in.
 func (s shareSet) has(share string) bool {
-	for !s[digest(share)] {
-		slash := strings.LastIndex(share, "/")
-		if slash < 0 {
-			return false
-		}
-		share = share[:slash]
-	}
-	return true
+	isListed := func(name string) bool { return s.digests[digest(name)] }
+	return isListed(share) || slices.ContainsFunc(s.around[share], isListed)
 }
 
 func (s shareSet) covers(shares []string) bool {

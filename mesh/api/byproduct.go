@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 )
 
@@ -76,8 +76,6 @@ func (a *API) unmountAndDeleteHint(dir, command string) []string {
 
 // enclosesReplicated reports whether a running task copies a subvolume inside a local share.
 func (a *API) enclosesReplicated(pool, share string) bool {
-	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Tasks, func(t inventory.Task) bool {
-		isInside := t.PoolName == pool && t.ShareName != share && nesting.Contains(share, t.ShareName)
-		return isInside && t.Phase.Runs() && !t.IsGone()
-	})
+	own := sharetree.Arrange(a.svc.Inventory.ReportOf(a.Me).Tasks, func(t inventory.Task) (string, string) { return t.PoolName, t.ShareName })
+	return slices.ContainsFunc(own.At(pool, share).Inside(), func(t inventory.Task) bool { return t.Phase.Runs() && !t.IsGone() })
 }

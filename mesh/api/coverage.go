@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/coverage"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/internal/text/warning"
 )
@@ -41,9 +42,8 @@ func appendWarnings(o *control.Operation, warnings []string) {
 // checkMounts describes the mounts that keep clients from seeing some shares, even if the owner has accepted them. It also
 // returns the commands that correct them. The shares are given as POOL:NAME.
 func (a *API) checkMounts(ctx context.Context, shares ...string) (warnings, hints []string) {
-	return a.describeMounts(ctx, shares, func(f coverage.Finding) bool {
-		return slices.ContainsFunc(shares, func(share string) bool { return nesting.Contains(share, f.Share.Address()) })
-	})
+	named := sharetree.OfNames(shares)
+	return a.describeMounts(ctx, shares, func(f coverage.Finding) bool { return named.At(f.Share.Address()).IsCovered() })
 }
 
 // staleMounts is like checkMounts for the mounts that a swap has left behind, unless the owner has accepted them.
@@ -133,9 +133,12 @@ func (a *API) mountsBelow(dir string) (warnings []string) {
 
 // hasUncoveredFiles reports whether clients may have saved files in a replaced share, or in one of its parts.
 func (a *API) hasUncoveredFiles(old control.Share) bool {
-	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Findings, func(f coverage.Finding) bool {
+	findings := sharetree.Arrange(a.svc.Inventory.ReportOf(a.Me).Findings, func(f coverage.Finding) (string, string) {
+		return f.Other.PoolName, f.Other.Name
+	})
+	return slices.ContainsFunc(findings.At(old.Pool, old.Name).All(), func(f coverage.Finding) bool {
 		isSettled := f.Accepted && f.Kind == coverage.ReplacedChanged
-		return !isSettled && f.Other.PoolName == old.Pool && nesting.Contains(old.Name, f.Other.Name)
+		return !isSettled
 	})
 }
 

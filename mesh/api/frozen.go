@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/pools"
 )
@@ -49,8 +50,9 @@ func (a *API) thawAndDeleteHint(s btrfs.Share) []string {
 		paths = append(paths, path.Join(s.Path, nested))
 	}
 	var commands, operands []string
+	outline := sharetree.OfNames(paths)
 	for _, dir := range paths {
-		if slices.ContainsFunc(paths, func(inner string) bool { return strings.HasPrefix(inner, dir+"/") }) {
+		if len(outline.At(dir).Parts()) > 0 {
 			commands = append(commands, shell.Command("sudo btrfs property set -ts %s ro false", dir))
 		}
 		operands = append(operands, shell.Operand(dir))

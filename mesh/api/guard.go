@@ -9,12 +9,13 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
@@ -127,6 +128,7 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 		return control.Acknowledged{}, err
 	}
 	done.Shares = slices.Compact(slices.Sorted(slices.Values(slices.Concat(done.Shares, done.Accepted))))
+	done.Parts = sharetree.Arrange(done.Shares, sharecount.CutSource).Nested()
 	if len(done.Shares) > 0 {
 		done.Plan = req.Would("acknowledge the %s of %s", what, strings.Join(done.Shares, ", "))
 	}
@@ -200,9 +202,8 @@ func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share 
 		from = peer.ID
 	}
 	return func(source certs.ID, share string) bool {
-		isNamed := slices.ContainsFunc(req.Shares, func(name string) bool {
-			return nesting.Contains(strings.TrimSuffix(name, "@"+a.Peers.NameOf(source)), share)
-		})
+		named := sharetree.InPool(req.Shares, func(name string) string { return strings.TrimSuffix(name, "@"+a.Peers.NameOf(source)) })
+		isNamed := named.At(share).IsCovered()
 		return (from.IsZero() || from == source) && (len(req.Shares) == 0 || isNamed)
 	}, nil
 }

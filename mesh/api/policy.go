@@ -10,6 +10,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/say"
@@ -202,6 +203,7 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 		}
 		drain.Shares = append(drain.Shares, share)
 	}
+	sharetree.MarkParts(drain.Shares, func(row *control.DrainedShare) (string, string, *string) { return row.Pool, row.Share, &row.PartOf })
 	if req.DryRun {
 		drain.Plan.Facts = new(say.Style).Drain(drain)
 	}

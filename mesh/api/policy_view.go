@@ -19,6 +19,7 @@ import (
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/say"
@@ -84,15 +85,20 @@ func (a *API) showGoals(goals []placement.Goal) []control.PolicyShare {
 		}
 		shares = append(shares, share)
 	}
+	sharetree.MarkParts(shares, func(row *control.PolicyShare) (string, string, *string) { return row.Pool, row.Share, &row.PartOf })
 	slices.SortStableFunc(shares, func(a, b control.PolicyShare) int { return cmp.Compare(a.Copies, b.Copies) })
 	return shares
 }
 
 func (a *API) showPlaced(placed []policy.Placed) []control.Placement {
 	var list []control.Placement
-	for _, p := range placed {
+	outline := sharetree.Arrange(placed, func(p policy.Placed) (string, string) {
+		return p.Share.PoolName + " " + a.svc.View.Target(p.Target), p.Share.Name
+	})
+	for i, p := range placed {
 		list = append(list, control.Placement{
 			Share: p.Share.Name, Target: a.svc.View.Target(p.Target), EstimateBytes: p.Share.Size, Reason: apiview.PlacementReason(p.Reason),
+			PartOf: outline.Of(i).PartOf(),
 		})
 	}
 	return list

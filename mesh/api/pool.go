@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -19,6 +17,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/pools"
@@ -185,11 +184,11 @@ func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []cont
 		replaced := fmt.Sprintf("%s, which would no longer be pool %s", pool.UUID, pool.Name)
 		facts = append(facts, control.Fact{Name: "instead of", Text: replaced})
 	}
-	for _, t := range adoption.Tasks {
+	outline := sharetree.InPool(adoption.Tasks, func(t state.Task) string { return t.Share })
+	for i, t := range adoption.Tasks {
 		text := shell.Command("%s would send from it; to restore %s from %s, run: sudo btrmesh task restore %s --as %s",
 			t.Name, t.Share, a.Peers.NameOf(t.Target), t.Name, t.Share)
-		encloses := func(outer state.Task) bool { return outer.Share != t.Share && nesting.Contains(outer.Share, t.Share) }
-		if slices.ContainsFunc(adoption.Tasks, encloses) {
+		if outline.Of(i).Parent() != nil {
 			text = fmt.Sprintf("%s would send from it; %s is restored with the share that contains it", t.Name, t.Share)
 		}
 		facts = append(facts, control.Fact{Name: "task", Text: text})

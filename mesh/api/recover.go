@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
@@ -177,6 +178,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		}
 		shown.Shares = append(shown.Shares, share)
 	}
+	sharetree.MarkParts(shown.Shares, func(row *control.RecoveredShare) (string, string, *string) { return row.Pool, row.Share, &row.PartOf })
 	for _, p := range plan.Policies {
 		shown.Policies = append(shown.Policies, p.Name)
 		shown.PolicyRules = append(shown.PolicyRules, a.describeRecoveredPolicy(p))

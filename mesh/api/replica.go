@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/verify"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/text/apiview"
 )
@@ -35,6 +36,9 @@ func (a *API) localReplicas(ctx context.Context) ([]control.Replica, error) {
 	for _, r := range all {
 		list = append(list, a.svc.View.Replica(r, inv))
 	}
+	sharetree.MarkParts(list, func(row *control.Replica) (string, string, *string) {
+		return row.Source + ":" + row.Pool, row.Share, &row.PartOf
+	})
 	return list, err
 }
 

@@ -19,6 +19,7 @@ import (
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -200,7 +201,7 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 	case plain != "":
 		return nil, share, fail.NotASubvolume(plain)
 	}
-	if pool, name, ok := strings.Cut(given, "/"); ok {
+	if pool, name, ok := sharetree.CutPool(given); ok {
 		if _, isPool := a.Engine.Pools.Named(pool); isPool {
 			return a.FindShare(ctx, pool+":"+name)
 		}

@@ -3,7 +3,6 @@ package api
 import (
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/support/seq"
@@ -68,6 +67,3 @@ func (a *API) replicasOfShare(all []inventory.Replica, given string) (matches []
 	}
 	return matches
 }
-
-// isWithin reports whether the share called name is outer or nested in it.
-func isWithin(outer, name string) bool { return name == outer || strings.HasPrefix(name, outer+"/") }

@@ -8,8 +8,10 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/runs"
@@ -90,8 +92,15 @@ func (a *API) History(ctx context.Context, req control.HistoryRequest) ([]contro
 		return nil, control.Usage("--send and --receive cannot be used together.")
 	}
 	list, err := a.localHistory(req)
-	if err != nil || !req.All {
-		return list, err
+	if err != nil {
+		return nil, err
+	}
+	sharetree.MarkParts(list, func(r *control.Run) (string, string, *string) {
+		source, share := sharecount.CutSource(r.Share)
+		return r.Side + ":" + r.Peer + ":" + source, share, &r.PartOf
+	})
+	if !req.All {
+		return list, nil
 	}
 	there := places.Request{Section: places.History, History: req}
 	list = append(list, survey(ctx, a, a.Peers.Others(), there, func(r *control.Run, of string, _ time.Time) {

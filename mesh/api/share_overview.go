@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
-	"path"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 )
 
@@ -129,21 +130,14 @@ func (a *API) addProtections(all overviews, assessed []health.Protection) {
 
 // nested returns the shares with Outer set. Each is followed by those nested in it.
 func (all overviews) nested() []control.ShareOverview {
-	type position struct {
-		isReplica          bool
-		source, pool, name string
-	}
-	positionOf := func(s *control.ShareOverview, name string) position {
-		return position{s.Replica != nil, s.Source, s.Pool, name}
-	}
-	addresses := map[position]string{}
-	for _, s := range all {
-		addresses[positionOf(s, s.Share)] = s.Address
-	}
+	sorted := slices.SortedFunc(maps.Values(all), compareOverviews)
+	outline := sharetree.Arrange(sorted, func(s *control.ShareOverview) (string, string) {
+		return fmt.Sprint(s.Replica != nil, s.SourceID, s.Source, ":", s.Pool), s.Share
+	})
 	inner := map[string][]*control.ShareOverview{}
-	for _, s := range slices.SortedFunc(maps.Values(all), compareOverviews) {
-		for dir := path.Dir(s.Share); dir != "." && dir != "/" && s.Outer == ""; dir = path.Dir(dir) {
-			s.Outer = addresses[positionOf(s, dir)]
+	for i, s := range sorted {
+		if parent := outline.Of(i).Parent(); parent != nil {
+			s.Outer = parent.Items[0].Address
 		}
 		inner[s.Outer] = append(inner[s.Outer], s)
 	}

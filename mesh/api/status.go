@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/internal/text/warning"
@@ -205,7 +206,22 @@ func verdict(assessed []health.Protection, conditions []control.Condition, st co
 			v.WithoutTask = append(v.WithoutTask, s.Pool+":"+s.Name)
 		}
 	}
+	if len(v.WithoutTask) > 0 {
+		v.PartOf = rootsOfParts(shares)
+	}
 	return v
+}
+
+// rootsOfParts returns the value of control.Verdict.PartOf.
+func rootsOfParts(shares []control.Share) map[string]string {
+	shares = seq.Filter(shares, func(s control.Share) bool { return !s.System })
+	roots := map[string]string{}
+	for _, root := range sharetree.Arrange(shares, func(s control.Share) (string, string) { return s.Pool, s.Name }).Roots() {
+		for _, part := range root.Inside() {
+			roots[part.Pool+":"+part.Name] = root.Name
+		}
+	}
+	return roots
 }
 
 // Conditions returns the warnings of the last check.

@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state/task"
 )
@@ -76,15 +77,10 @@ func (a *API) findAnyShare(ctx context.Context, st control.Status, given string)
 	return found, nil
 }
 
-func contains(outer control.ShareStatus, appliance, pool, share string) bool {
-	return outer.Appliance == appliance && outer.Pool == pool && isWithin(outer.Share, share)
-}
-
 // statusOfShares returns the parts of st that concern some shares, with their sizes and histories.
 func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []control.ShareStatus) (control.Status, error) {
-	has := func(appliance, pool, share string) bool {
-		return slices.ContainsFunc(shares, func(s control.ShareStatus) bool { return contains(s, appliance, pool, share) })
-	}
+	named := sharetree.Arrange(shares, func(s control.ShareStatus) (string, string) { return s.Appliance + ":" + s.Pool, s.Share })
+	has := func(appliance, pool, share string) bool { return named.At(appliance+":"+pool, share).IsCovered() }
 	st.Protection = seq.Filter(st.Protection, func(p control.Protection) bool { return has(p.Appliance, p.Pool, p.Share) })
 	st.Send = seq.Filter(st.Send, func(t control.Task) bool { return has(a.Name(), t.Pool, t.Share) })
 	st.MeshTasks = seq.Filter(st.MeshTasks, func(t control.MeshTask) bool { return has(t.Appliance, t.Pool, t.Share) })
@@ -102,6 +98,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	assessed := seq.Filter(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
 		return has(a.Peers.NameOf(p.Share.Appliance), p.PoolName, p.Name)
 	})
+	health.MarkWholes(assessed) // a part that was named stands for itself
 	st.Verdict = apiview.Verdict(assessed)
 	switch {
 	case len(st.Protection) == 0:
@@ -111,8 +108,9 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	default:
 		st.Verdict.Headline = apiview.Headline(assessed)
 	}
+	outline := sharetree.Arrange(st.Protection, func(p control.Protection) (string, string) { return p.Appliance + ":" + p.Pool, p.Share })
 	for _, share := range shares {
-		parts := seq.Filter(st.Protection, func(p control.Protection) bool { return contains(share, p.Appliance, p.Pool, p.Share) })
+		parts := outline.At(share.Appliance+":"+share.Pool, share.Share).All()
 		described, err := a.describeShare(ctx, share, parts)
 		if err != nil {
 			return st, err

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -101,6 +102,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 			result.Disabled = append(result.Disabled, t.Name)
 		}
 	}
+	sharetree.MarkParts(result.Copies, func(row *control.SyncCopy) (string, string, *string) { return row.Place, row.Share, &row.PartOf })
 	result.Error = syncError(result.Copies)
 	return send(result)
 }

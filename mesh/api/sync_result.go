@@ -8,11 +8,11 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/glossary"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/state"
 )
@@ -21,12 +21,11 @@ import (
 func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Protection) {
 	missing := seq.Filter(assessed, func(p health.Protection) bool { return p.Status == health.Deleted })
 	hints := map[string][]string{} // by task
-	for _, parts := range glossary.ByShare(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name }) {
-		ofShare := a.svc.View.ShareCondition(parts[0]).Hints // its parts come back with it
-		for _, part := range parts {
-			for _, t := range part.Tasks {
-				hints[t.Name] = ofShare
-			}
+	outline := sharetree.Arrange(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name })
+	for i, p := range missing {
+		whole := append(outline.Of(i).Around(), p)[0] // its parts come back with it
+		for _, t := range p.Tasks {
+			hints[t.Name] = a.svc.View.ShareCondition(whole).Hints
 		}
 	}
 	for i, c := range copies {

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -17,11 +18,12 @@ import (
 // syncRoot is a share that was named, with everything in it.
 type syncRoot struct {
 	given, pool string
-	names       []string // its tasks know its former name until they run
+	names       []string                      // its tasks know its former name until they run
+	outline     sharetree.PoolOutline[string] // of names
 }
 
 func (r syncRoot) contains(pool, share string) bool {
-	return pool == r.pool && slices.ContainsFunc(r.names, func(name string) bool { return isWithin(name, share) })
+	return pool == r.pool && r.outline.At(share).IsCovered()
 }
 
 func (r syncRoot) is(pool, share string) bool {
@@ -84,6 +86,7 @@ func (a *API) findSyncScope(ctx context.Context, given []string) (syncScope, err
 			root.pool = cmp.Or(root.pool, t.PoolName)
 			root.names = append(root.names, t.Share)
 		}
+		root.outline = sharetree.OfNames(root.names)
 		scope = append(scope, root)
 	}
 	return scope, nil

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/text/parse"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/operation"
@@ -84,6 +85,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 		Created: added.Created, Known: added.Known || added.Replaced, PreviousOwner: added.PreviousOwner, LastWrittenAt: added.LastWritten,
 		Warnings: addWarnings(added), Plan: req.Would("%s", describeAddition(added, resolved)),
 	}
+	change.Vault.Parts = sharetree.OfNames(added.Shares).Nested()
 	if added.Foreign > 0 && !req.MustExist { // a recovery says so in its plan
 		change.Warnings = append(change.Warnings,
 			"it has "+control.Count(int64(added.Foreign), "snapshot")+" of other programs, which btrmesh neither restores nor deletes")

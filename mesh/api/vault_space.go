@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/space"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/text/apiview"
 )
 
 // vaultSpaces describes what uses each available vault. With a share, it omits the other replicas.
@@ -16,7 +17,8 @@ func (a *API) vaultSpaces(share string) (list []control.PoolSpace) {
 	for _, v := range a.svc.Vaults.All() {
 		shown := a.vaultSpace(v)
 		if share != "" {
-			shown.Uses = slices.DeleteFunc(shown.Uses, func(use control.SpaceUse) bool { return !nesting.Contains(share, use.Name) })
+			named := sharetree.OfNames([]string{share})
+			shown.Uses = slices.DeleteFunc(shown.Uses, func(use control.SpaceUse) bool { return !named.At(use.Name).IsCovered() })
 		}
 		if v.View().Usable(false) && (share == "" || len(shown.Uses) > 0) {
 			list = append(list, shown)
@@ -51,6 +53,7 @@ func (a *API) vaultSpace(v *vaultpool.Vault) control.PoolSpace {
 			UsedBytes: int64(float64(status.StoredBytes) * weight(r) / total), HeldBy: []control.SpaceHold{}, Options: []control.SpaceOption{},
 		})
 	}
+	apiview.MarkUses(shown)
 	slices.SortStableFunc(shown.Uses, func(a, b control.SpaceUse) int { return cmp.Compare(b.UsedBytes, a.UsedBytes) })
 	return shown
 }

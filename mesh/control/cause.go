@@ -18,8 +18,9 @@ type Cause struct {
 	Alarms       []Alarm   `json:"alarms,omitempty"`       // of a mass change
 
 	// These are known only inside the daemon.
-	ID       CauseID     `json:"-"`
-	Warnings []Condition `json:"-"`
+	ID       CauseID             `json:"-"`
+	Warnings []Condition         `json:"-"`
+	Around   map[string][]string `json:"-"` // see Scope
 }
 
 // Alarm is a mass change in one share, as one appliance has detected it.
@@ -62,6 +63,8 @@ type Scope struct {
 
 	Dismissible bool   // the owner can dismiss it like a notice
 	Evidence    string // a dismissal lasts until this changes or, if it is empty, until the text does
+
+	Around map[string][]string // by the name of a part, the names of the shares around it; read-only
 }
 
 // ID returns the identity that c has as a cause.

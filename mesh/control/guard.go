@@ -42,4 +42,6 @@ type Acknowledged struct {
 	Elsewhere []string         `json:"elsewhere,omitempty"` // the appliances that have alarms of their own about the shares
 	Undecided []string         `json:"undecided,omitempty"` // a hint for each share whose alarm ends only if the share is named
 	Plan      *Plan            `json:"plan,omitempty"`
+
+	Parts []string `json:"parts,omitempty"` // those of Shares that are nested in another
 }

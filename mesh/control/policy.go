@@ -36,6 +36,8 @@ type PolicyShare struct {
 	Targets  []string `json:"targets"`            // APPLIANCE:POOL
 	Shortage string   `json:"shortage,omitempty"` // why it has too few targets
 	Hint     string   `json:"hint,omitempty"`
+
+	PartOf string `json:"part_of,omitempty"` // see Protection
 }
 
 // SkippedShare is a share that a policy leaves out.
@@ -92,6 +94,8 @@ type Placement struct {
 	Target        string `json:"target"` // APPLIANCE:POOL
 	EstimateBytes int64  `json:"estimate_bytes"`
 	Reason        string `json:"reason"`
+
+	PartOf string `json:"part_of,omitempty"` // see Protection
 }
 
 // Site names the location of an appliance. It is empty if none is set.
@@ -145,6 +149,8 @@ type DrainedShare struct {
 	State DrainState `json:"state"`
 	To    string     `json:"to,omitempty"`   // the appliance with the new copy
 	Task  string     `json:"task,omitempty"` // that makes the new copy
+
+	PartOf string `json:"-"` // see Protection
 }
 
 // TrustAppliance lets policies and drains put copies of this appliance's shares on another one.

@@ -22,6 +22,11 @@ type Protection struct {
 
 	WantedCopies  int64 `json:"wanted_copies,omitempty"` // by a policy
 	CurrentCopies int64 `json:"current_copies"`          // confirmed, current and on distinct appliances
+
+	// PartOf names the outermost share in the same list that this subvolume is nested in.
+	PartOf string `json:"part_of,omitempty"`
+	// ShareID is equal for the entries that count as one share: its parts, and its versions on other appliances.
+	ShareID btrfs.UUID `json:"share_id,omitzero"`
 }
 
 // Copy is a copy of a share as its holder last reported it.

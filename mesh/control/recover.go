@@ -102,4 +102,6 @@ type RecoveredShare struct {
 	Problem       string    `json:"problem,omitempty"` // why it cannot be recovered
 
 	Newer []NewerSnapshot `json:"newer,omitempty"`
+
+	PartOf string `json:"part_of,omitempty"` // see Protection
 }

@@ -37,6 +37,8 @@ type Replica struct {
 	// Unlike names, these identifiers are never changed or reused.
 	SourceID  certs.ID   `json:"source_id,omitzero"`
 	ShareUUID btrfs.UUID `json:"share_uuid,omitzero"` // origin of the newest snapshot
+
+	PartOf string `json:"-"` // see Protection
 }
 
 // MassChange is an alarm of the mass-change guard. The zero value means none.

@@ -56,6 +56,8 @@ type Run struct {
 	ApartBytes int64  `json:"apart_bytes,omitempty"` // stream offset at which the run left a shared send
 	WireBytes  int64  `json:"-"`                     // encoded as part of Streams
 	Chunks     Chunks `json:"-"`                     // encoded as part of Streams
+
+	PartOf string `json:"-"` // see Protection
 }
 
 // SourceMetaBytes returns the bytes that the source sent on the metadata stream.

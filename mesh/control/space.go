@@ -38,6 +38,8 @@ type SpaceUse struct {
 	SharedBytes int64         `json:"shared_bytes"` // data that it refers to, but that counts for another use
 	HeldBy      []SpaceHold   `json:"held_by"`
 	Options     []SpaceOption `json:"options"` // least destructive first
+
+	PartOf string `json:"-"` // see Protection
 }
 
 // UseReplica is the Kind of a SpaceUse that is a replica.

@@ -90,6 +90,9 @@ type Verdict struct {
 
 	// Headline is like Text, but counts a nested subvolume as a part of its share. It is empty if that makes no difference.
 	Headline string `json:"headline,omitempty"`
+
+	// PartOf maps the POOL:SHARE of each local part to the name of its share. It is set only together with WithoutTask.
+	PartOf map[string]string `json:"part_of,omitempty"`
 }
 
 // The results of a check.

@@ -33,4 +33,6 @@ type SyncCopy struct {
 	Result Result `json:"result,omitempty"` // empty in a dry run
 	Bytes  int64  `json:"bytes"`
 	Error  *Error `json:"error,omitempty"`
+
+	PartOf string `json:"part_of,omitempty"` // see Protection
 }

@@ -65,6 +65,8 @@ type Task struct {
 	Relay          bool       `json:"relay,omitempty"`           // it forwards a replica
 	Guard          string     `json:"guard,omitempty"`           // of its share, as in SetGuard; empty if its places decide
 
+	PartOf string `json:"part_of,omitempty"` // see Protection
+
 	// Failure lasts until a run succeeds, while State also follows retries, queues and unplugged disks.
 	Failure *TaskFailure `json:"failure,omitempty"`
 

@@ -53,6 +53,8 @@ type Vault struct {
 	PrunedAt  time.Time `json:"pruned_at,omitzero"`
 
 	Warnings []Condition `json:"warnings,omitempty"`
+
+	Parts []string `json:"parts,omitempty"` // those of Shares that are nested in another
 }
 
 // AddVault creates a vault or opens an existing one. With the name of a known vault, it changes that one's location,

@@ -6,27 +6,26 @@ import (
 	"strings"
 
 	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
 
-// shares returns the names of the subvolumes that count as shares. For an owner, the nested ones do not.
-func (s Style) shares(subvolumes []string) []string {
-	if s.Owner == "" {
-		return subvolumes
+// shareNames returns the names of the rows that count as shares. For an owner, the parts do not.
+func shareNames[T any](s Style, rows []T, describe func(T) sharecount.Subvolume) (names []string) {
+	if s.Owner != "" {
+		return sharecount.Names(rows, describe)
 	}
-	return glossary.Shares(subvolumes)
-}
-
-// CountShares formats the number of shares that some subvolumes make up, such as "2 shares".
-func (s Style) CountShares(subvolumes []string) string {
-	return control.Count(int64(len(s.shares(subvolumes))), "share")
+	for _, row := range rows {
+		names = append(names, describe(row).Name)
+	}
+	return names
 }
 
 // Selected counts the shares of a policy, and those that have all their copies.
 func (s Style) Selected(p control.Policy) (all, complete int64) {
 	shares := slices.Collect(slices.Chunk(p.Selected, 1))
 	if s.Owner != "" {
-		shares = glossary.ByShare(p.Selected, func(share control.PolicyShare) (string, string) { return share.Pool, share.Share })
+		shares = sharecount.Group(p.Selected, sharecount.OfSelected)
 	}
 	lacksCopy := func(part control.PolicyShare) bool { return part.Copies < p.WantedCopies() || part.Shortage != "" }
 	for _, parts := range shares {

@@ -2,10 +2,9 @@ package say
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
 
@@ -31,7 +30,9 @@ func Places(st control.Status) []Place {
 		}
 		states[place][of] = state
 	}
+	rows := map[subvolume]control.Protection{}
 	for _, p := range st.Protection {
+		rows[subvolume{p.Appliance, p.Pool, p.Share}] = p
 		for _, c := range p.Copies {
 			place := c.Appliance + ":" + c.Pool
 			note(place, subvolume{p.Appliance, p.Pool, p.Share}, copyState(c))
@@ -42,6 +43,9 @@ func Places(st control.Status) []Place {
 	}
 	for _, t := range st.Send {
 		of := subvolume{st.Node.Appliance, t.Pool, t.Share}
+		if _, isAssessed := rows[of]; !isAssessed {
+			rows[of] = control.Protection{Appliance: of.appliance, Pool: t.Pool, Share: t.Share, PartOf: t.PartOf}
+		}
 		known := states[Destination(t)][of]
 		// The copy of a relay is listed under the original share.
 		switch {
@@ -54,7 +58,7 @@ func Places(st control.Status) []Place {
 	}
 	var places []Place
 	for name, ofShares := range states {
-		place := summarize(ofShares)
+		place := summarize(ofShares, rows)
 		place.Name = name
 		place.LagSeconds = lags[name]
 		if i := slices.IndexFunc(st.Pools, func(p control.Pool) bool { return p.Appliance+":"+p.Name == name }); i >= 0 {
@@ -85,15 +89,20 @@ func copyState(c control.Copy) control.State {
 type subvolume struct{ appliance, pool, name string }
 
 // summarize gives each share the worst state of its subvolumes.
-func summarize(states map[subvolume]control.State) Place {
+func summarize(states map[subvolume]control.State, rows map[subvolume]control.Protection) Place {
 	worstFirst := func(a, b string) int {
 		return cmp.Or(urgency(control.State(b))-urgency(control.State(a)), cmp.Compare(a, b))
 	}
-	identify := func(s subvolume) (string, string) { return s.appliance + ":" + s.pool, s.name }
+	var held []control.Protection
+	for of := range states {
+		row := rows[of]
+		row.State = string(states[of])
+		held = append(held, row)
+	}
 	var words []string
-	for _, parts := range glossary.ByShare(slices.Collect(maps.Keys(states)), identify) {
-		worst := slices.MinFunc(parts, func(a, b subvolume) int { return worstFirst(string(states[a]), string(states[b])) })
-		words = append(words, string(states[worst]))
+	for _, parts := range sharecount.Assessed(held) {
+		worst := slices.MinFunc(parts, func(a, b control.Protection) int { return worstFirst(a.State, b.State) })
+		words = append(words, worst.State)
 	}
 	slices.SortFunc(words, worstFirst)
 	place := Place{Shares: int64(len(words)), State: control.State(words[0]), Text: Counts(words)}

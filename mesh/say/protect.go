@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
@@ -79,18 +80,19 @@ func ProtectHints(unused []control.Destination) (hints []string) {
 // placementTotals sums up the new copies in each place.
 func (s Style) placementTotals(list []control.Placement) []control.Fact {
 	var places []string
-	shares := map[string][]string{}
+	shares := map[string][]control.Placement{}
 	bytes := map[string]int64{}
 	for _, p := range list {
 		if !slices.Contains(places, p.Target) {
 			places = append(places, p.Target)
 		}
-		shares[p.Target] = append(shares[p.Target], p.Share)
+		shares[p.Target] = append(shares[p.Target], p)
 		bytes[p.Target] += p.EstimateBytes
 	}
 	var facts []control.Fact
 	for _, place := range places {
-		text := fmt.Sprintf("%s → %s, ~%s", s.CountShares(shares[place]), place, s.Units.Size(bytes[place]))
+		names := shareNames(s, shares[place], sharecount.OfPlacement)
+		text := fmt.Sprintf("%s → %s, ~%s", control.Count(int64(len(names)), "share"), place, s.Units.Size(bytes[place]))
 		facts = append(facts, control.Fact{Name: "copy", Text: text})
 	}
 	return facts

@@ -114,7 +114,7 @@ func NewerSnapshots(p control.RecoveryPlan) []string {
 	var warnings []string
 	for _, share := range p.Shares {
 		for _, newer := range share.Newer {
-			if slices.ContainsFunc(p.Shares, func(outer control.RecoveredShare) bool { return includesNewer(outer, share.Share, newer) }) {
+			if slices.ContainsFunc(p.Shares, func(outer control.RecoveredShare) bool { return includesNewer(outer, share, newer) }) {
 				continue
 			}
 			as := strings.ReplaceAll(share.Share, "/", "-") + "-" + newer.Snapshot // the name that status suggests
@@ -127,7 +127,7 @@ func NewerSnapshots(p control.RecoveryPlan) []string {
 }
 
 // includesNewer reports whether the newer snapshot of a part is restored with that of the share outer.
-func includesNewer(outer control.RecoveredShare, part string, newer control.NewerSnapshot) bool {
+func includesNewer(outer, part control.RecoveredShare, newer control.NewerSnapshot) bool {
 	isSame := func(other control.NewerSnapshot) bool { return other.Snapshot == newer.Snapshot }
-	return strings.HasPrefix(part, outer.Share+"/") && slices.ContainsFunc(outer.Newer, isSame)
+	return part.PartOf == outer.Share && part.Pool == outer.Pool && slices.ContainsFunc(outer.Newer, isSame)
 }

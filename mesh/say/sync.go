@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
 
 // Synced sums up a sync, or its dry run, in one line per place. It leaves the failures to the error.
 func (s Style) Synced(result control.Sync) []string {
 	var places, away []string
-	shares := map[string][]string{}
+	shares := map[string][]control.SyncCopy{}
 	bytes := map[string]int64{}
 	for _, c := range result.Copies {
 		if c.Error != nil {
@@ -29,15 +29,16 @@ func (s Style) Synced(result control.Sync) []string {
 		if shares[place] == nil {
 			places = append(places, place)
 		}
-		shares[place] = append(shares[place], c.Share)
+		shares[place] = append(shares[place], c)
 		bytes[place] += c.Bytes
 	}
 	var lines []string
 	for _, place := range places {
-		count := s.CountShares(shares[place])
+		names := shareNames(s, shares[place], sharecount.OfSyncCopy)
+		count := control.Count(int64(len(names)), "share")
 		switch {
 		case !result.Done:
-			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(s.shares(shares[place])), place))
+			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(names), place))
 		case bytes[place] == 0:
 			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date.", place, count))
 		default:
@@ -56,7 +57,7 @@ func (s Style) Synced(result control.Sync) []string {
 
 // hasFailedPart reports whether a subvolume in the same share as that of c has failed to reach the place of c.
 func hasFailedPart(result control.Sync, c control.SyncCopy) bool {
-	for _, parts := range glossary.ByShare(result.Copies, func(part control.SyncCopy) (string, string) { return part.Place, part.Share }) {
+	for _, parts := range sharecount.Group(result.Copies, sharecount.OfSyncCopy) {
 		if slices.Contains(parts, c) {
 			return slices.ContainsFunc(parts, func(part control.SyncCopy) bool { return part.Error != nil })
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/text/setting"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -139,9 +140,10 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 	lines := []string{v.Text}
 	if s.Owner != "" {
 		lines[0] = cmp.Or(v.Headline, v.Text)
+		v.WithoutTask = sharecount.WithoutTask(v)
 	}
 	if len(v.WithoutTask) > 0 {
-		lines = append(lines, "not replicated: "+firstNames(s.shares(v.WithoutTask)))
+		lines = append(lines, "not replicated: "+firstNames(v.WithoutTask))
 	}
 	if !v.RestoreTestedAt.IsZero() {
 		lines = append(lines, "last restore test "+control.Ago(now.Sub(v.RestoreTestedAt)))

@@ -139,13 +139,17 @@ func (s *Server) recentActivity(r *http.Request, st control.Status) ([]happening
 	var runs []control.Run
 	for _, t := range st.Send {
 		if t.Last != nil {
-			runs = append(runs, *t.Last)
+			last := *t.Last
+			last.PartOf = t.PartOf
+			runs = append(runs, last)
 		}
 	}
 	for _, replica := range st.Receive {
 		if !replica.LastReceivedAt.IsZero() {
 			record := control.Record{Share: replica.Share, Ended: replica.LastReceivedAt}
-			runs = append(runs, control.Run{Record: record, Side: control.ReceiveSide, Peer: replica.Source, Result: control.ResultOK})
+			runs = append(runs, control.Run{
+				Record: record, Side: control.ReceiveSide, Peer: replica.Source, Result: control.ResultOK, PartOf: replica.PartOf,
+			})
 		}
 	}
 	events, _ := s.API.Events.After(0)

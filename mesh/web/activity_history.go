@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
 
@@ -81,7 +82,9 @@ func batchRuns(self string, runs []control.Run) (batches []runBatch) {
 func (l locale) describeBatch(self string, b runBatch) happening {
 	bytes, peers := map[string]int64{}, map[string]bool{}
 	attempts := map[string]int64{}
+	subvolumes := map[string]control.Run{}
 	for _, r := range b {
+		subvolumes[r.Share] = r
 		bytes[r.Share] += r.StreamBytes
 		attempts[r.Task]++
 		switch {
@@ -94,13 +97,13 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 		}
 	}
 	newest := b[0]
-	names := wholeShares(slices.Collect(maps.Keys(bytes)))
-	shares := l.plain(names[0]) // a relay or a recovery sends a replica, and has its address
-	if len(names) > 1 {
-		shares = l.Count(int64(len(names)), "share")
+	wholes := sharecount.Leading(slices.Collect(maps.Values(subvolumes)), sharecount.OfRun)
+	shares := l.plain(wholes[0].Share) // a relay or a recovery sends a replica, and has its address
+	if len(wholes) > 1 {
+		shares = l.Count(int64(len(wholes)), "share")
 	}
 	places := someNames(slices.Sorted(maps.Keys(peers)))
-	h := happening{At: newest.Ended, Text: runSentence(newest, shares, places), Note: l.describeAmounts(bytes), URL: "/send"}
+	h := happening{At: newest.Ended, Text: runSentence(newest, shares, places), Note: l.describeAmounts(bytes, len(wholes) > 1), URL: "/send"}
 	h.Tone, _ = taskStanding(control.State(newest.Result))
 	h.Icon = h.Tone.Icon()
 	if newest.Result != control.ResultOK {
@@ -142,7 +145,7 @@ func runSentence(r control.Run, shares, places string) string {
 }
 
 // describeAmounts sums up the bytes of some shares, and names one that has most of them.
-func (l locale) describeAmounts(bytes map[string]int64) string {
+func (l locale) describeAmounts(bytes map[string]int64, hasSeveral bool) string {
 	var total int64
 	for _, n := range bytes {
 		total += n
@@ -150,7 +153,6 @@ func (l locale) describeAmounts(bytes map[string]int64) string {
 	if total == 0 {
 		return ""
 	}
-	hasSeveral := len(wholeShares(slices.Collect(maps.Keys(bytes)))) > 1
 	for share, n := range bytes {
 		if hasSeveral && 2*n > total {
 			return l.Amount(total) + ", mostly in " + share

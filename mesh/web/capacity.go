@@ -6,10 +6,10 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
 
@@ -107,28 +107,14 @@ func splitByShare(self string, measured []control.PoolSpace) shareSplit {
 }
 
 func bytesByShare(self string, pool control.PoolSpace) map[string]int64 {
-	type owned struct{ share, source string }
-	own := map[owned]int64{}
-	for _, use := range pool.Uses {
-		name := owned{strings.TrimPrefix(use.Name, pool.Pool+":"), self}
-		if at := strings.LastIndex(name.share, "@"); at >= 0 && use.Kind == control.UseReplica {
-			name = owned{name.share[:at], name.share[at+1:]}
-		}
-		own[name] += use.UsedBytes
-	}
 	labelled := map[string]int64{}
-	for name, bytes := range own {
-		label := name.share
-		for i, letter := range name.share {
-			if _, isShare := own[owned{name.share[:i], name.source}]; letter == '/' && isShare {
-				label = name.share[:i]
-				break
-			}
+	for _, use := range pool.Uses {
+		s := sharecount.OfUse(pool.Pool, use)
+		label := cmp.Or(s.PartOf, s.Name)
+		if source := cmp.Or(s.Pool, self); source != self {
+			label += " from " + source
 		}
-		if name.source != self {
-			label += " from " + name.source
-		}
-		labelled[label] += bytes
+		labelled[label] += use.UsedBytes
 	}
 	return labelled
 }

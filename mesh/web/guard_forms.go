@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
@@ -38,7 +39,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := done("Ended the warning about %s.", s.plain(someNames(wholeShares(ended.Shares))))
+			result := done("Ended the warning about %s.", s.plain(someNames(sharecount.WithoutParts(ended.Shares, ended.Parts))))
 			result.Details = remainingWarnings(ended)
 			result.Hints = ended.Undecided
 			return result, err
@@ -56,7 +57,7 @@ func (s *Server) acknowledgementPlan(would control.Acknowledged) (*consequences,
 		return nil, refusal
 	}
 	return &consequences{
-		Changes: []string{s.API.Name() + " stops warning about " + strings.Join(wholeShares(shares), ", ") + "."},
+		Changes: []string{s.API.Name() + " stops warning about " + strings.Join(sharecount.WithoutParts(shares, would.Parts), ", ") + "."},
 		Kept: append([]string{"The restore points from before the change stay pinned for at least a week."},
 			remainingWarnings(would)...),
 		Undo:     "The warning does not return, but you can still roll a share back from its page.",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -153,7 +154,7 @@ func (l locale) safeSummary(st control.Status) string {
 	case others > 0:
 		sentences = append(sentences, "Not protected: "+l.Count(others, "other share")+".")
 	case len(unprotected) > 0:
-		sentences = append(sentences, "Not protected: "+someNames(sharesWhere(unprotected, func(control.Protection) bool { return true }))+".")
+		sentences = append(sentences, "Not protected: "+someNames(sharecount.Names(unprotected, sharecount.OfProtection))+".")
 	}
 	return strings.Join(sentences, " ")
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/web/internal/remedy"
@@ -152,19 +153,20 @@ func (l locale) describeMassChange(card *causeCard, st control.Status) {
 func (l locale) nameAlarmed(alarmed []lostFiles, all []control.Protection) string {
 	var subvolumes []control.Protection
 	for _, a := range alarmed {
-		subvolumes = append(subvolumes, control.Protection{Appliance: a.Source, Pool: a.Pool, Share: a.Share, Level: control.Degraded})
-	}
-	for _, p := range all { // the shares around them
-		isAlarmed := func(a lostFiles) bool { return a.Source == p.Appliance && a.Pool == p.Pool && a.Share == p.Share }
-		if !slices.ContainsFunc(alarmed, isAlarmed) {
-			subvolumes = append(subvolumes, control.Protection{Appliance: p.Appliance, Pool: p.Pool, Share: p.Share})
+		row := control.Protection{Appliance: a.Source, Pool: a.Pool, Share: a.Share}
+		isAlarmed := func(p control.Protection) bool {
+			return a.Source == p.Appliance && a.Pool == p.Pool && a.Share == p.Share
 		}
+		if i := slices.IndexFunc(all, isAlarmed); i >= 0 {
+			row = all[i]
+		}
+		subvolumes = append(subvolumes, row)
 	}
-	names := sharesWhere(subvolumes, isAtRisk)
-	if len(names) == 1 {
-		return names[0]
+	shares := sharecount.Assessed(subvolumes)
+	if len(shares) == 1 {
+		return cmp.Or(shares[0][0].PartOf, shares[0][0].Share)
 	}
-	return l.Count(int64(len(names)), "share")
+	return l.Count(int64(len(shares)), "share")
 }
 
 // firstAcknowledgement returns the index of the first hint that ends an alarm, or else the number of hints.

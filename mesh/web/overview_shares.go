@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -76,7 +76,7 @@ type overviewShare struct {
 	tasks []control.Task
 }
 
-func (s overviewShare) identify() (pool, name string) { return identifyProtection(s.Protection) }
+func (s overviewShare) describe() sharecount.Subvolume { return sharecount.OfProtection(s.Protection) }
 
 func (s overviewShare) key() string {
 	return s.Appliance + ":" + s.Pool + ":" + s.Share + " " + s.ShareUUID.String()
@@ -123,7 +123,7 @@ func unprotectedShares(st control.Status) (list []control.Protection) {
 	}
 	for _, address := range st.Verdict.WithoutTask {
 		if pool, name, _ := strings.Cut(address, ":"); !isListed[address] {
-			list = append(list, control.Protection{Appliance: st.Node.Appliance, Pool: pool, Share: name})
+			list = append(list, control.Protection{Appliance: st.Node.Appliance, Pool: pool, Share: name, PartOf: st.Verdict.PartOf[address]})
 		}
 	}
 	return list
@@ -143,6 +143,9 @@ func overviewShares(st control.Status) (list []overviewShare) {
 		}
 	}
 	for _, p := range slices.Concat(st.Protection, unprotectedShares(st)) {
+		if p.Appliance == st.Node.Appliance { // the share around it may have no task
+			p.PartOf = cmp.Or(p.PartOf, st.Verdict.PartOf[p.Pool+":"+p.Share])
+		}
 		list = append(list, overviewShare{p, tasks[shareID{p.Appliance, p.Pool, p.Share}]})
 	}
 	order := func(s overviewShare) string {
@@ -174,7 +177,7 @@ func worstShares(all []overviewShare) (worst []overviewShare, rest [][]overviewS
 			isShown[s.key()] = true
 		}
 	}
-	for _, parts := range glossary.ByShare(all, overviewShare.identify) {
+	for _, parts := range sharecount.Group(all, overviewShare.describe) {
 		if !slices.ContainsFunc(parts, func(part overviewShare) bool { return isShown[part.key()] }) {
 			rest = append(rest, parts)
 		}
@@ -211,10 +214,10 @@ func groupShares(shares [][]overviewShare, self string) []shareGroup {
 	})
 }
 
-// outerRow returns the name of the outermost share among above that s is nested in, with a slash, or "".
+// outerRow returns the name of the share among above that s is a part of, with a slash, or "".
 func outerRow(above []overviewShare, s overviewShare) string {
 	for _, outer := range above {
-		if outer.Appliance == s.Appliance && outer.Pool == s.Pool && strings.HasPrefix(s.Share, outer.Share+"/") {
+		if outer.Appliance == s.Appliance && outer.Pool == s.Pool && outer.Share == s.PartOf {
 			return outer.Share + "/"
 		}
 	}

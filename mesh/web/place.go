@@ -7,7 +7,7 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
 
@@ -100,7 +100,7 @@ func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 			find(pool).Out += countSent(tasks)
 		}
 		received := seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == a.Name && !a.Self })
-		own[0].In = len(glossary.ByShare(received, func(r control.Replica) (string, string) { return r.Pool, r.Share }))
+		own[0].In = len(sharecount.Group(received, sharecount.OfReplica))
 	}
 	return places
 }

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -66,7 +66,7 @@ func (s *Server) replaceGuide(r *http.Request) (any, error) {
 
 // countMoved counts the shares that some subvolumes make up, and those of which every part has moved.
 func countMoved(subvolumes []control.DrainedShare) (moved, all int) {
-	shares := glossary.ByShare(subvolumes, func(s control.DrainedShare) (string, string) { return s.Pool, s.Share })
+	shares := sharecount.Group(subvolumes, sharecount.OfDrained)
 	for _, parts := range shares {
 		if !slices.ContainsFunc(parts, func(s control.DrainedShare) bool { return s.State != control.DrainMoved }) {
 			moved++

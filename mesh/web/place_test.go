@@ -67,7 +67,7 @@ func TestPlaces_ShareKeepsItsColour(t *testing.T) {
 	}
 	measured := []control.PoolSpace{
 		{Appliance: "nas-0", Pool: "tank", Uses: []control.SpaceUse{
-			{Name: "tank:photos", UsedBytes: 100}, {Name: "tank:photos/raw", UsedBytes: 200}, copyOf("photos@nas-1", 50),
+			{Name: "tank:photos", UsedBytes: 100}, {Name: "tank:photos/raw", PartOf: "photos", UsedBytes: 200}, copyOf("photos@nas-1", 50),
 		}},
 		{Appliance: "nas-1", Pool: "tank", Uses: []control.SpaceUse{copyOf("photos@nas-0", 700)}},
 	}
@@ -131,9 +131,9 @@ func TestHappenings_DescribeBatchesOfRuns(t *testing.T) {
 func TestCountMoved_CountsWholeShares(t *testing.T) {
 	moved, all := countMoved([]control.DrainedShare{
 		{Share: "homes", State: control.DrainMoved},
-		{Share: "homes/ada", State: control.DrainCopying},
+		{Share: "homes/ada", PartOf: "homes", State: control.DrainCopying},
 		{Share: "photos", State: control.DrainMoved},
-		{Share: "photos/raw", State: control.DrainMoved},
+		{Share: "photos/raw", PartOf: "photos", State: control.DrainMoved},
 	})
 	if moved != 1 || all != 2 {
 		t.Errorf("%d of %d moved, want 1 of 2", moved, all)

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"io"
 	"maps"
 	"mime"
@@ -9,8 +10,8 @@ import (
 	"strings"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/glossary"
 	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -79,13 +80,17 @@ func (l locale) policyStanding(policies ...control.Policy) (tone, string) {
 func countSelected(policies []control.Policy) (all, lacking int64) {
 	type id struct{ pool, name string }
 	lacksCopy := map[id]bool{}
+	partOf := map[id]string{}
 	for _, p := range policies {
 		for _, share := range p.Selected {
 			of := id{share.Pool, share.Share}
+			partOf[of] = cmp.Or(partOf[of], share.PartOf)
 			lacksCopy[of] = lacksCopy[of] || share.Copies < p.WantedCopies() || share.Shortage != ""
 		}
 	}
-	shares := glossary.ByShare(slices.Collect(maps.Keys(lacksCopy)), func(of id) (string, string) { return of.pool, of.name })
+	shares := sharecount.Group(slices.Collect(maps.Keys(lacksCopy)), func(of id) sharecount.Subvolume {
+		return sharecount.Subvolume{Pool: of.pool, Name: of.name, PartOf: partOf[of]}
+	})
 	for _, parts := range shares {
 		if slices.ContainsFunc(parts, func(of id) bool { return lacksCopy[of] }) {
 			lacking++

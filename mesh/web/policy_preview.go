@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -28,15 +28,13 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 	if p.Name == "" { // the request failed
 		return nil
 	}
-	var selected []string
 	lacking := map[string][]string{}
 	for _, share := range p.Selected {
-		selected = append(selected, share.Share)
 		if share.Shortage != "" {
 			lacking[share.Shortage] = append(lacking[share.Shortage], share.Share)
 		}
 	}
-	selected = slices.Sorted(slices.Values(glossary.Shares(selected)))
+	selected := slices.Sorted(slices.Values(sharecount.Names(p.Selected, sharecount.OfSelected)))
 	protects := l.Count(int64(len(selected)), "share")
 	if len(selected) > 0 {
 		protects += ": " + someNames(selected)
@@ -58,14 +56,15 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 
 // placementFacts lists the new copies by place.
 func (l locale) placementFacts(placed []control.Placement) (facts []control.Fact) {
-	shares := map[string][]string{}
+	shares := map[string][]control.Placement{}
 	bytes := map[string]int64{}
 	for _, p := range placed {
-		shares[p.Target] = append(shares[p.Target], p.Share)
+		shares[p.Target] = append(shares[p.Target], p)
 		bytes[p.Target] += p.EstimateBytes
 	}
 	for _, place := range slices.Sorted(maps.Keys(shares)) {
-		text := fmt.Sprintf("%s to %s, about %s", someNames(glossary.Shares(shares[place])), l.Target(place), l.Amount(bytes[place]))
+		names := sharecount.Names(shares[place], sharecount.OfPlacement)
+		text := fmt.Sprintf("%s to %s, about %s", someNames(names), l.Target(place), l.Amount(bytes[place]))
 		facts = append(facts, control.Fact{Name: "new copies", Text: text})
 	}
 	return facts

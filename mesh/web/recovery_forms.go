@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/files/browse"
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -130,25 +130,25 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 
 // addRecoverySteps describes what a recovery does besides restoring the shares in the table.
 func (l locale) addRecoverySteps(preview *restorePreview, p control.RecoveryPlan) {
-	var present, copied []string
+	var present, copied []control.RecoveredShare
 	for _, share := range p.Shares {
 		switch {
 		case share.Problem != "":
 			preview.Cautions = append(preview.Cautions, share.Share+" cannot be recovered: "+share.Problem)
 			continue
 		case share.From == "":
-			present = append(present, share.Share)
+			present = append(present, share)
 		}
 		if len(share.Tasks) > 0 {
-			copied = append(copied, share.Share)
+			copied = append(copied, share)
 		}
 	}
 	step := func(format string, args ...any) { preview.Steps = append(preview.Steps, fmt.Sprintf(format, args...)) }
 	if len(present) > 0 {
-		step("Already here, and left unchanged: %s.", someNames(glossary.Shares(present)))
+		step("Already here, and left unchanged: %s.", someNames(sharecount.Names(present, sharecount.OfRecovered)))
 	}
 	if len(copied) > 0 {
-		step("Copying resumes for %s.", someNames(glossary.Shares(copied)))
+		step("Copying resumes for %s.", someNames(sharecount.Names(copied, sharecount.OfRecovered)))
 	}
 	for _, disk := range p.Adopts {
 		step("The disk at %s is used as pool %s from now on.", disk.Path, disk.Pool)

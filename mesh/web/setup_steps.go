@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/glossary"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
 
@@ -212,7 +212,7 @@ func (f setupFacts) ownCopies() (shares, copied int64) {
 
 func (f setupFacts) protect() setupStep {
 	step := setupStep{Name: protectStep, Title: "Protect your shares", Icon: "shield", State: stepToDo}
-	unprotected := int64(len(glossary.Shares(f.status.Verdict.WithoutTask)))
+	unprotected := int64(len(sharecount.WithoutTask(f.status.Verdict)))
 	shares, copied := f.ownCopies()
 	switch {
 	case !f.hasShares():

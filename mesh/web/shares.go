@@ -1,13 +1,11 @@
 package web
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
 )
 
@@ -67,9 +65,13 @@ func (s *Server) shares(r *http.Request) (any, error) {
 
 func sharesPageOf(r *http.Request, all []subject) sharesPage {
 	all = withoutOwnCopies(all)
-	shares := glossary.ByShare(all, func(of subject) (string, string) {
-		return fmt.Sprint(of.Replica != nil, of.SourceID, of.Pool), of.Share
-	})
+	var shares [][]subject
+	for _, row := range treeOf(all) {
+		if row.Depth == 0 {
+			shares = append(shares, nil)
+		}
+		shares[len(shares)-1] = append(shares[len(shares)-1], row.subject)
+	}
 	shown := sharesPage{Total: len(shares)}
 	selected := all
 	for _, filter := range shareFilters {
@@ -86,7 +88,7 @@ func sharesPageOf(r *http.Request, all []subject) sharesPage {
 	case isSearch || (len(rows) > rowsPerPage && shown.Show != ""):
 		rows = flattened(rows)
 	case len(rows) > rowsPerPage:
-		rows = outermost(rows)
+		rows = withPartsFolded(rows)
 	}
 	markNamesakes(rows)
 	shown.paged = paginate(r, rows, func(row shareRow) string { return row.Address + "\n" + row.Share + "\n" + row.Standing().Word })
@@ -141,7 +143,7 @@ func flattened(tree []shareRow) (rows []shareRow) {
 	return rows
 }
 
-func outermost(tree []shareRow) (rows []shareRow) {
+func withPartsFolded(tree []shareRow) (rows []shareRow) {
 	for _, row := range tree {
 		if row.Depth == 0 {
 			rows = append(rows, row)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
-	"btrmesh/internal/text/glossary"
 	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 )
@@ -175,7 +175,7 @@ func (s *Server) warnOfTakeover(a *vaultAccess) func(context.Context) ([]string,
 			return nil, err
 		}
 		warnings := []string{"This will " + found.Plan.Would + "."}
-		if shares := glossary.Shares(found.Vault.Shares); len(shares) > 0 {
+		if shares := sharecount.WithoutParts(found.Vault.Shares, found.Vault.Parts); len(shares) > 0 {
 			warnings = append(warnings, "It holds "+someNames(shares)+". The newest restore point is from "+s.locale().When(found.LastWrittenAt)+".")
 		}
 		if found.PreviousOwner != "" {

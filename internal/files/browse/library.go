@@ -5,13 +5,10 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strings"
 	"sync"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 )
 
 // library lists the snapshots of each share once per request. It implements nesting.Library.
@@ -123,17 +120,4 @@ func (l *library) History(outer model.Snapshot, part model.Part) []model.Snapsho
 		return histories[0]
 	}
 	return model.Merge(histories...)
-}
-
-// Members implements nesting.Library.
-func (l *library) Members(outer model.Snapshot) []nesting.Member {
-	around := l.owners[outer.Origin].share
-	var members []nesting.Member
-	for _, s := range l.browser.Shares {
-		at, inside := strings.CutPrefix(s.Path, around.Path+"/")
-		if inside && s.Family == around.Family && filetree.ValidPath(at) {
-			members = append(members, nesting.Member{Path: at, Current: true, History: func() []model.Snapshot { return l.shelfOf(s).merged }})
-		}
-	}
-	return members
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 )
 
@@ -48,12 +47,12 @@ func ShareNames(claims []NameClaim) []ShareName {
 	names := make([]ShareName, len(claims))
 	for i, c := range claims {
 		present := byKey[ofSource{c.Source, c.Key}]
-		hidesKey := func(other NameClaim) bool {
+		isInTheWay := func(other NameClaim) bool {
 			name := byKey[ofSource{other.Source, other.Key}]
-			return other.Source == c.Source && nesting.Contains(name, c.Key) && !nesting.Contains(name, present)
+			return other.Source == c.Source && hidesKey(name, c.Key, present)
 		}
 		names[i].Present = present
-		if c.Key != present && !slices.ContainsFunc(claims, hidesKey) {
+		if c.Key != present && !slices.ContainsFunc(claims, isInTheWay) {
 			names[i].Former = c.Key
 		}
 	}

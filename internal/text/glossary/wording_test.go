@@ -2,7 +2,6 @@ package glossary_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -107,17 +106,5 @@ func wantUnchanged(t *testing.T, g glossary.Glossary, text string) {
 		if got != text {
 			t.Errorf("%q became %q", text, got)
 		}
-	}
-}
-
-func TestByShare(t *testing.T) {
-	subvolumes := strings.Fields("tank:home/a/b tank:home tank:home-2 tank:home/a usb:home/a tank:vm/one tank:vm/two tank:home-2")
-	got := glossary.ByShare(subvolumes, func(address string) (string, string) {
-		pool, name, _ := strings.Cut(address, ":")
-		return pool, name
-	})
-	const want = "[[tank:home tank:home/a/b tank:home/a] [tank:home-2] [usb:home/a] [tank:vm/one] [tank:vm/two] [tank:home-2]]"
-	if fmt.Sprint(got) != want {
-		t.Errorf("got %v, want %s", got, want)
 	}
 }

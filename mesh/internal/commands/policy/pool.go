@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,6 +17,7 @@ import (
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -31,7 +31,7 @@ type poolContents struct {
 	pool     *pools.Pool
 	shares   []localShare
 	readOnly []btrfs.Share // nested in shares
-	byName   map[string]btrfs.UUID
+	outline  sharetree.PoolOutline[localShare]
 	tasks    []boundTask
 	deleted  map[btrfs.UUID]bool // shares that have moved to another appliance and no longer exist
 }
@@ -125,7 +125,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 			promoted[r.Promoted.UUID] = true
 		}
 	}
-	c := poolContents{pool: pool, tasks: bound, deleted: map[btrfs.UUID]bool{}, byName: make(map[string]btrfs.UUID, len(listed))}
+	c := poolContents{pool: pool, tasks: bound, deleted: map[btrfs.UUID]bool{}}
 	for _, s := range listed {
 		if recovering[s.Name] {
 			continue
@@ -134,7 +134,6 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 		if err != nil {
 			return poolContents{}, fmt.Errorf("read the origin of %s: %w", s.Name, err)
 		}
-		c.byName[s.Name] = s.UUID
 		c.shares = append(c.shares, localShare{
 			Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID], live: restoration.Promoted || restoration.InPlace,
 			hasKeys: svc.Keys.AreIn(pool, s),
@@ -146,10 +145,11 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 			c.deleted[t.ShareUUID] = errors.Is(err, fs.ErrNotExist)
 		}
 	}
+	c.outline = sharetree.InPool(c.shares, func(s localShare) string { return s.Name })
 	for _, s := range c.shares {
 		for _, nested := range s.Nested {
 			name := s.Name + "/" + nested
-			if _, writable := c.byName[name]; writable || c.parentOf(name) != s.UUID {
+			if writable := len(c.outline.At(name).Items) > 0; writable || c.parentOf(name) != s.UUID {
 				continue
 			}
 			if found, err := pool.Share(ctx, name); err == nil && found.ReadOnly { // any other stays a required part
@@ -162,10 +162,8 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 
 // parentOf returns the innermost share that contains name, or zero.
 func (c poolContents) parentOf(name string) btrfs.UUID {
-	for dir := path.Dir(name); dir != "." && dir != "/"; dir = path.Dir(dir) {
-		if parent, ok := c.byName[dir]; ok {
-			return parent
-		}
+	if parent := c.outline.At(name).Parent(); parent != nil {
+		return parent.Items[len(parent.Items)-1].UUID
 	}
 	return btrfs.UUID{}
 }

@@ -3,9 +3,7 @@ package policy
 import (
 	"context"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
@@ -59,14 +57,11 @@ func wouldChange(patch task.Patch, stored task.Settings) bool {
 // mayBeFolder reports whether a pattern matches no share, or only those beneath a folder of another share.
 func mayBeFolder(pattern string, all []placement.Share) bool {
 	matches := func(pool, name string) bool { return model.MatchesShare([]string{pattern}, pool, name) }
+	outline := placement.Outline(all)
 	return !slices.ContainsFunc(all, func(s placement.Share) bool {
-		isAround := func(outer placement.Share) bool {
-			return outer.PoolName == s.PoolName && strings.HasPrefix(s.Name, outer.Name+"/")
-		}
-		if !matches(s.PoolName, s.Name) {
-			return false
-		}
-		return !matches(s.PoolName, path.Dir(s.Name)) || !slices.ContainsFunc(all, isAround)
+		node := outline.At(s.PoolName, s.Name)
+		isBeneathMatch := node.Parent() != nil && matches(s.PoolName, node.Dir())
+		return matches(s.PoolName, s.Name) && !isBeneathMatch
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -28,7 +29,8 @@ func (svc *Service) Report(ctx context.Context, share string) (model.Listing[Poo
 	if err != nil {
 		return model.Listing[Pool]{}, fmt.Errorf("read tasks: %w", err)
 	}
-	selects := func(name string) bool { return share == "" || name == share || strings.HasPrefix(name, share+"/") }
+	named := sharetree.OfNames([]string{share})
+	selects := func(name string) bool { return share == "" || named.At(name).IsCovered() }
 	tasks = seq.Filter(tasks, func(t state.Task) bool { return selects(t.Share) })
 	holders := svc.holdersOf(tasks)
 	answers := make([]model.Listing[Pool], len(holders))

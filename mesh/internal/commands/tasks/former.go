@@ -7,11 +7,10 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -38,17 +37,14 @@ func (svc *Service) FrozenShares(ctx context.Context, pool *pools.Pool) ([]btrfs
 		}
 	}
 	var frozen []btrfs.Share
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		i := slices.IndexFunc(frozen, func(outer btrfs.Share) bool { return nesting.Contains(outer.Name, name) })
-		if i < 0 {
-			frozen = append(frozen, byName[name])
-			continue
-		}
+	for _, root := range sharetree.OfNames(slices.Sorted(maps.Keys(byName))).Roots() {
+		outer := byName[root.Name]
 		// A part that was once restored or promoted looks like a snapshot now, so Nested lacks it.
-		outer := &frozen[i]
-		outer.Nested = append(outer.Nested, strings.TrimPrefix(name, outer.Name+"/"))
-		slices.Sort(outer.Nested)
-		outer.Nested = slices.Compact(outer.Nested)
+		for _, part := range root.Parts() {
+			outer.Nested = append(outer.Nested, root.PathTo(part))
+		}
+		outer.Nested = slices.Compact(slices.Sorted(slices.Values(outer.Nested)))
+		frozen = append(frozen, outer)
 	}
 	return frozen, nil
 }

@@ -2,13 +2,13 @@ package tasks
 
 import (
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -79,9 +79,7 @@ func relayOf(replica string, tasks []state.Task) (found state.Task, exists bool)
 func partsAmong(outer inventory.Replica, replicas []inventory.Replica) []inventory.Replica {
 	recorded := outer.NewestEntry().Provenance
 	if !recorded.ListsParts {
-		inside := seq.Filter(replicas, func(r inventory.Replica) bool { return strings.HasPrefix(r.Share, outer.Share+"/") })
-		slices.SortFunc(inside, func(a, b inventory.Replica) int { return strings.Compare(a.Share, b.Share) }) // outermost first
-		return inside
+		return sharetree.OfReplicas(replicas).At(outer.Share).Inside()
 	}
 	wanted := map[btrfs.UUID]bool{}
 	for _, part := range recorded.Parts {

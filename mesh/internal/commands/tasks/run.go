@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -47,7 +48,7 @@ func (svc *Service) nestedTasks(ctx context.Context, t state.Task) ([]state.Task
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
-	byName := seq.Filter(all, func(other state.Task) bool { return other.Enabled && isNestedByName(t, other) })
+	byName := seq.Filter(recordedParts(all, t), func(other state.Task) bool { return other.Enabled })
 	if len(byName) == 0 {
 		return nil, nil
 	}
@@ -107,8 +108,8 @@ func (svc *Service) requestEnclosingRuns(tx *state.Tx, all []state.Task, added s
 	if !added.Enabled || !added.Set.IsZero() {
 		return nil
 	}
-	for _, outer := range all {
-		if !outer.Enabled || outer.Name == added.Name || !isNestedByName(outer, added) {
+	for _, outer := range sharetree.OfTasks(all, added.Pool).At(added.Share).Around() {
+		if !outer.Enabled || !sendsAlong(outer, added) {
 			continue
 		}
 		if err := tx.ChangeTask(outer.Name, func(t *state.Task) { t.RunRequested = svc.Now() }); err != nil {

@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -25,9 +25,10 @@ func sendsAlong(t, other state.Task) bool {
 	return other.Name != t.Name && samePlace && isCurrent
 }
 
-// isNestedByName judges nesting by the names that the shares had at their last runs. It needs no pool.
-func isNestedByName(t, other state.Task) bool {
-	return sendsAlong(t, other) && strings.HasPrefix(other.Share, t.Share+"/")
+// recordedParts returns the tasks that send the parts of the share of t along with it, as of their last runs. It needs no pool.
+func recordedParts(all []state.Task, t state.Task) []state.Task {
+	inside := sharetree.OfTasks(all, t.Pool).At(t.Share).Inside()
+	return seq.Filter(inside, func(other state.Task) bool { return sendsAlong(t, other) })
 }
 
 // tree is a share and the subvolumes inside it that go to the same place.
@@ -66,12 +67,13 @@ func (svc *Service) treeOf(ctx context.Context, t state.Task) (tree, error) {
 		}
 		_, hasTask := byName[found.Subvolume.Name]
 		onlyNamesake := !found.Relation.Continues() && (hasTask || !other.Enabled)
-		isInside := strings.HasPrefix(found.Subvolume.Name, root.Subvolume.Name+"/") && found.Subvolume.Elsewhere == root.Subvolume.Elsewhere
-		if isInside && !onlyNamesake {
+		isBeside := found.Subvolume.Elsewhere == root.Subvolume.Elsewhere && found.Subvolume.Name != root.Subvolume.Name
+		if isBeside && !onlyNamesake {
 			byName[found.Subvolume.Name] = other
 		}
 	}
-	result := tree{root: root.Subvolume, names: slices.Sorted(maps.Keys(byName))}
+	outline := sharetree.OfNames(slices.Collect(maps.Keys(byName)))
+	result := tree{root: root.Subvolume, names: outline.At(root.Subvolume.Name).All()}
 	for _, name := range result.names {
 		result.tasks = append(result.tasks, byName[name])
 	}
@@ -106,13 +108,13 @@ func (svc *Service) omittedFrom(ctx context.Context, set tree) ([]string, error)
 	}
 	wanted = slices.DeleteFunc(wanted, func(name string) bool { return report.LeavesOut(svc.Inventory.Task(first), name) })
 	var omitted []string
-	for _, name := range wanted {
-		if relative, inside := strings.CutPrefix(name, set.root.Name+"/"); inside && !slices.Contains(set.names, name) {
-			omitted = append(omitted, relative)
+	root := sharetree.OfNames(wanted).At(set.root.Name)
+	for _, part := range root.Parts() {
+		if !slices.Contains(set.names, part.Name) {
+			omitted = append(omitted, root.PathTo(part))
 		}
 	}
-	slices.Sort(omitted)
-	return slices.Compact(omitted), nil
+	return omitted, nil
 }
 
 // changeAll reads tasks again, changes them and stores them in one transaction. It returns the changed tasks.

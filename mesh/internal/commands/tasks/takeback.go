@@ -70,8 +70,10 @@ func (svc *Service) handedOverWith(name string) ([]state.Task, error) {
 		return lifecycle.PhaseOf(t).InHandover() || table.Of(t).Role == shares.TakingBack
 	}
 	members := []state.Task{t}
+	parts := recordedParts(table.Tasks, t)
 	for _, other := range table.Tasks {
-		if isFrozen(other) && (table.InSameHandover(t, other) || isNestedByName(t, other)) {
+		isPart := slices.ContainsFunc(parts, func(part state.Task) bool { return part.Name == other.Name })
+		if isFrozen(other) && (table.InSameHandover(t, other) || isPart) {
 			members = append(members, other)
 		}
 	}

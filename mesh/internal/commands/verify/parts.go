@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state/task"
 )
 
@@ -80,11 +80,8 @@ func (l replicaLibrary) History(_ model.Snapshot, part model.Part) []model.Snaps
 func (l replicaLibrary) Members(outer model.Snapshot) []nesting.Member {
 	around := l.holderOf(outer)
 	var members []nesting.Member
-	for _, r := range l.siblings {
-		path, isInside := strings.CutPrefix(r.Share, around.Share+"/")
-		if !isInside || r.ID.Pool != around.ID.Pool {
-			continue
-		}
+	beside := seq.Filter(l.siblings, func(r inventory.Replica) bool { return r.ID.Pool == around.ID.Pool })
+	for path, r := range sharetree.OfReplicas(beside).At(around.Share).ByPath() {
 		writer, _ := l.inv.Writer(r.Route())
 		members = append(members, nesting.Member{Path: path, Current: writer.Phase != task.Archived, History: r.History})
 	}

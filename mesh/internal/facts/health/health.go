@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -72,6 +73,9 @@ type Protection struct {
 	Rivals         []inventory.Copy // other promotions of the same share
 	Goal           inventory.Goal   // zero without a policy
 	UnsafeNested   []string         // nested shares that are not safe
+
+	PartOf string     // the name of the outermost assessed share around it, if any
+	Whole  btrfs.UUID // equal for the parts and versions of one share; zero if unknown
 }
 
 // Copy is a reported copy with its age. Offline also covers an unreachable holder.
@@ -142,8 +146,14 @@ func Lateness(age time.Duration, s task.Settings) Severity {
 // Assess returns the protection of every share that is meant to have a copy.
 // A share whose tasks are all disabled is not.
 func Assess(inv *inventory.Inventory, now time.Time) []Protection {
+	return AssessTree(sharetree.Of(inv), now)
+}
+
+// AssessTree is like Assess, for a caller that has the tree.
+func AssessTree(tree *sharetree.Tree, now time.Time) []Protection {
+	inv := tree.Inventory
 	var result []Protection
-	for _, p := range subjects(sharetree.Of(inv)) {
+	for _, p := range subjects(tree) {
 		p.Copies = copiesOf(inv, p, now)
 		if p.Goal.IsShort() { // the copies of other policies and tasks do not make up for the one that has no place
 			p.Goal.Wanted = max(p.Goal.Wanted, p.CurrentCopies()+1)
@@ -166,6 +176,7 @@ func Assess(inv *inventory.Inventory, now time.Time) []Protection {
 		result = append(result, p)
 	}
 	judgeNesting(result)
+	MarkWholes(result)
 	return result
 }
 

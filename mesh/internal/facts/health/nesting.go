@@ -1,11 +1,12 @@
 package health
 
 import (
+	"maps"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // maxNestingDepth ends the search for parts in a report whose snapshots contain each other.
@@ -71,33 +72,23 @@ func missingParts(
 
 // judgeNesting marks a share without a problem as incomplete if a share inside it has one, and as away if one inside it is.
 func judgeNesting(all []Protection) {
-	var unsafe []Protection
-	for _, p := range all {
-		if p.Status != Safe {
-			unsafe = append(unsafe, p)
-		}
-	}
-	for i, p := range all {
-		if p.Severity != OK {
-			continue
-		}
-		for _, inner := range unsafe {
-			switch {
-			case !p.contains(inner):
+	faultless := byNode(all)
+	maps.DeleteFunc(faultless, func(_ *sharetree.Share, p *Protection) bool { return p.Severity != OK })
+	unsafe := seq.Filter(all, func(p Protection) bool {
+		isWanted := len(p.Tasks) > 0 || p.Goal.Wanted > 0
+		return isWanted && p.Status != Safe
+	})
+	for _, inner := range unsafe {
+		for _, node := range inner.Node.Around() {
+			switch outer := faultless[node]; {
+			case outer == nil:
 			case inner.Status != Away:
-				all[i].Status = Incomplete
-				all[i].Severity = Degraded
-				all[i].UnsafeNested = append(all[i].UnsafeNested, inner.Name)
-			case all[i].Status == Safe:
-				all[i].Status = Away
+				outer.Status = Incomplete
+				outer.Severity = Degraded
+				outer.UnsafeNested = append(outer.UnsafeNested, inner.Name)
+			case outer.Status == Safe:
+				outer.Status = Away
 			}
 		}
 	}
-}
-
-// contains reports whether a live share lies inside p.
-func (p Protection) contains(inner Protection) bool {
-	samePool := inner.Share.Appliance == p.Share.Appliance && inner.PoolName == p.PoolName
-	isWanted := len(inner.Tasks) > 0 || inner.Goal.Wanted > 0
-	return samePool && isWanted && strings.HasPrefix(inner.Name, p.Name+"/")
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -69,7 +68,7 @@ func subjects(tree *sharetree.Tree) []Protection {
 				continue
 			}
 			isSent := slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Kind == lifecycle.Replicate })
-			if hasRunningTask[s.Subvolume] || (!isSent && !isExcludedPart(inv, c)) {
+			if hasRunningTask[s.Subvolume] || (!isSent && !isExcludedPart(inv, s)) {
 				p := set.add(s)
 				p.PromotedFrom, p.Rivals = &c, promotions
 			}
@@ -100,11 +99,9 @@ func withoutReplaced(inv *inventory.Inventory, list []Protection) []Protection {
 	})
 }
 
-// isExcludedPart reports whether c was promoted to a part that the policy of the share around it leaves out.
-func isExcludedPart(inv *inventory.Inventory, c inventory.Copy) bool {
-	holder, _ := inv.Member(c.ID.Holder)
-	return slices.ContainsFunc(holder.Tasks, func(outer inventory.Task) bool {
-		isAround := outer.Pool == c.ID.Pool && nesting.Contains(outer.ShareName, c.Promotion.Name)
-		return isAround && outer.Phase.Runs() && holder.LeavesOut(outer, c.Promotion.Name)
-	})
+// isExcludedPart reports whether the policy of a share around part leaves it out.
+func isExcludedPart(inv *inventory.Inventory, part *sharetree.Share) bool {
+	holder, _ := inv.Member(part.Appliance)
+	leavesOut := func(t inventory.Task) bool { return t.Phase.Runs() && holder.LeavesOut(t, part.Name) }
+	return slices.ContainsFunc(part.Around(), func(outer *sharetree.Share) bool { return slices.ContainsFunc(outer.Tasks, leavesOut) })
 }

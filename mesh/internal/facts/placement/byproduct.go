@@ -2,10 +2,10 @@ package placement
 
 import (
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 )
 
@@ -13,6 +13,7 @@ import (
 // inside a share that was moved aside, because the share that replaced it lacks those subvolumes.
 func (r *reconciler) findByProducts() {
 	shares := make(map[btrfs.UUID]Share, len(r.Shares))
+	outline := Outline(r.Shares)
 	abandoned := map[btrfs.UUID]bool{} // moved aside, or inside such a share
 	for _, s := range r.Shares {
 		shares[s.UUID] = s
@@ -25,15 +26,16 @@ func (r *reconciler) findByProducts() {
 		if len(r.tasks[s.UUID]) > 0 {
 			continue
 		}
-		reason := r.byProductReason(s, shares[s.Parent])
+		reason := r.byProductReason(s, shares[s.Parent], outline)
 		r.byProducts[s.UUID] = reason
 		abandoned[s.UUID] = reason == MovedAside || abandoned[s.Parent]
 	}
 }
 
 // byProductReason classifies a share that has no task and that no policy names. parent may be zero.
-func (r *reconciler) byProductReason(s, parent Share) SkipReason {
-	originalIsSibling := strings.HasPrefix(s.Original, parent.Name+"/") && s.Original != s.Name
+func (r *reconciler) byProductReason(s, parent Share, outline *sharetree.Outline[Share]) SkipReason {
+	isParent := func(outer Share) bool { return outer.UUID == parent.UUID }
+	originalIsSibling := slices.ContainsFunc(outline.At(s.PoolName, s.Original).Around(), isParent) && s.Original != s.Name
 	restoredWithParent := s.WasRestored && parent.WasRestored && !originalIsSibling
 	switch {
 	case r.byProducts[parent.UUID] != NotSkipped:

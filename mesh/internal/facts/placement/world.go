@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -219,3 +220,8 @@ type Result struct {
 
 // Pattern is a pattern with which a policy selects or excludes shares.
 type Pattern struct{ Policy, Text string }
+
+// Outline arranges shares by the names of their pools.
+func Outline(all []Share) *sharetree.Outline[Share] {
+	return sharetree.Arrange(all, func(s Share) (string, string) { return s.PoolName, s.Name })
+}

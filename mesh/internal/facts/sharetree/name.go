@@ -3,6 +3,7 @@ package sharetree
 import (
 	"path"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/support/seq"
 )
@@ -45,3 +46,6 @@ func (s *Share) IsCalled(given string) bool {
 func Select(among []*Share, names ...string) []*Share {
 	return seq.Filter(among, func(s *Share) bool { return slices.ContainsFunc(names, s.IsCalled) })
 }
+
+// CutPool reads a name that the owner typed as POOL/NAME.
+func CutPool(given string) (pool, name string, found bool) { return strings.Cut(given, "/") }

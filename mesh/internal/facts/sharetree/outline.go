@@ -2,10 +2,12 @@ package sharetree
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"
 )
 
@@ -110,6 +112,11 @@ func OfSubvolumes(listed []btrfs.Share) PoolOutline[btrfs.Share] {
 	return InPool(listed, func(s btrfs.Share) string { return s.Name })
 }
 
+// OfReplicas arranges replicas of one source by their keys, for a snapshot that does not list its parts.
+func OfReplicas(listed []inventory.Replica) PoolOutline[inventory.Replica] {
+	return InPool(listed, func(r inventory.Replica) string { return r.Share })
+}
+
 // OfNames arranges the names of subvolumes in one pool, or addresses of the form POOL:NAME.
 func OfNames(names []string) PoolOutline[string] {
 	return InPool(names, func(name string) string { return name })
@@ -179,6 +186,19 @@ func (n *Node[T]) Inside() []T {
 	return items
 }
 
+// ByPath is like Inside, with the names of the items relative to n.
+func (n *Node[T]) ByPath() iter.Seq2[string, T] {
+	return func(yield func(string, T) bool) {
+		for _, part := range n.Parts() {
+			for _, item := range part.Items {
+				if !yield(n.PathTo(part), item) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // All returns the items of n, followed by those Inside it.
 func (n *Node[T]) All() []T { return slices.Concat(n.Items, n.Inside()) }
 
@@ -193,3 +213,24 @@ func (n *Node[T]) Around() []T {
 
 // IsCovered reports whether n or a node around it is listed.
 func (n *Node[T]) IsCovered() bool { return len(n.Items) > 0 || n.Parent() != nil }
+
+// MarkParts stores [Node.PartOf] in each row of an answer, so that clients need not derive it.
+func MarkParts[T any](rows []T, locate func(*T) (pool, name string, partOf *string)) {
+	o := Arrange(rows, func(row T) (string, string) {
+		pool, name, _ := locate(&row)
+		return pool, name
+	})
+	for i := range rows {
+		_, _, partOf := locate(&rows[i])
+		*partOf = o.Of(i).PartOf()
+	}
+}
+
+// Nested returns the items that have a parent.
+func (o *Outline[T]) Nested() []T {
+	var items []T
+	for _, root := range o.Roots() {
+		items = append(items, root.Inside()...)
+	}
+	return items
+}

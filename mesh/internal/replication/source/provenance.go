@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -101,11 +102,12 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
 	tasks := slices.DeleteFunc(all, func(t state.Task) bool { return t.Pool != pool.UUID || t.Phase == task.Archived })
-	share.Nested, err = withFrozenParts(ctx, pool, share, tasks)
+	node := sharetree.OfTasks(tasks, pool.UUID).At(share.Name)
+	share.Nested, err = withFrozenParts(ctx, pool, share, node)
 	if err != nil {
 		return nil, err
 	}
-	excludedAt, err := svc.exclusionsOf(share, tasks)
+	excludedAt, err := svc.exclusionsOf(share, tasks, node.Inside())
 	if err != nil {
 		return nil, err
 	}
@@ -142,20 +144,16 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 }
 
 // exclusionsOf returns a function that lists the places of share whose policies leave out a subvolume in it.
-func (svc *Service) exclusionsOf(share btrfs.Share, tasks []state.Task) (func(name string) []model.Place, error) {
+func (svc *Service) exclusionsOf(share btrfs.Share, tasks, ofParts []state.Task) (func(name string) []model.Place, error) {
 	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
 	if err != nil {
 		return nil, fmt.Errorf("read policies: %w", err)
 	}
 	now := inventory.Report{Policies: policies} // the last report may precede an edit
-	var outer []state.Task
-	for _, t := range tasks {
-		if t.ShareUUID == share.UUID {
-			outer = append(outer, t)
-		} else if strings.HasPrefix(t.Share, share.Name) {
-			now.Tasks = append(now.Tasks, svc.Inventory.Task(t))
-		}
+	for _, t := range ofParts {
+		now.Tasks = append(now.Tasks, svc.Inventory.Task(t))
 	}
+	outer := seq.Filter(tasks, func(t state.Task) bool { return t.ShareUUID == share.UUID })
 	return func(name string) (places []model.Place) {
 		for _, t := range outer {
 			if now.LeavesOut(svc.Inventory.Task(t), name) {
@@ -172,13 +170,11 @@ func placeOf(t state.Task) model.Place {
 
 // withFrozenParts returns share.Nested and the read-only subvolumes in share that have a task. On the disk, a restored
 // subvolume that has been made read-only looks like another tool's snapshot.
-func withFrozenParts(ctx context.Context, pool *pools.Pool, share btrfs.Share, tasks []state.Task) ([]string, error) {
+func withFrozenParts(ctx context.Context, pool *pools.Pool, share btrfs.Share, node *sharetree.Node[state.Task]) ([]string, error) {
 	nested := slices.Clone(share.Nested)
-	prefix := share.Name + "/"
-	for _, t := range tasks {
-		rel, isInside := strings.CutPrefix(t.Share, prefix)
+	for rel, t := range node.ByPath() {
 		at, isListed := slices.BinarySearch(nested, rel)
-		if !isInside || isListed || !lifecycle.KindOf(t).OfShare() {
+		if isListed || !lifecycle.KindOf(t).OfShare() {
 			continue
 		}
 		inner, err := pool.ShareByUUID(ctx, t.ShareUUID)
@@ -257,8 +253,8 @@ func (s *sending) wouldAddPart(ctx context.Context, recorded model.Provenance) (
 		return false, fmt.Errorf("read tasks: %w", err)
 	}
 	senders := map[btrfs.UUID]state.Task{} // by share
-	for _, t := range tasks {
-		if t.Failures == 0 && takesTogether(s.task, t, s.share.Name) {
+	for _, t := range companionsOf(tasks, s.task, s.share.Name) {
+		if t.Failures == 0 {
 			senders[t.ShareUUID] = t
 		}
 	}

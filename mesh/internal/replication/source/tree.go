@@ -6,13 +6,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
-
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -49,19 +48,22 @@ func (tr tree) shares() []btrfs.Share {
 // isInPolicySet reports whether a policy makes t take its snapshots together with other shares.
 func isInPolicySet(t state.Task) bool { return !t.Set.IsZero() && lifecycle.PhaseOf(t) == task.Active }
 
-// takesTogether reports whether a snapshot for t, whose share has or had the given names, is also one for other.
-func takesTogether(t, other state.Task, names ...string) bool {
+// takesTogether reports whether a snapshot for t is also one for other. isPart says that the share of other is inside that of t.
+func takesTogether(t, other state.Task, isPart bool) bool {
 	isActive := func(t state.Task) bool { return lifecycle.PhaseOf(t) == task.Active && lifecycle.KindOf(t).OfShare() }
 	if !isActive(t) || !isActive(other) || other.Pool != t.Pool {
 		return false
 	}
 	samePolicySet := !t.Set.IsZero() && other.Set == t.Set && other.Policy == t.Policy
 	samePlace := other.Target == t.Target && other.TargetPool == t.TargetPool
-	// A task learns of a rename only at its next run.
-	isInside := slices.ContainsFunc(names, func(name string) bool {
-		return strings.HasPrefix(other.Share, name+"/")
-	})
-	return samePolicySet || (samePlace && isInside)
+	return samePolicySet || (samePlace && isPart)
+}
+
+// companionsOf returns those of all that get a snapshot together with t, whose share has or had the given names. A task
+// learns of a rename only at its next run.
+func companionsOf(all []state.Task, t state.Task, names ...string) []state.Task {
+	own := sharetree.OfNames(names)
+	return seq.Filter(all, func(other state.Task) bool { return takesTogether(t, other, own.At(other.Share).Parent() != nil) })
 }
 
 // treeOf returns the tree that t snapshots, given its share. It omits the subvolumes that are gone, whose own
@@ -79,15 +81,16 @@ func (svc *Service) treeOf(ctx context.Context, pool *pools.Pool, t state.Task, 
 	if err != nil {
 		return nil, err
 	}
-	for _, other := range tasks {
-		if other.Name == t.Name || !takesTogether(t, other, share.Name, record.Renamed.From) {
+	live := sharetree.OfSubvolumes([]btrfs.Share{share})
+	for _, other := range companionsOf(tasks, t, share.Name, record.Renamed.From) {
+		if other.Name == t.Name {
 			continue
 		}
 		found, err := svc.Catalog.In(pool).Find(ctx, other)
 		if err != nil || !found.IsFollowedBy(other) {
 			continue
 		}
-		isInside := strings.HasPrefix(found.Subvolume.Name, share.Name+"/")
+		isInside := live.At(found.Subvolume.Name).Parent() != nil
 		if !isInside && (t.Set.IsZero() || other.Set != t.Set) {
 			continue // it was moved out
 		}
@@ -108,17 +111,16 @@ func (svc *Service) treeOf(ctx context.Context, pool *pools.Pool, t state.Task, 
 // widestTreeOf is like treeOf, unless the requested run of an enclosing share is about to snapshot this one too. It
 // then returns the tree of that share, so that the order of the two runs does not matter.
 func (svc *Service) widestTreeOf(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) (tree, error) {
-	if isInPolicySet(t) || !strings.Contains(share.Name, "/") {
+	if isInPolicySet(t) || sharetree.IsAtTop(share) {
 		return svc.treeOf(ctx, pool, t, share)
 	}
 	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
-	enclosing := seq.Filter(tasks, func(outer state.Task) bool {
-		return !outer.RunRequested.IsZero() && outer.Failures == 0 && outer.Window == t.Window && takesTogether(outer, t, outer.Share)
+	enclosing := seq.Filter(sharetree.OfTasks(tasks, t.Pool).At(t.Share).Around(), func(outer state.Task) bool {
+		return !outer.RunRequested.IsZero() && outer.Failures == 0 && outer.Window == t.Window && takesTogether(outer, t, true)
 	})
-	slices.SortFunc(enclosing, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
 	for _, outer := range enclosing {
 		found, err := svc.Catalog.In(pool).Find(ctx, outer)
 		if err != nil || !found.IsBoundTo(outer) { // its own run deals with that

@@ -6,13 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/internal/facts/advice"
-
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 )
@@ -25,8 +24,12 @@ func Level(s health.Severity) string {
 // maxNamed limits the shares that the headline names.
 const maxNamed = 10
 
-// Verdict returns the headline for the assessed shares.
-func Verdict(shares []health.Protection) control.Verdict {
+// Verdict returns the headline for the assessed shares. It counts each part, as scripts expect.
+func Verdict(assessed []health.Protection) control.Verdict {
+	return verdictOn(health.Subvolumes(assessed))
+}
+
+func verdictOn(shares []health.Protection) control.Verdict {
 	var names []string
 	namesakes := map[string]int{}
 	worst, problem := health.OK, "without an up-to-date copy"
@@ -97,7 +100,7 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 		Appliance: svc.Peers.NameOf(p.Share.Appliance), Pool: p.PoolName, Share: p.Name, ShareUUID: p.Share.Subvolume,
 		State: string(p.Status), Level: Level(p.Severity), Reason: svc.ShareCondition(p).Text,
 		IntactCopies: int64(p.IntactCopies()), Copies: []control.Copy{}, Omits: p.Omits, Uncovered: p.Uncovered,
-		WantedCopies: int64(p.Goal.Wanted), CurrentCopies: int64(p.CurrentCopies()),
+		WantedCopies: int64(p.Goal.Wanted), CurrentCopies: int64(p.CurrentCopies()), PartOf: p.PartOf, ShareID: p.Whole,
 	}
 	for _, c := range p.Copies {
 		one := control.Copy{

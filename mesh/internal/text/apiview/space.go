@@ -6,9 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/space"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // PoolSpace converts the use of a pool.
@@ -37,6 +39,7 @@ func (svc *Service) PoolSpace(p space.Pool, now time.Time) control.PoolSpace {
 		}
 		shown.Uses = append(shown.Uses, use)
 	}
+	MarkUses(shown)
 	slices.SortStableFunc(shown.Uses, func(a, b control.SpaceUse) int { return cmp.Compare(b.UsedBytes, a.UsedBytes) })
 	return shown
 }
@@ -89,4 +92,12 @@ func ReliefHints(r space.Relief) []string {
 		hints[0] += fmt.Sprintf("  # lists all %d deletions that are needed", len(r.Steps))
 	}
 	return hints
+}
+
+// MarkUses sets PartOf in the uses of a pool.
+func MarkUses(pool control.PoolSpace) {
+	sharetree.MarkParts(pool.Uses, func(use *control.SpaceUse) (string, string, *string) {
+		s := sharecount.OfUse(pool.Pool, *use)
+		return s.Pool, s.Name, &use.PartOf
+	})
 }

@@ -35,6 +35,7 @@ func (svc *Service) tasks(archived bool) ([]control.Task, error) {
 	for i, t := range all {
 		list[i] = svc.task(t, tree)
 	}
+	sharetree.MarkParts(list, func(t *control.Task) (string, string, *string) { return t.Pool, t.Share, &t.PartOf })
 	return list, err
 }
 

@@ -3,6 +3,7 @@ package apiview
 import (
 	"btrmesh/internal/vault/repo"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 )
@@ -35,6 +36,7 @@ func Vault(v *vaultpool.Vault, isFull bool) control.Vault {
 		shown.Shares = append(shown.Shares, replica.Share)
 		shown.Snapshots += int64(len(replica.Snapshots))
 	}
+	shown.Parts = sharetree.OfNames(shown.Shares).Nested()
 	return shown
 }
 

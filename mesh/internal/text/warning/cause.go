@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // Group returns the causes of conditions, worst first.
@@ -37,6 +37,9 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 		cause.CanWait = cause.CanWait && (w.CanWait || w.Level == control.Note && cause.Level != control.Note)
 		cause.Expected = cause.Expected && w.Scope.Expected
 		cause.Urgent = cause.Urgent || w.Scope.Urgent
+		if w.Scope.Around != nil {
+			cause.Around = w.Scope.Around
+		}
 		if w.Scope.Alarm != nil {
 			cause.Alarms = append(cause.Alarms, *w.Scope.Alarm)
 			cause.Alarms = append(cause.Alarms, w.Scope.OtherAlarms...)
@@ -67,7 +70,7 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 	}
 	if len(cause.Shares) > 0 && (isRoot || len(main) > 1 || len(cause.Shares) > 1 || cause.Expected) {
 		summary := cmp.Or(first.Scope.Summary, strings.TrimSuffix(first.Text, "."))
-		cause.Text = summary + "; this affects " + nameShares(cause.Shares) + "."
+		cause.Text = summary + "; this affects " + btrfs.Some(sharetree.OfNames(cause.Shares).RootNames()) + "."
 	}
 	return cause
 }
@@ -82,17 +85,6 @@ func mainWarnings(id control.CauseID, warnings []control.Condition) []control.Co
 		return main
 	}
 	return warnings
-}
-
-// nameShares names the first few shares. A nested subvolume is a part of its share.
-func nameShares(sorted []string) string {
-	var outer []string
-	for _, name := range sorted {
-		if !slices.ContainsFunc(outer, func(other string) bool { return nesting.Contains(other, name) }) {
-			outer = append(outer, name)
-		}
-	}
-	return btrfs.Some(outer)
 }
 
 // maxAlternatives limits the hints for the same step that differ from share to share.

@@ -8,7 +8,6 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
@@ -73,7 +72,11 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 			places = append(places, svc.sourceAlarms(tree, t))
 		}
 	}
+	preferred := slices.Clone(places)
+	slices.Reverse(preferred) // local snapshots come first
+	outline := sharetree.Arrange(preferred, alarmPlace.locate)
 	for i := range places {
+		places[i].node = outline.At(places[i].locate())
 		places[i].others = places
 	}
 	return append(list, svc.incidentConditions(slices.Clone(places))...)
@@ -133,10 +136,15 @@ type alarmPlace struct {
 	holder, replica string       // replica is empty for a local share
 	unplugged       string       // the place, if its disk is away
 	others          []alarmPlace // all that have alarms
+	node            *sharetree.Node[alarmPlace]
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
 	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.
 	rollBack, rollBackAll, acknowledgeAll, routine string
+}
+
+func (at alarmPlace) locate() (pool, name string) {
+	return at.source.String() + ":" + at.pool, at.share
 }
 
 // alarmConditions returns one condition for each alarm.
@@ -170,7 +178,7 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		}
 		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
 			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
-			c.Scope.CommonHints = []string{at.outermostWith(a).restore(a.Snapshot), acknowledgeAll + "  # once you have restored it"}
+			c.Scope.CommonHints = []string{at.restoreWhole(a), acknowledgeAll + "  # once you have restored it"}
 			if at.unplugged != "" {
 				c.Scope.CommonHints = slices.Insert(c.Scope.CommonHints, 0, "first plug in "+at.unplugged)
 			}
@@ -192,16 +200,15 @@ func (at alarmPlace) awaitsRollback() bool {
 	})
 }
 
-// outermostWith returns the share whose restore includes the snapshot of an alarm, and which has that alarm too.
-func (at alarmPlace) outermostWith(a model.Alarm) alarmPlace {
-	outermost := at
-	for _, other := range at.others {
-		hasAlarm := slices.ContainsFunc(other.alarms, func(b model.Alarm) bool { return b.Kind == a.Kind && b.Snapshot == a.Snapshot })
-		if hasAlarm && other.source == at.source && other.pool == at.pool && nesting.Contains(other.share, outermost.share) {
-			outermost = other
+// restoreWhole returns the command that restores the snapshot of an alarm, with the shares around it that have that alarm too.
+func (at alarmPlace) restoreWhole(a model.Alarm) string {
+	isSame := func(b model.Alarm) bool { return b.Kind == a.Kind && b.Snapshot == a.Snapshot }
+	for _, other := range slices.Concat(at.node.Around(), at.node.Items) {
+		if slices.ContainsFunc(other.alarms, isSame) {
+			return other.restore(a.Snapshot)
 		}
 	}
-	return outermost
+	return at.restore(a.Snapshot)
 }
 
 func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {

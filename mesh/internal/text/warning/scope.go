@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
 )
@@ -258,21 +258,27 @@ type unsafeShare struct {
 	condition int
 }
 
-// encloses reports whether inner lies inside s.
-func (s unsafeShare) encloses(inner unsafeShare) bool {
-	samePool := inner.Share.Appliance == s.Share.Appliance && inner.PoolName == s.PoolName
-	return samePool && inner.Name != s.Name && nesting.Contains(s.Name, inner.Name)
-}
-
 // scopeConsequences attributes the conditions that follow from the state of a share to that share's cause.
 func (svc *Service) scopeConsequences(list []control.Condition, unsafe []unsafeShare) {
 	// The innermost shares come first, because their causes pass outwards.
 	slices.SortStableFunc(unsafe, func(a, b unsafeShare) int { return cmp.Compare(len(b.Name), len(a.Name)) })
+	deleted := map[*sharetree.Share]*control.Condition{}
+	inside := map[*sharetree.Share][]unsafeShare{}
+	for _, share := range unsafe {
+		if share.Status == health.Deleted {
+			deleted[share.Node] = &list[share.condition]
+		}
+		for _, outer := range share.Node.Around() {
+			inside[outer] = append(inside[outer], share)
+		}
+	}
 	for _, share := range unsafe {
 		own := &list[share.condition]
-		if outer, found := outermostDeleted(unsafe, share); found { // restoring it brings back its parts
-			own.Scope = effectOf(list[outer.condition], own.Scope)
-			own.Hints = list[outer.condition].Hints
+		for _, node := range share.Node.Around() {
+			if outer := deleted[node]; outer != nil && share.Status == health.Deleted { // restoring it brings back its parts
+				own.Scope = effectOf(*outer, own.Scope)
+				own.Hints = outer.Hints
+			}
 		}
 		if share.Status == health.Deleted && share.Share.Appliance == svc.Me {
 			attributeTasks(list, share.Tasks, *own)
@@ -280,20 +286,10 @@ func (svc *Service) scopeConsequences(list []control.Condition, unsafe []unsafeS
 		if share.Status != health.Incomplete || len(share.Omits) > 0 {
 			continue
 		}
-		if inner, found := innerCause(list, unsafe, share); found {
+		if inner, found := innerCause(list, inside[share.Node]); found {
 			own.Scope = effectOf(inner, control.Scope{})
 		}
 	}
-}
-
-// outermostDeleted returns the share with which inner was deleted. unsafe lists the innermost shares first.
-func outermostDeleted(unsafe []unsafeShare, inner unsafeShare) (outer unsafeShare, found bool) {
-	for _, other := range slices.Backward(unsafe) {
-		if inner.Status == health.Deleted && other.Status == health.Deleted && other.encloses(inner) {
-			return other, true
-		}
-	}
-	return unsafeShare{}, false
 }
 
 // attributeTasks makes the failures of tasks effects of the cause of c.
@@ -309,10 +305,10 @@ func attributeTasks(list []control.Condition, tasks []inventory.Task, c control.
 	}
 }
 
-// innerCause returns the condition of a subvolume inside outer, preferably one that needs attention.
-func innerCause(list []control.Condition, unsafe []unsafeShare, outer unsafeShare) (c control.Condition, found bool) {
-	for _, inner := range unsafe {
-		if outer.encloses(inner) && (!found || c.Scope.Expected) {
+// innerCause returns the condition of one of the parts, preferably one that needs attention.
+func innerCause(list []control.Condition, parts []unsafeShare) (c control.Condition, found bool) {
+	for _, inner := range parts {
+		if !found || c.Scope.Expected {
 			c = list[inner.condition]
 			found = true
 		}
@@ -347,5 +343,13 @@ func scopeAppliances(list []control.Condition) {
 		if kind, _, _ := strings.Cut(c.Code, "."); (kind == "appliance" || kind == "clock") && c.Subject != "" {
 			list[i].Scope.Appliances = []string{c.Subject}
 		}
+	}
+}
+
+// scopeParts tells the alerts which shares the parts belong to.
+func scopeParts(list []control.Condition, tree *sharetree.Tree) {
+	around := tree.NamesAround()
+	for i := range list {
+		list[i].Scope.Around = around
 	}
 }

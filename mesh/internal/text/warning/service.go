@@ -163,7 +163,8 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 
 // judge updates the conditions. It requests a run of each task whose replica needs one.
 func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Result, err error) {
-	r := Result{Shares: health.Assess(inv, svc.Now()), Disks: health.Disks(inv, svc.Now())}
+	tree := sharetree.Of(inv)
+	r := Result{Shares: health.AssessTree(tree, svc.Now()), Disks: health.Disks(inv, svc.Now())}
 	if r.Appliances, err = svc.View.Appliances(); err != nil {
 		return r, err
 	}
@@ -183,7 +184,6 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 		return r, fmt.Errorf("read appliance: %w", err)
 	}
 	tasks := withStandingFailures(r.Tasks)
-	tree := sharetree.Of(inv)
 	moves := svc.moveConditions(tree)
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, safe)
 	scopeAppliances(list)
@@ -197,6 +197,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), failedRecoveryTests(r.RecoveryTests))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.identify(r.Conditions)
+	scopeParts(r.Conditions, tree)
 	svc.publish(r.Conditions, tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
 )
@@ -130,9 +130,9 @@ func silences(s control.Snooze, w control.Condition, self string) bool {
 	case s.Appliance != "":
 		return slices.Contains(w.Scope.Appliances, s.Appliance) || len(w.Scope.Appliances) == 0 && s.Appliance == self
 	case s.Share != "":
-		isOther := func(share string) bool { return !nesting.Contains(s.Share, share) }
+		snoozed := sharetree.OfNames(w.Scope.Shares).At(s.Share).All()
 		isAboutShares := w.CauseID() != w.ID() && len(w.Scope.Shares) > 0
-		return isAboutShares && !slices.ContainsFunc(w.Scope.Shares, isOther)
+		return isAboutShares && len(snoozed) == len(w.Scope.Shares)
 	}
 	return true
 }

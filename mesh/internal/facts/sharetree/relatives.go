@@ -1,0 +1,41 @@
+package sharetree
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/support/seq"
+)
+
+// Around returns the shares around s, innermost first. Each is followed by its namesakes, because the reports do not
+// prove which of those has s.
+func (s *Share) Around() []*Share {
+	var around []*Share
+	for outer := s.Parent; outer != nil; outer = outer.Parent {
+		namesakes := s.tree.byName[location{outer.Appliance, outer.PoolName, outer.Name}]
+		around = append(around, outer)
+		around = append(around, seq.Filter(namesakes, func(other *Share) bool { return other != outer })...)
+	}
+	return around
+}
+
+// Identity is equal for the versions of one share or part, such as a stand-in and its original. It is zero if unknown.
+func (s *Share) Identity() btrfs.UUID { return cmp.Or(s.ID, s.Subvolume) }
+
+// NamesAround maps the name of each part to the names of the shares around it.
+func (tree *Tree) NamesAround() map[string][]string {
+	names := map[string][]string{}
+	for _, s := range tree.shares {
+		for outer := s.Parent; outer != nil; outer = outer.Parent {
+			if !slices.Contains(names[s.Name], outer.Name) {
+				names[s.Name] = append(names[s.Name], outer.Name)
+			}
+		}
+	}
+	return names
+}
+
+// IsAtTop reports whether s has no parent in any listing of its pool, which saves reading one.
+func IsAtTop(s btrfs.Share) bool { return !strings.Contains(s.Name, "/") }
