@@ -34,7 +34,11 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 	switch swap := t.Absence.Swap; {
 	case swap.Restored != "":
 		move := shell.Command("sudo mv -T %s %s && sudo mv -T %s %[1]s", swap.Place, swap.Aside, swap.Restored)
-		return append(steps, a.run(source, move).Remark("puts the restored share in place"), keepNew)
+		merge := shell.Command("sudo cp -a --reflink=auto --backup=numbered %s %s", swap.Aside, swap.Place)
+		return append(steps,
+			a.run(source, move).Remark("puts the restored share in place"),
+			a.run(source, merge).Intro("then,").Remark("adds the files of the new share, as a folder"),
+			keepNew)
 	case t.Drift == inventory.Replaced && isRestorable:
 		return append(steps, a.restore(p), keepNew)
 	case t.Drift == inventory.Replaced:
