@@ -17,6 +17,7 @@ type intent struct {
 	private   map[btrfs.UUID]bool        // restored shares that the owner has done nothing to replicate
 	homes     map[btrfs.UUID][]replicaID // by share: the replicas that have to follow it
 	protected map[btrfs.UUID]bool        // shares that were replicated, and that the owner has not stopped since
+	vacated   map[btrfs.UUID]string      // the former paths of shares that made way for a promoted relative
 	waived    map[int]bool               // families that the owner has excluded at some time
 
 	condemned  map[btrfs.UUID]bool   // subvolumes that the owner deleted by name
@@ -32,7 +33,7 @@ type intent struct {
 func newIntent() intent {
 	return intent{
 		spare: map[btrfs.UUID]bool{}, private: map[btrfs.UUID]bool{}, homes: map[btrfs.UUID][]replicaID{},
-		protected: map[btrfs.UUID]bool{}, waived: map[int]bool{},
+		protected: map[btrfs.UUID]bool{}, vacated: map[btrfs.UUID]string{}, waived: map[int]bool{},
 		condemned: map[btrfs.UUID]bool{}, forsaken: map[int]int{}, guarded: map[content]bool{},
 		pinned: map[btrfs.UUID]string{}, promotions: map[btrfs.UUID]volume{},
 		sentInFull: map[*node]bool{}, released: map[btrfs.UUID]bool{}, relays: map[replicaID]bool{},

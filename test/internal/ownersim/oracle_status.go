@@ -151,11 +151,30 @@ func (s *sim) checkCoverage(st control.Status) error {
 		_, hasReplica := s.disks.find(from.UUID)
 		isOnlyCopy := promoted && hasReplica && s.private[share.UUID]
 		expected := (s.protected[share.UUID] || isOnlyCopy) && !share.on.down
-		if _, assessed := protectionOf(st, share.UUID); expected && !assessed {
+		if _, assessed := protectionOf(st, share.UUID); expected && !assessed && !s.passProtection(share, st) {
 			return fmt.Errorf("a share is not assessed: %s", share)
 		}
 	}
 	return nil
+}
+
+// passProtection reports whether the status assesses the promoted relative for which a share has made way.
+// If so, that relative must stay assessed from now on.
+func (s *sim) passProtection(old volume, st control.Status) bool {
+	path, hasMadeWay := s.vacated[old.UUID]
+	if !hasMadeWay {
+		return false
+	}
+	heir, exists := s.disks.share(old.on, path)
+	if !exists || heir.family != old.family {
+		return false
+	}
+	_, assessed := protectionOf(st, heir.UUID)
+	if assessed {
+		delete(s.protected, old.UUID)
+		s.protected[heir.UUID] = true
+	}
+	return assessed
 }
 
 func protectionOf(st control.Status, share btrfs.UUID) (control.Protection, bool) {

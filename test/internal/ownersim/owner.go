@@ -315,7 +315,7 @@ func (s *sim) promote() bool {
 	if old, taken := s.disks.share(head.on, s.name); taken && head.pool == Pool { // a failback: the old share makes way
 		if old.family == head.family { // its tasks follow the swap
 			for _, v := range s.disks.tree(old) {
-				delete(s.protected, v.UUID)
+				s.vacated[v.UUID] = v.Path
 			}
 		}
 		s.move(head.on, s.name, s.newName())
