@@ -13,15 +13,18 @@ import (
 func (d *drill) runChecks() {
 	d.work()
 	d.syncEverywhere()
+	d.useBystander("second")
 	d.followHints()
 
 	d.createSubvolumes("new-share")
 	d.work()
 	d.syncEverywhere()
+	d.useBystander("third")
 	d.followHints()
 
 	safe := d.safeShares()
 	protected := d.protectedShares()
+	d.checkBystander(safe)
 	d.checkNothingVanished()
 	if d.onRockstor {
 		d.checkRockstorListing()
@@ -71,7 +74,12 @@ func (d *drill) safeShares() []liveShare {
 	var shares []liveShare
 	for _, a := range d.running() {
 		for _, p := range a.status().Protection {
-			if p.Appliance == a.name && p.State == "safe" {
+			if p.Appliance != a.name || p.State != "safe" {
+				continue
+			}
+			if d.isHealthyBystander(touchedShare{Pool: p.Pool, Share: p.Share}) {
+				shares = append(shares, liveShare{host: a, name: p.Share, files: d.readTree(d.bystander.path())})
+			} else {
 				shares = append(shares, d.readShare(a, p.Share))
 			}
 		}

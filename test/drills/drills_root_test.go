@@ -34,7 +34,7 @@ func runDrills(t *testing.T, drills []combination) {
 	for _, c := range drills {
 		t.Run(c.String(), func(t *testing.T) {
 			t.Parallel()
-			d := &drill{lab: newLab(t, program), found: findings{}, pasted: map[*appliance][]string{}}
+			d := &drill{lab: newLab(t, program), found: findings{}, pasted: map[*appliance][]string{}, audited: map[string]bool{}}
 			if *release == "" {
 				d.known = knownFailuresOf(c)
 			}
@@ -67,7 +67,8 @@ type drill struct {
 	relayed []string // the shares for which the owner has added a relay task
 
 	subvolumes []*subvolume
-	saved      int // the number of files so far, which makes their names unique
+	bystander  *bystander // nil in most set-ups
+	saved      int        // the number of files so far, which makes their names unique
 
 	absent  *place      // away or hanging until the owner needs it
 	disturb disturbance // nil if commands run undisturbed
@@ -75,6 +76,9 @@ type drill struct {
 	lastSync result                  // on the live appliance
 	outputs  []result                // of the owner's commands
 	pasted   map[*appliance][]string // hints, by the appliance on which they ran
+
+	auditedWith []string        // the equipment at the last audit of the status
+	audited     map[string]bool // the hints that have passed since the last command
 
 	known map[check]knownFailure
 	found findings

@@ -16,7 +16,8 @@ func (d *drill) failBackAndCleanUp() {
 
 func (d *drill) deleteReverseReplicas() {
 	for _, r := range d.source.replicas() {
-		if r.Source == d.target().name {
+		isBystander := d.bystander != nil && r.Name == d.bystander.name+"@"+r.Source
+		if r.Source == d.target().name && !isBystander {
 			d.do(d.source, "replica", "delete", r.Address)
 		}
 	}
@@ -65,7 +66,7 @@ func (d *drill) failBackAfterRansomware() {
 // snapshotShares stands in for the schedule while no place can be reached.
 func (d *drill) snapshotShares() {
 	for _, share := range d.shares() {
-		d.do(d.live, "snapshot", "create", share)
+		d.do(d.live, "snapshot", "create", d.address(d.live, share))
 	}
 }
 
@@ -123,6 +124,19 @@ func (d *drill) failBackToSuccessor() {
 	}
 }
 
+// recoverAfterPromotion promotes one share of a dead disk on the target, recovers the others, and takes that one back.
+func (d *drill) recoverAfterPromotion() {
+	const share = "photos"
+	d.replaceDisk(d.source, d.source.tank)
+	if !d.do(d.target(), "replica", "promote", share+"@"+d.source.name) {
+		return
+	}
+	d.live = d.target()
+	d.must(d.save(d.subvolume(share)))
+	d.do(d.source, "recover")
+	d.handBack(share)
+}
+
 func (d *drill) moveAndReturn() {
 	d.do(d.source, "pool", "allow", "tank", d.target().name)
 	if d.do(d.source, "handover", "--all", "--to", d.target().name) && d.failOver() {
@@ -145,8 +159,13 @@ func (d *drill) failOver() bool {
 // Each selection is the name of a share, or --all.
 func (d *drill) failBack(selections ...string) bool {
 	d.work()
+	return d.handBack(selections...)
+}
+
+// handBack is failBack without the clients' last work on the target.
+func (d *drill) handBack(selections ...string) bool {
 	for _, selection := range selections {
-		if !d.do(d.target(), "handover", selection, "--to", d.source.name) {
+		if !d.do(d.target(), "handover", d.address(d.target(), selection), "--to", d.source.name) {
 			return false
 		}
 		if !d.do(d.source, "failback", selection, "--from", d.target().name) {

@@ -33,7 +33,7 @@ func (d *drill) fillPlace() {
 		p.host.shutDown()
 	}
 	d.absent = p
-	d.live.run("sync")
+	d.observe(d.live, "sync")
 	if !warns() {
 		d.fail(safeIsTrue, "the warning that %s is full has ended without a copy", p)
 	}

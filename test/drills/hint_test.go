@@ -25,18 +25,21 @@ var (
 func parseHints(appliance string, lines []string) []hint {
 	var hints []hint
 	for _, line := range lines {
-		command := hintCommand.FindStringSubmatch(line)
-		if command == nil {
-			continue
-		}
-		h := hint{appliance: appliance}
+		on := appliance
 		if other := hintAppliance.FindStringSubmatch(line); other != nil {
-			h.appliance = other[1]
+			on = other[1]
 		}
-		for _, word := range shellWord.FindAllString(command[1], -1) {
-			h.args = append(h.args, strings.Trim(word, "'"))
+		for part := range strings.SplitSeq(line, " && ") {
+			command := hintCommand.FindStringSubmatch(part)
+			if command == nil {
+				continue
+			}
+			h := hint{appliance: on}
+			for _, word := range shellWord.FindAllString(command[1], -1) {
+				h.args = append(h.args, strings.Trim(word, "'"))
+			}
+			hints = append(hints, h)
 		}
-		hints = append(hints, h)
 	}
 	return hints
 }

@@ -39,14 +39,17 @@ type (
 	}
 	protection struct {
 		Appliance string `json:"appliance"`
+		Pool      string `json:"pool"`
 		Share     string `json:"share"`
 		State     string `json:"state"`
 	}
 	cause struct {
-		Code  string   `json:"code"`
-		Level string   `json:"level"`
-		Text  string   `json:"text"`
-		Hints []string `json:"hints"`
+		Code    string   `json:"code"`
+		Subject string   `json:"subject"`
+		Level   string   `json:"level"`
+		Text    string   `json:"text"`
+		Shares  []string `json:"shares"`
+		Hints   []string `json:"hints"`
 	}
 	policy struct {
 		Name string `json:"policy"`

@@ -13,6 +13,8 @@ const (
 	rotatingDisks setup = "rotating-disks"
 	relay         setup = "relay"
 	rockstor      setup = "rockstor"
+	mutual        setup = "mutual"
+	namesakes     setup = "namesakes"
 )
 
 // A twist is an event before or during the trouble.
@@ -73,11 +75,12 @@ const (
 	nameTaken         trouble = "name-taken"
 	secondFailover    trouble = "second-failover"
 	shareRetired      trouble = "share-retired"
+	promotedByHand    trouble = "promoted-by-hand"
 )
 
 // Append new members, because their positions decide the combinations.
 var (
-	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor}
+	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes}
 	twists = []twist{
 		plain, added, renamed, excluded, deleted, remade, clientSaves, placeAway, placeHangs,
 		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed, flattened,
@@ -87,7 +90,7 @@ var (
 		failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
-		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired,
+		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 	}
 )
 
@@ -106,7 +109,7 @@ var impossibilities = []impossibility{
 		reason:   "the script reinstalls neither Rockstor nor the tasks of a relay",
 	},
 	{
-		setups: []setup{quickStart, btrfsDisk, relay, rockstor},
+		setups: []setup{quickStart, btrfsDisk, relay, rockstor, mutual, namesakes},
 		twists: []twist{resticUsed},
 		reason: "there is no vault",
 	},
@@ -115,12 +118,12 @@ var impossibilities = []impossibility{
 		twists: []twist{earlierFailover},
 		troubles: []trouble{
 			targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-			standInAttacked, targetReinstalled,
+			standInAttacked, targetReinstalled, promotedByHand,
 		},
 		reason: "there is no second appliance",
 	},
 	{
-		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, rockstor},
+		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, rockstor, mutual, namesakes},
 		troubles: []trouble{relayEndLost},
 		reason:   "there is no third appliance",
 	},
@@ -130,17 +133,17 @@ var impossibilities = []impossibility{
 		reason: "all places are local disks, and a frozen one would leave unkillable processes after an interrupted test",
 	},
 	{
-		setups:   []setup{quickStart, btrfsDisk, relay, rockstor},
+		setups:   []setup{quickStart, btrfsDisk, relay, rockstor, mutual, namesakes},
 		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited},
 		reason:   "there is no vault",
 	},
 	{
-		setups:   []setup{quickStart, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor},
+		setups:   []setup{quickStart, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes},
 		troubles: []trouble{targetJoinsLate},
 		reason:   "it needs both a vault and a second appliance",
 	},
 	{
-		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay},
+		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, mutual, namesakes},
 		troubles: []trouble{awkwardNames, nameTaken, secondFailover, shareRetired},
 		reason:   "the trouble comes from Rockstor's handling of shares",
 	},
@@ -194,5 +197,7 @@ var (
 		{rockstor, plain, awkwardNames},
 		{rockstor, plain, secondFailover},
 		{rockstor, plain, shareRetired},
+		{mutual, plain, promotedByHand},
+		{namesakes, plain, failback},
 	}
 )

@@ -26,7 +26,7 @@ func (d *drill) mountOverFolder() {
 	d.sync()
 	d.awaitUnsafe(share, "share.mount_inside")
 
-	d.live.run("restore", folder+"/cut", "--overwrite")
+	d.observe(d.live, "restore", folder+"/cut", "--overwrite")
 	if d.readTree(folder)["cut"] != "edit" {
 		d.fail(nothingVanishes, "a restore has overwritten a file that no snapshot has")
 	}
@@ -71,9 +71,10 @@ func (d *drill) awaitUnsafe(share, code string) (cause, bool) {
 		now = d.live.status()
 		return slices.ContainsFunc(now.Warnings, hasCode)
 	})
-	if !found || slices.Contains(now.Protection, protection{d.live.name, share, "safe"}) {
+	if !found || slices.Contains(now.Protection, protection{d.live.name, "tank", share, "safe"}) {
 		d.fail(safeIsTrue, "want %s at risk with the warning %s, got %v and %v", share, code, now.Protection, now.Warnings)
 		return cause{}, false
 	}
+	d.auditStatus()
 	return now.Warnings[slices.IndexFunc(now.Warnings, hasCode)], true
 }

@@ -13,6 +13,7 @@ const maxHints = 3
 // try types a command and remembers its output.
 func (d *drill) try(a *appliance, args ...string) result {
 	d.need(a)
+	d.auditChangedEquipment()
 	command := func() result {
 		r := a.run(args...)
 		d.outputs = append(d.outputs, r)
@@ -27,8 +28,12 @@ func (d *drill) try(a *appliance, args ...string) result {
 	if a.system != nil {
 		d.returnToRockstor(r)
 	}
+	d.auditStep(r)
 	return r
 }
+
+// observe types a command without any disturbance. The owner does not act on its output.
+func (d *drill) observe(a *appliance, args ...string) { d.auditStep(a.run(args...)) }
 
 // do types a command from the manual, and reports whether it succeeded in the end. After a failure, the owner
 // brings back the absent place or else pastes a hint, and repeats the command.

@@ -9,7 +9,7 @@ import (
 )
 
 // replaceShare deletes a share with its parts, and gives its name to a new one. The owner then pastes the first hint of
-// status twice: it restores the share, and then moves it into place.
+// status twice: it restores the share, and then moves it into place. The next hint brings in the work of the meantime.
 func (d *drill) replaceShare() {
 	const share = "photos"
 	d.sync()
@@ -25,36 +25,41 @@ func (d *drill) replaceShare() {
 	d.try(d.live, "sync")
 
 	restore, found := d.awaitFirstHint("sudo btrmesh task restore ")
-	if !found || !d.do(d.live, parseHints(d.live.name, []string{restore})[0].args...) {
+	if !found || !d.do(d.live, parseHints(d.live.name, restore)[0].args...) {
 		return
 	}
 	swap, found := d.awaitFirstHint("sudo mv ")
 	if !found {
 		return
 	}
-	d.live.paste(swap)
+	d.live.paste(swap[0])
 	d.remountSwappedShare(share, "share.other_mounted")
 	if d.readTree(path + "-new")["new"] != contentOf("new") {
-		d.fail(nothingVanishes, "the file of the new share is gone after %s", swap)
+		d.fail(nothingVanishes, "the file of the new share is gone after %s", swap[0])
 	}
-	// The owner merges the files that clients have saved in the new share meanwhile.
-	d.system("find", path+"-new", "-maxdepth", "1", "-name", "file-*", "-exec", "cp", "-t", path, "{}", "+")
+	if _, command, found := strings.Cut(swap[1], ": "); found && strings.HasPrefix(swap[1], "then") {
+		d.live.paste(command)
+	}
+	if !slices.Contains(d.readTree(path).goodFiles(), "new") {
+		d.fail(nothingVanishes, "the hints %q leave the file of the new share outside %s", swap, share)
+	}
 }
 
-// awaitFirstHint returns the first hint of the warning about a deleted share, once it has the given prefix.
-func (d *drill) awaitFirstHint(prefix string) (hint string, found bool) {
+// awaitFirstHint returns the hints of the warning about a deleted share, once the first has the given prefix.
+func (d *drill) awaitFirstHint(prefix string) (hints []string, found bool) {
 	found = eventually(*patience, func() bool {
 		for _, w := range d.live.warnings() {
 			if w.Code == "share.deleted" {
-				hint = w.Hints[0]
+				hints = w.Hints
 			}
 		}
-		return strings.HasPrefix(hint, prefix)
+		return len(hints) > 0 && strings.HasPrefix(hints[0], prefix)
 	})
 	if !found {
-		d.fail(hintsLeadHome, "the first hint is %q, want %q", hint, prefix)
+		d.fail(hintsLeadHome, "the hints are %q, want %q first", hints, prefix)
 	}
-	return hint, found
+	d.auditStatus()
+	return hints, found
 }
 
 // rollBackByHand swaps a share for a snapshot of it, which lacks its parts. The owner pastes the hints that move them back.
@@ -64,7 +69,7 @@ func (d *drill) rollBackByHand() {
 	d.system("btrfs", "subvolume", "snapshot", path, path+".new")
 	d.must(os.Rename(path, path+".old"))
 	d.must(os.Rename(path+".new", path))
-	d.live.run("sync")
+	d.observe(d.live, "sync")
 	for _, s := range d.subvolumes {
 		if !s.isDirectory && strings.HasPrefix(s.name(), share+"/") {
 			d.moveBack(s)

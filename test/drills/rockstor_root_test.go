@@ -80,15 +80,6 @@ func (d *drill) reachForTakenName() {
 	d.failBack("--all")
 }
 
-func (d *drill) addPool(a *appliance, label string) {
-	a.shutDown()
-	k := d.newDisk(label)
-	k.plug(filepath.Join(a.config.Dir, label))
-	k.giveTo(a.system)
-	a.config.Pools = append(a.config.Pools, label+"="+k.dir)
-	d.switchOn(a)
-}
-
 // failOverTwice cleans up after a failback, but leaves Rockstor's mounts of the deleted shares to the next failover.
 func (d *drill) failOverTwice() {
 	if !d.failOverAndBack() {

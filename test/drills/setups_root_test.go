@@ -3,6 +3,7 @@
 package drills
 
 import (
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +17,8 @@ var setupScripts = map[setup]func(*drill){
 	rotatingDisks: (*drill).setUpRotatingDisks,
 	relay:         (*drill).setUpRelay,
 	rockstor:      (*drill).setUpRockstor,
+	mutual:        (*drill).setUpMutual,
+	namesakes:     (*drill).setUpNamesakes,
 }
 
 // firstVault names the first vault, and with it the policy for all vaults.
@@ -91,6 +94,18 @@ func (d *drill) pair(inviter, joiner *appliance, flags ...string) {
 	code := inviteCode.FindString(inviter.mustRun("pair", "invite", "--no-wait").stdout)
 	joiner.mustRun(append([]string{"pair", "join", code, "--at", inviter.address}, flags...)...)
 	d.awaitContact()
+}
+
+func (d *drill) addPool(a *appliance, label string) *disk {
+	a.shutDown()
+	k := d.newDisk(label)
+	k.plug(filepath.Join(a.config.Dir, label))
+	if a.system != nil {
+		k.giveTo(a.system)
+	}
+	a.config.Pools = append(a.config.Pools, label+"="+k.dir)
+	d.switchOn(a)
+	return k
 }
 
 func (d *drill) addUSBDisk(kind placeKind, label string) *place {

@@ -45,6 +45,7 @@ var troubleScripts = map[trouble]func(*drill){
 	nameTaken:         (*drill).reachForTakenName,
 	secondFailover:    (*drill).failOverTwice,
 	shareRetired:      (*drill).retireShareInRockstor,
+	promotedByHand:    (*drill).recoverAfterPromotion,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
@@ -140,6 +141,9 @@ func (d *drill) loseBackupDisk() {
 		}
 		d.replaceDisk(p.host, p.disk)
 		d.do(p.host, "pool", "adopt", p.disk.label)
+		if d.hasBystander() && d.bystander.disk == p.disk {
+			d.do(p.host, "recover")
+		}
 	}
 	d.sync()
 }

@@ -14,10 +14,11 @@ const (
 	nothingVanishes check = "nothing vanishes"
 	safeIsTrue      check = "safe is true"
 	hintsLeadHome   check = "hints lead home"
+	hintsAreSafe    check = "hints are safe"
 	hostIsUnharmed  check = "the host is unharmed"
 )
 
-var checks = []check{nothingVanishes, safeIsTrue, hintsLeadHome, hostIsUnharmed}
+var checks = []check{nothingVanishes, safeIsTrue, hintsLeadHome, hintsAreSafe, hostIsUnharmed}
 
 // findings holds the first failure of each check that failed. Later ones usually follow from it.
 type findings map[check]string

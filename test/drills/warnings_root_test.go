@@ -50,6 +50,7 @@ func (d *drill) allWarnings() []string {
 
 // pasteStatusHint pastes one hint, and reports whether there was one. The owner looks at the live appliance first.
 func (d *drill) pasteStatusHint() bool {
+	d.auditStatus()
 	for _, a := range append([]*appliance{d.live}, d.running()...) {
 		for _, w := range a.warnings() {
 			d.note("%s warns: %s %q", a.name, w.Text, w.Hints)
