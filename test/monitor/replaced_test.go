@@ -37,6 +37,8 @@ const (
 	restorePhotos = "sudo btrmesh task restore photos-nas-b --as photos-restored"
 	swapPhotos    = "sudo mv -T /fake/tank/photos /fake/tank/photos-new && sudo mv -T /fake/tank/photos-restored /fake/tank/photos"
 	keepNewPhotos = "sudo btrmesh task run photos-nas-b --full  # to replicate the new share instead"
+	mergePhotos   = "sudo cp -a --reflink=auto --backup=numbered /fake/tank/photos-new /fake/tank/photos" + mergeComment
+	mergeComment  = "  # adds the files of the new share, as a folder"
 	swapComment   = "  # puts the restored share in place"
 )
 
@@ -53,11 +55,12 @@ func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
 
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored"}))
 		settle()
-		wantCause(a, "replaced", swapPhotos+swapComment, keepNewPhotos)
-		if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, []string{swapPhotos + swapComment, keepNewPhotos}) {
+		want := []string{swapPhotos + swapComment, "then: " + mergePhotos, keepNewPhotos}
+		wantCause(a, "replaced", want...)
+		if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, want) {
 			a.T.Errorf("the hints of sync are %q, want those of status", hints)
 		}
-		wantCause(b, "replaced", "on nas-a: "+swapPhotos+swapComment, "on nas-a: "+keepNewPhotos)
+		wantCause(b, "replaced", "on nas-a: "+swapPhotos+swapComment, "then, on nas-a: "+mergePhotos, "on nas-a: "+keepNewPhotos)
 
 		a.Move("photos", "photos-new")
 		a.Move("photos-restored", "photos")
