@@ -3,14 +3,13 @@ package recovery
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 )
 
@@ -23,8 +22,10 @@ func (p *recoveryPlan) arrange(tasks []state.Task) error {
 			return err
 		}
 	}
+	named := sharetree.OfNames(names)
 	rank := func(s *lostShare) int {
-		return slices.IndexFunc(names, func(name string) bool { return nesting.Contains(name, s.name) })
+		around := named.At(s.name).Around()
+		return slices.IndexFunc(names, func(name string) bool { return name == s.name || slices.Contains(around, name) })
 	}
 	if len(names) > 0 {
 		p.postponed = seq.Filter(p.shares, func(s *lostShare) bool { return rank(s) < 0 })
@@ -36,7 +37,7 @@ func (p *recoveryPlan) arrange(tasks []state.Task) error {
 	for _, s := range p.shares {
 		space := cmp.Or(s.planned.Plan.Space...)
 		space.Need += used[space.Pool]
-		if space.Fits() && !slices.ContainsFunc(oversized, s.liesIn) {
+		if space.Fits() && !s.isPartOfAny(oversized) {
 			used[space.Pool] = space.Need
 			fitting = append(fitting, s)
 		} else {
@@ -48,10 +49,10 @@ func (p *recoveryPlan) arrange(tasks []state.Task) error {
 	}
 	p.shares = slices.Concat(fitting, oversized)
 	if len(oversized) > 0 {
-		p.note(restore.Notice{Kind: restore.NoRoom, Names: outerNames(oversized)})
+		p.note(restore.Notice{Kind: restore.NoRoom, Names: outlineOf(oversized).RootNames()})
 	}
 	if len(p.postponed) > 0 {
-		p.note(restore.Notice{Kind: restore.Postponed, Names: outerNames(p.postponed)})
+		p.note(restore.Notice{Kind: restore.Postponed, Names: outlineOf(p.postponed).RootNames()})
 	}
 	return nil
 }
@@ -63,25 +64,22 @@ func (p *recoveryPlan) lacksRoomFor(s *lostShare) bool {
 
 // isNamed reports whether the owner has named s or the share around it.
 func (p *recoveryPlan) isNamed(s *lostShare) bool {
-	return slices.ContainsFunc(p.options.Shares, func(name string) bool { return nesting.Contains(name, s.name) })
+	return sharetree.OfNames(p.options.Shares).At(s.name).IsCovered()
 }
 
-func (s *lostShare) liesIn(outer *lostShare) bool { return strings.HasPrefix(s.name, outer.name+"/") }
+// outlineOf arranges lost shares. Their pools may not have been chosen yet, so those do not count.
+func outlineOf(all []*lostShare) sharetree.PoolOutline[*lostShare] {
+	return sharetree.InPool(all, func(s *lostShare) string { return s.name })
+}
 
-// outerNames returns the names of the shares that lie in no other.
-func outerNames(all []*lostShare) (names []string) {
-	for _, s := range all {
-		if !slices.ContainsFunc(all, s.liesIn) {
-			names = append(names, s.name)
-		}
-	}
-	return names
+func (s *lostShare) isPartOfAny(others []*lostShare) bool {
+	return outlineOf(others).At(s.name).Parent() != nil
 }
 
 // checkName fails unless a name is that of a whole lost share, or of one that is known here already.
 func (p *recoveryPlan) checkName(name string, tasks []state.Task) error {
-	for _, s := range p.shares {
-		if _, isInside := restore.Inside(s.name, name); isInside && s.present.IsZero() {
+	for _, s := range outlineOf(p.shares).At(name).Around() {
+		if s.present.IsZero() {
 			return control.Usage("%s lies inside %s, and comes back with it.", name, s.name).
 				Hint(shell.Command("sudo btrmesh recover %s", s.name))
 		}
@@ -93,7 +91,7 @@ func (p *recoveryPlan) checkName(name string, tasks []state.Task) error {
 	}
 	e := control.Errorf(control.CodeShareNotFound, "no copy of a share called %.80q was found.", name)
 	if len(p.shares) > 0 {
-		e = e.Fact("these can be recovered: %s", btrfs.Some(outerNames(p.shares)))
+		e = e.Fact("these can be recovered: %s", btrfs.Some(outlineOf(p.shares).RootNames()))
 	}
 	return restore.WithGaps(e, p.gaps)
 }

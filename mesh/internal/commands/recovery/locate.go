@@ -221,8 +221,8 @@ func (svc *Service) recoveredName(ctx context.Context, p *recoveryPlan, s *lostS
 	if _, exists, err := restore.FindSubvolume(ctx, pool, s.name); err != nil || exists {
 		return s.name, err
 	}
-	for _, outer := range p.shares {
-		if s.liesIn(outer) && outer.pool.Name == s.pool.Name {
+	for _, outer := range outlineOf(p.shares).At(s.name).Around() {
+		if outer.pool.Name == s.pool.Name {
 			return s.nameIn(outer), nil
 		}
 	}

@@ -8,8 +8,10 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // NewerSnapshot is a snapshot with work that a recovered share may lack.
@@ -74,10 +76,8 @@ func (svc *Service) noteNewerWork(p *recoveryPlan, s *lostShare) {
 		held := t.shelf.Copy
 		note := func(snapshot string) {
 			place := svc.Peers.NameOf(held.ID.Holder) + ":" + held.PoolName
-			comesWithOuter := func(n restore.Notice) bool {
-				return n.Kind == restore.NewerWorkFound && n.Snapshot == snapshot && nesting.Contains(n.Share, s.name)
-			}
-			if slices.ContainsFunc(p.notices, comesWithOuter) {
+			noted := seq.Filter(p.notices, func(n restore.Notice) bool { return n.Kind == restore.NewerWorkFound && n.Snapshot == snapshot })
+			if sharetree.InPool(noted, func(n restore.Notice) string { return n.Share }).At(s.name).IsCovered() {
 				return
 			}
 			p.note(restore.Notice{Kind: restore.NewerWorkFound, Share: s.name, Task: t.Name, Snapshot: snapshot, Appliance: place})

@@ -12,9 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
@@ -243,65 +241,6 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 		svc.addNotices(p, s)
 	}
 	return known, nil
-}
-
-// noteGaps names the places that were not searched. A disk that is about to receive the shares is none.
-func (svc *Service) noteGaps(ctx context.Context, p *recoveryPlan, known []state.Task) {
-	adopted := svc.poolsToAdopt(ctx, p)
-	for _, gap := range p.finder.AllGaps() {
-		switch {
-		case gap.Appliance == svc.Name() && slices.ContainsFunc(adopted, func(v pools.View) bool { return v.Name == gap.Pool }):
-		case svc.isAwayAndContinued(gap, known) && !p.dependsOn(gap):
-			p.note(restore.Notice{Kind: restore.DiskAway, Appliance: gap.Appliance, Pool: gap.Pool})
-		default:
-			p.gaps = append(p.gaps, gap)
-		}
-	}
-	p.gaps = append(p.gaps, svc.VaultJobs.InheritedGaps()...)
-	for _, v := range svc.VaultJobs.Vaults.All() {
-		p.noteCaveats(v.Caveats())
-	}
-}
-
-func (p *recoveryPlan) noteCaveats(c vaultpool.Caveats) {
-	if c.Foreign > 0 {
-		p.note(restore.Notice{Kind: restore.ForeignSnapshots, Pool: c.Vault, Count: c.Foreign})
-	}
-	if len(c.Edited) > 0 {
-		p.note(restore.Notice{Kind: restore.EditedInVault, Pool: c.Vault, Names: c.Edited})
-	}
-	if len(c.Absent) > 0 {
-		p.note(restore.Notice{Kind: restore.AbsentFromVault, Pool: c.Vault, Names: c.Absent})
-	}
-}
-
-// isAwayAndContinued reports whether a gap is a rotating or unlisted disk that this appliance has already written to.
-func (svc *Service) isAwayAndContinued(gap model.Gap, known []state.Task) bool {
-	there := seq.Filter(known, func(t state.Task) bool {
-		return t.TargetPool == gap.Pool && svc.Peers.NameOf(t.Target) == gap.Appliance
-	})
-	isUnfinished := slices.ContainsFunc(there, func(t state.Task) bool { return t.Recovering })
-	isAway := func(t state.Task) bool {
-		_, isUnlisted := svc.Inventory.UnlistedDisk(t)
-		return isUnlisted || (t.LastCommitted != "" && svc.Inventory.IsAway(t))
-	}
-	return !isUnfinished && slices.ContainsFunc(there, isAway)
-}
-
-// dependsOn reports whether a gap may hide a snapshot that a planned share lacks, or a newer one than it gets.
-func (p *recoveryPlan) dependsOn(gap model.Gap) bool {
-	hidesNewer := func(n restore.Notice) bool {
-		return n.Kind == restore.NewerMayExist && n.Appliance == gap.Appliance && n.Pool == gap.Pool
-	}
-	return slices.ContainsFunc(p.shares, func(s *lostShare) bool {
-		return slices.ContainsFunc(s.notices, hidesNewer) || isNotFound(s.problem)
-	})
-}
-
-// isNotFound reports whether a share cannot be restored because the searched places lack a snapshot of it or of a part.
-func isNotFound(problem error) bool {
-	e, isExplained := errors.AsType[*control.Error](problem)
-	return isExplained && (e.Code == control.CodePeerUnreachable || e.Code == control.CodePartMissing)
 }
 
 func (p *recoveryPlan) note(n restore.Notice) {

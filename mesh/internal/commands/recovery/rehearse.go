@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
@@ -140,7 +141,7 @@ func (r *rehearsing) isVisit() bool { return r.survey.endVisit != nil }
 // isNamed reports whether the options include a share.
 func (r *rehearsing) isNamed(share string) bool {
 	names := r.survey.options.Shares
-	return len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return nesting.Contains(name, share) })
+	return len(names) == 0 || sharetree.OfNames(names).At(share).IsCovered()
 }
 
 // wouldRecover reports whether a recovery with these options restores the share of a replica.

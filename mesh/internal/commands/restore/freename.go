@@ -10,7 +10,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/rockstor"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -106,7 +105,7 @@ func CheckParent(pool *pools.Pool, as string) error {
 	if _, err := os.Lstat(pool.Path); err != nil {
 		return nil //nolint:nilerr // the pool has no path to look at
 	}
-	if _, err := os.Lstat(path.Join(pool.Path, path.Dir(as))); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(path.Dir(path.Join(pool.Path, as))); errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -120,18 +119,13 @@ func (o *Order) lacksOwnParent() bool {
 // prepareWithParents is like PrepareNew for the share of a task, but accepts that the plain directories above its own name
 // were deleted with it. A directory would block the restore of a share, so a missing outer share has to return first.
 func (o *Order) prepareWithParents(ctx context.Context) (Planned, error) {
-	if !o.lacksOwnParent() {
+	if !o.lacksOwnParent() || hasLinkAbove(o.Pool, o.As) {
 		return o.PrepareNew(ctx)
 	}
-	for _, dir := range nesting.Parents(o.As) {
-		info, err := os.Lstat(path.Join(o.Pool.Path, dir))
-		if err == nil && !info.IsDir() {
-			return o.PrepareNew(ctx)
-		}
-		outer := o.Finder.TasksWhere(func(t state.Task) bool { return t.Share == dir && t.Enabled })
-		if err != nil && len(outer) > 0 {
-			return Planned{}, control.Usage("%s lies in %s, which is gone too. Restore that first.", o.As, dir).
-				Hint(shell.Command("sudo btrmesh task restore %s --as %s", outer[0].Name, dir))
+	for _, outer := range o.Finder.outline().At(o.As).Around() {
+		if _, err := os.Lstat(path.Join(o.Pool.Path, outer.Share)); err != nil && outer.Enabled {
+			return Planned{}, control.Usage("%s lies in %s, which is gone too. Restore that first.", o.As, outer.Share).
+				Hint(shell.Command("sudo btrmesh task restore %s --as %s", outer.Name, outer.Share))
 		}
 	}
 	return o.Prepare(ctx)
@@ -139,12 +133,23 @@ func (o *Order) prepareWithParents(ctx context.Context) (Planned, error) {
 
 // MakeParents creates the plain directories above a share.
 func MakeParents(pool *pools.Pool, name string) error {
-	if path.Dir(name) == "." {
+	dir, _ := path.Split(name)
+	if dir == "" {
 		return nil
 	}
 	root, err := os.OpenRoot(pool.Path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(root.MkdirAll(path.Dir(name), 0o755), root.Close())
+	return errors.Join(root.MkdirAll(path.Clean(dir), 0o755), root.Close())
+}
+
+// hasLinkAbove reports whether the way to a path of a pool leads through something other than a directory.
+func hasLinkAbove(pool *pools.Pool, name string) bool {
+	for dir := path.Dir(path.Join(pool.Path, name)); len(dir) > max(len(pool.Path), 1); dir = path.Dir(dir) {
+		if info, err := os.Lstat(dir); err == nil && !info.IsDir() {
+			return true
+		}
+	}
+	return false
 }

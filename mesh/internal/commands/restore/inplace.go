@@ -38,9 +38,14 @@ func (o *Order) placeholdersIn(root model.Snapshot) []string {
 		return nil
 	}
 	var paths []string
+	share := o.Finder.outline().At(o.Task.Share)
+	dirs := map[string]string{} // by the name of the part
+	for _, part := range share.Parts() {
+		dirs[part.Name] = share.PathTo(part)
+	}
 	for _, t := range o.Finder.tasks {
 		isFromTarget := func(c StoredCopy) bool { return c.Shelf != nil && c.Shelf.Copy.ID.Source == t.Target }
-		dir, isNested := Inside(o.Task.Share, t.Share)
+		dir, isNested := dirs[t.Share]
 		if !isNested {
 			dir = "."
 		}

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -38,10 +39,17 @@ func (f *Finder) nameOf(s model.Snapshot) string {
 
 // Members implements nesting.Library.
 func (f *Finder) Members(outer model.Snapshot) []nesting.Member {
-	name := f.nameOf(outer)
+	var names []string
+	for _, t := range f.tasks {
+		names = append(names, t.Share)
+	}
+	for _, s := range f.Shelves {
+		names = append(names, s.ShareName())
+	}
+	paths := pathsIn(f.nameOf(outer), names...)
 	var members []nesting.Member
 	for _, t := range f.tasks {
-		rel, isInside := Inside(name, t.Share)
+		rel, isInside := paths[t.Share]
 		if !isInside {
 			continue
 		}
@@ -53,7 +61,7 @@ func (f *Finder) Members(outer model.Snapshot) []nesting.Member {
 		if slices.ContainsFunc(f.tasks, s.IsWrittenBy) {
 			continue
 		}
-		rel, isInside := Inside(name, s.ShareName())
+		rel, isInside := paths[s.ShareName()]
 		if then, known := f.pathInSet(outer, s); known {
 			rel = then
 			isInside = true
@@ -74,7 +82,7 @@ func (f *Finder) pathInSet(outer model.Snapshot, s *Shelf) (string, bool) {
 		}
 		around := c.Shelf.Snapshots[slices.IndexFunc(c.Shelf.Snapshots, func(o places.Snapshot) bool { return o.Origin == outer.Origin })]
 		for _, snap := range f.load(s) {
-			if rel, isInside := Inside(around.SetPath, snap.SetPath); isInside && snap.Taken.Equal(outer.Taken) {
+			if rel, isInside := pathsIn(around.SetPath, snap.SetPath)[snap.SetPath]; isInside && snap.Taken.Equal(outer.Taken) {
 				return rel, true
 			}
 		}
@@ -86,6 +94,25 @@ func (f *Finder) pathInSet(outer model.Snapshot, s *Shelf) (string, bool) {
 func Inside(outer, name string) (string, bool) {
 	rel, isInside := strings.CutPrefix(name, outer+"/")
 	return rel, isInside && outer != "" && filepath.IsLocal(rel) && path.Clean(rel) == rel
+}
+
+// pathsIn maps the names that are parts of outer to their paths in it. It omits those that a restore must not create.
+func pathsIn(outer string, names ...string) map[string]string {
+	paths := map[string]string{}
+	share := sharetree.OfNames(names).At(outer)
+	for _, part := range share.Parts() {
+		if rel := share.PathTo(part); outer != "" && filepath.IsLocal(rel) && path.Clean(rel) == rel {
+			paths[part.Name] = rel
+		}
+	}
+	return paths
+}
+
+// TasksIn returns the tasks of a share and of its parts, outer ones first.
+func (f *Finder) TasksIn(share string) []state.Task { return f.outline().At(share).All() }
+
+func (f *Finder) outline() sharetree.PoolOutline[state.Task] {
+	return sharetree.InPool(f.tasks, func(t state.Task) string { return t.Share })
 }
 
 // TasksOf returns the tasks whose history has a snapshot.

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 )
 
@@ -28,17 +29,14 @@ func FindSubvolume(ctx context.Context, pool *pools.Pool, name string) (btrfs.Sh
 
 // RestoredPart returns the subvolume called name, if it lies inside a restored or promoted share.
 func (svc *Service) RestoredPart(ctx context.Context, pool *pools.Pool, name string) (btrfs.Share, bool, error) {
-	for _, dir := range nesting.Parents(name) {
-		outer, exists, err := FindSubvolume(ctx, pool, dir)
-		if err != nil {
-			return btrfs.Share{}, false, err
-		}
-		if !exists {
-			continue
-		}
+	around, err := shares.Enclosing(ctx, pool, name)
+	if err != nil {
+		return btrfs.Share{}, false, err
+	}
+	for _, outer := range around {
 		_, isRestored, err := svc.Catalog.In(pool).Restoration(outer)
 		if err != nil {
-			return btrfs.Share{}, false, fmt.Errorf("read the origin of %s: %w", dir, err)
+			return btrfs.Share{}, false, fmt.Errorf("read the origin of %s: %w", outer.Name, err)
 		}
 		if isRestored {
 			return FindSubvolume(ctx, pool, name)

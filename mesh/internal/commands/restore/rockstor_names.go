@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/machine/rockstor"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 )
 
@@ -18,11 +19,9 @@ func (svc *Service) Namespace(ctx context.Context, pool *pools.Pool, name string
 	if !svc.Rockstor {
 		return rockstor.Namespace{}, nil
 	}
-	for _, dir := range nesting.Parents(name) {
-		outer, exists, err := FindSubvolume(ctx, pool, dir)
-		if err != nil || (exists && !outer.Elsewhere) {
-			return rockstor.Namespace{}, err
-		}
+	around, err := shares.Enclosing(ctx, pool, name)
+	if err != nil || slices.ContainsFunc(around, func(outer btrfs.Share) bool { return !outer.Elsewhere }) {
+		return rockstor.Namespace{}, err
 	}
 	dir, err := pool.RealPath()
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -17,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -40,9 +40,8 @@ func (svc *Service) FindCopiesOf(ctx context.Context, pool *pools.Pool, asked ..
 		return nil, err
 	}
 	expected := map[certs.ID]bool{}
-	isInside := func(other state.Task) bool {
-		return slices.ContainsFunc(asked, func(t state.Task) bool { return nesting.Contains(t.Share, other.Share) })
-	}
+	wanted := sharetree.OfTasks(asked, asked[0].Pool)
+	isInside := func(other state.Task) bool { return wanted.At(other.Share).IsCovered() }
 	for _, member := range f.TasksWhere(isInside) {
 		expected[member.Target] = true
 		for _, c := range svc.Inventory.Current().CopiesOf(member.ShareUUID) {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
@@ -17,6 +18,7 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 )
 
@@ -78,9 +80,10 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 	}
 	p.Notices = append(p.Notices, seq.Filter(c.Notices, appliesInPlace)...)
 	steps := map[string]*Step{}
-	for name, s := range shares {
-		if rel, isInside := restore.Inside(root.Name, name); isInside && !s.Namesake {
-			steps[rel] = &Step{Path: rel, Live: s}
+	tree := sharetree.OfNames(slices.Collect(maps.Keys(shares))).At(root.Name)
+	for _, part := range tree.Parts() {
+		if s := shares[part.Name]; !s.Namesake {
+			steps[tree.PathTo(part)] = &Step{Path: tree.PathTo(part), Live: s}
 		}
 	}
 	accounted := map[string]bool{} // the parts that stay on purpose, or have another notice
@@ -215,7 +218,7 @@ func placeholders(parts []model.RevertedPart, outer string) []string {
 	for _, part := range parts {
 		rel, isInside := part.Path, part.Path != "."
 		if outer != "." {
-			rel, isInside = restore.Inside(outer, part.Path)
+			rel, isInside = strings.CutPrefix(part.Path, outer+"/")
 		}
 		if !isInside || slices.ContainsFunc(covered, func(dir string) bool { return nesting.Contains(dir, rel) }) {
 			continue

@@ -3,18 +3,17 @@ package rollback
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -51,15 +50,18 @@ type shareAlarms struct {
 // alarmsOf collects the alarms of a share. It compares a subvolume whose alarms are all reversed with its snapshots,
 // because no guard has seen its latest changes.
 func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share string) (shareAlarms, error) {
-	byName := map[string][]inventory.Task{}
-	for _, t := range r.Inventory.Current().TasksOf(r.Me) {
-		if t.Pool == in.UUID && t.Kind.OfShare() && t.Phase != task.Archived && nesting.Contains(share, t.ShareName) {
-			byName[t.ShareName] = append(byName[t.ShareName], t)
-		}
+	inPool := seq.Filter(r.Inventory.Current().TasksOf(r.Me), func(t inventory.Task) bool {
+		return t.Pool == in.UUID && t.Kind.OfShare() && t.Phase != task.Archived
+	})
+	root := sharetree.InPool(inPool, func(t inventory.Task) string { return t.ShareName }).At(share)
+	subvolumes := root.Parts()
+	if len(root.Items) > 0 {
+		subvolumes = slices.Insert(subvolumes, 0, root)
 	}
 	var found shareAlarms
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		tasks := byName[name]
+	for _, node := range subvolumes {
+		name := node.Name
+		tasks := slices.Clone(node.Items)
 		live, exists := in.shares[name]
 		slices.SortStableFunc(tasks, func(a, b inventory.Task) int {
 			return seq.TrueFirst(a.Share.Subvolume == live.UUID, b.Share.Subvolume == live.UUID)
@@ -78,7 +80,7 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 				open = append(open, b)
 			}
 		}
-		rel, isNested := restore.Inside(share, name)
+		isNested := node != root
 		var notices []restore.Notice
 		if len(open) == 0 {
 			open, notices, err = in.changeSinceReversal(ctx, live.Share, r.Now())
@@ -88,7 +90,7 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 		}
 		for _, notice := range notices {
 			if isNested {
-				notice.Part = rel
+				notice.Part = root.PathTo(node)
 			}
 			found.notices = append(found.notices, notice)
 		}

@@ -6,10 +6,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 func (r *rollingBack) casualty(pool btrfs.UUID, share string) (revert.Casualty, bool) {
@@ -23,10 +24,10 @@ func (r *rollingBack) casualty(pool btrfs.UUID, share string) (revert.Casualty, 
 
 // keepCasualties raises an alarm for each casualty that the staged plans leave out. A failure does not stop those plans.
 func (r *rollingBack) keepCasualties(ctx context.Context) {
+	changing := seq.Filter(r.plans, func(p *revert.Plan) bool { return !p.IsUnchanged() })
+	reverted := sharetree.Arrange(changing, func(p *revert.Plan) (pool, name string) { return p.Pool.UUID.String(), p.Root().Live.Name })
 	r.result.Casualties = slices.DeleteFunc(r.result.Casualties, func(c revert.Casualty) bool {
-		return slices.ContainsFunc(r.plans, func(p *revert.Plan) bool {
-			return p.Pool.UUID == c.Pool && !p.IsUnchanged() && nesting.Contains(p.Root().Live.Name, c.Share)
-		})
+		return reverted.At(c.Pool.String(), c.Share).IsCovered()
 	})
 	for i, c := range r.result.Casualties {
 		if c.Err == nil && !r.dry {

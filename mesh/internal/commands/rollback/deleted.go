@@ -8,10 +8,9 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
-	"btrmesh/state"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // planLostParts adds the deleted parts of a share whose tasks still expect them. Its latest state c lacks them if a run
@@ -21,15 +20,10 @@ func (r *rollingBack) planLostParts(ctx context.Context, in rollbackPool, target
 	for _, part := range c.Parts {
 		covered = append(covered, path.Join(target.Share, part.Path))
 	}
-	expected := in.finder.TasksWhere(func(t state.Task) bool {
-		return t.Enabled && !t.Base.IsZero() && nesting.Contains(target.Name(), t.Share)
-	})
-	slices.SortStableFunc(expected, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
-	for _, t := range expected {
-		comesWithOuter := slices.ContainsFunc(r.deleted, func(o *restore.Order) bool {
-			return o.Pool == in.Pool && nesting.Contains(o.As, t.Share)
-		})
-		if comesWithOuter || slices.Contains(covered, t.Share) {
+	for _, t := range in.finder.TasksIn(target.Name()) {
+		isExpected := t.Enabled && !t.Base.IsZero()
+		recreated := sharetree.Arrange(r.deleted, func(o *restore.Order) (pool, name string) { return o.Pool.Name, o.As })
+		if !isExpected || recreated.At(in.Name, t.Share).IsCovered() || slices.Contains(covered, t.Share) {
 			continue
 		}
 		_, isReplaced := in.shares[t.Share]

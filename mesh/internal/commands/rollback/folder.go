@@ -1,11 +1,13 @@
 package rollback
 
 import (
-	"btrmesh/internal/snapshot/nesting"
+	"slices"
+
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // The rollback of a folder is a reversion of the innermost share around it. It pins all of that share, but changes
@@ -13,14 +15,15 @@ import (
 
 // checkFolders fails if a request cannot be applied to the folders among its distinct targets.
 func (req Request) checkFolders(targets []revert.Target) error {
+	outline := sharetree.Arrange(targets, func(t revert.Target) (pool, name string) { return t.Pool.String(), t.Share })
 	for _, folder := range seq.Filter(targets, func(t revert.Target) bool { return t.Folder != "" }) {
 		if req.BeforeAlarm {
 			return control.Usage("--before-alarm returns whole shares. For the folder %s, choose a time with --to.", folder.Name()).
 				Hint(shell.Command("btrmesh snapshot list %s", folder.Share))
 		}
-		for _, other := range targets {
-			isSameTree := nesting.Contains(other.Share, folder.Share) || nesting.Contains(folder.Share, other.Share)
-			if other != folder && other.Pool == folder.Pool && isSameTree {
+		share := outline.At(folder.Pool.String(), folder.Share)
+		for _, other := range slices.Concat(share.Around(), share.All()) {
+			if other != folder {
 				return control.Usage("%s and %s belong to the same share. Roll them back one after the other.", folder.Name(), other.Name())
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -16,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -172,7 +172,7 @@ func (r *rollingBack) planPool(ctx context.Context, targets []revert.Target) err
 	}
 	var covered []string
 	for i, target := range targets {
-		if slices.ContainsFunc(covered, func(outer string) bool { return nesting.Contains(outer, target.Share) }) {
+		if sharetree.OfNames(covered).At(target.Share).IsCovered() {
 			continue
 		}
 		includesNested, err := r.planShare(ctx, in, target, tasks[i])
