@@ -38,7 +38,7 @@ var systemClockUsers = map[string][]string{
 	"internal/commands/policy/intent.go":         {"ByProducts", "byProducts"},
 	"internal/commands/policy/observe.go":        {"observeMembers"},
 	"internal/commands/restore/plan.go":          {"sizeOf"},
-	"internal/commands/failover/select.go":       {"awaitHandovers"},
+	"internal/commands/failover/await.go":        {"awaitHandovers"},
 	"internal/commands/snapshots/paging.go":      {"load", "store"},
 	"internal/commands/space/recent.go":          {"requestIfDue", "ServeRecent", "finish"},
 	"internal/commands/space/space.go":           {"measure"},

@@ -145,7 +145,7 @@ var layers = map[string][]string{
 
 // fixtures build whole appliances for tests. Like tests, they may import any package. No line of layers
 // names them, so only tests can import them.
-var fixtures = []string{"internal/testkit/meshtest", "test/internal/lab"}
+var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/testkit/meshtest", "test/internal/lab"}
 
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.

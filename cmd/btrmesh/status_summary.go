@@ -10,7 +10,6 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
-	"btrmesh/state/task"
 )
 
 // The summary leaves out places to stay within summaryLines, but always shows minPlaces.
@@ -167,7 +166,7 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 		text += "\n" + table.text(s.out, true)
 	}
 	hasMoved := slices.ContainsFunc(st.Send, func(t control.Task) bool {
-		return t.Pool == share.Pool && t.Share == share.Share && (t.Phase == task.Retired || t.Phase.InHandover())
+		return t.Pool == share.Pool && t.Share == share.Share && t.ShareLeft
 	})
 	if own.State == "" && !hasMoved {
 		text += plain(shell.Command("  protect it: sudo btrmesh protect %s", share.Pool+":"+share.Share))

@@ -56,7 +56,7 @@ func TestShareSummary_OffersProtectionOnlyForAShareThatHasNotMoved(t *testing.T)
 	for phase, want := range map[task.Phase]bool{task.Disabled: true, task.Retired: false, task.HandedOver: false} {
 		text := s.shareSummary(control.Status{
 			Shares: []control.ShareStatus{{Appliance: "nas-a", Pool: "tank", Share: "photos"}},
-			Send:   []control.Task{{Pool: "tank", Share: "photos", Phase: phase}},
+			Send:   []control.Task{{Pool: "tank", Share: "photos", Phase: phase, ShareLeft: phase != task.Disabled}},
 		})
 		if strings.Contains(text, "btrmesh protect") != want {
 			t.Errorf("a share whose task is %s:\n%s", phase, text)

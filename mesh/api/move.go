@@ -8,12 +8,14 @@ import (
 
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/failover"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/commands/rollback"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -54,13 +56,13 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 		if o.Error != nil && o.Error.Code == control.CodePartMissing {
 			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
 		}
-		changed := changedInPlace(o.Shares)
+		changed := a.changedInPlace(ctx, o.Shares)
 		if len(changed) > 0 && !req.Undo && !req.Resume {
-			o.Next = append(o.Next, "to undo it: sudo btrmesh rollback "+shell.Words(changed)+" --undo")
+			o.Next = append(o.Next, step.UndoRollback(changed...).Intro("to undo it").String())
 		}
 		for _, n := range result.Notices {
 			if n.Kind == restore.EarlierRollback {
-				o.Next = append(o.Next, shell.Command("for the state before the first: sudo btrmesh rollback %s --to %s", n.Share, n.Snapshot))
+				o.Next = append(o.Next, step.RollBack(n.Share, n.Snapshot).Intro("for the state before the first").String())
 			}
 		}
 		if req.BeforeAlarm && o.Error == nil {
@@ -69,12 +71,18 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	})
 }
 
-func changedInPlace(changes []control.ShareChange) []string {
+// changedInPlace names the shares and folders that a rollback has changed, with their pool if they need it.
+func (a *API) changedInPlace(ctx context.Context, changes []control.ShareChange) []string {
 	var names []string
 	for _, c := range changes {
-		if c.InPlace && !c.Unchanged && c.Error == nil {
-			names = append(names, c.Subject())
+		if !c.InPlace || c.Unchanged || c.Error != nil {
+			continue
 		}
+		name := c.Subject()
+		if _, _, err := a.FindShare(ctx, c.Share); err != nil {
+			name = c.Pool + ":" + name
+		}
+		names = append(names, name)
 	}
 	return names
 }
@@ -125,7 +133,7 @@ func (a *API) sourcesOf(ctx context.Context, shares []string) ([]state.Peer, err
 	}
 	var sources []state.Peer
 	for _, r := range replicas {
-		isNamed := len(shares) == 0 || slices.Contains(shares, a.svc.Holders.Describe(r).ShareName())
+		isNamed := len(shares) == 0 || slices.ContainsFunc(shares, a.svc.Holders.Describe(r).IsOfShareCalled)
 		isListed := slices.ContainsFunc(sources, func(p state.Peer) bool { return p.ID == r.ID.Source })
 		if isNamed && !isListed && r.ID.Source != a.Me && !r.ID.Source.IsZero() {
 			sources = append(sources, state.Peer{ID: r.ID.Source, Name: r.From})
@@ -178,22 +186,19 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 	work := a.svc.Failover.Takeover(failover.TakeoverRequest{
 		Source: source, Shares: shares, Back: kind == control.KindFailback, Accept: toleranceOf(req.Tolerance),
 	})
-	which := selection(shares)
+	again := step.FailOver(source.Name, shares...)
+	if kind == control.KindFailback {
+		again = step.FailBack(source.Name, shares...)
+	}
 	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
 		o.Peer = source.Name
 		o.PeerOffline = slices.ContainsFunc(result.Notices, func(n restore.Notice) bool { return n.Kind == restore.SourceOffline })
 		if o.Error != nil {
-			o.Error = suggestTolerance(o.Error, "sudo btrmesh "+kind+" "+which+shell.Command(" --from %s", source.Name), req.Tolerance)
+			o.Error = suggestTolerance(o.Error, again.String(), req.Tolerance)
 			return
 		}
-		switch {
-		case kind == control.KindFailback:
-		case a.Members.Has(source.ID):
-			if len(shares) > 0 { // they may have other names here
-				which = shell.Words(shareNames(o.Shares))
-			}
-			o.Next = append(o.Next, "to go back: sudo btrmesh handover "+which+shell.Command(" --to %s", source.Name))
-		case slices.ContainsFunc(o.Shares, func(c control.ShareChange) bool { return len(c.Targets) == 0 }):
+		isUnprotected := func(c control.ShareChange) bool { return len(c.Targets) == 0 }
+		if kind == control.KindFailover && slices.ContainsFunc(o.Shares, isUnprotected) {
 			o.Next = append(o.Next, "once there is a place for copies: sudo btrmesh protect "+shell.Words(shareNames(o.Shares)))
 		}
 	})
@@ -213,14 +218,6 @@ func shareAddresses(changes []control.ShareChange) []string {
 		addresses[i] = c.Pool + ":" + c.Share
 	}
 	return addresses
-}
-
-// selection returns the arguments that select some shares, or all if there are none.
-func selection(shares []string) string {
-	if len(shares) == 0 {
-		return "--all"
-	}
-	return shell.Words(shares)
 }
 
 // findSource resolves the appliance that shares are taken from. It may have been removed from the mesh.
@@ -259,36 +256,16 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 	if err != nil {
 		return err
 	}
-	shares, err := a.findTargets(ctx, req.Shares)
+	shares, err := a.findTargets(ctx, sharetree.Of(a.svc.Inventory.Current()).Qualify(a.Me, req.Shares))
 	if err != nil {
 		return err
 	}
 	asked := failover.HandoverRequest{Target: target, Shares: shares}
+	work, kind := a.svc.Failover.Handover(asked), control.KindHandover
 	if req.ForGood {
-		leave := a.svc.Failover.Leave(asked)
-		return a.doShareWork(ctx, leave, control.KindLeave, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) {
-			o.Peer = target.Name
-		})
+		work, kind = a.svc.Failover.Leave(asked), control.KindLeave
 	}
-	work := a.svc.Failover.Handover(asked)
-	return a.doShareWork(ctx, work, control.KindHandover, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
-		o.Peer = target.Name
-		if o.Error != nil {
-			return
-		}
-		next := control.KindFailover
-		if result.Returning {
-			next = control.KindFailback
-		}
-		which := shell.Words(shareNames(o.Shares))
-		if req.All {
-			which = selection(nil)
-		}
-		o.Next = []string{
-			shell.Command("next, on %s: sudo btrmesh ", target.Name) + next + " " + which + shell.Command(" --from %s", a.Name()),
-			shell.Command("to undo it, for each share: sudo btrmesh task takeback %s", result.Shares[0].Task),
-		}
-	})
+	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) { o.Peer = target.Name })
 }
 
 // doShareWork previews work, or starts it and sends its progress. complete adds to the last item what only the
@@ -330,6 +307,9 @@ func (a *API) doShareWork(
 func describeShareOperation(status operation.Status, result revert.Changes) control.ShareOperation {
 	shown := control.ShareOperation{Operation: describeOperation(status), Warnings: describeNotices(result.Notices)}
 	shown.Restore = describePlan(result.Plan())
+	if status.Err == nil {
+		shown.Next = step.Hints(result.Next...)
+	}
 	if !status.EndedAt.IsZero() {
 		shown.Step = ""
 	}

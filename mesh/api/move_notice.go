@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 )
@@ -29,7 +30,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 		return "these stay as programs saved or deleted them meanwhile: " + control.EscapePath(btrfs.Some(n.Names)), true
 	case restore.ChangedSinceRollback:
 		return fmt.Sprintf("%s of %s changed during or after its rollback, too few for a mass change. To discard that as well, run: ",
-			control.Count(int64(n.Count), "file"), subject) + shell.Command("sudo btrmesh rollback %s --to %s", subject, n.Snapshot), true
+			control.Count(int64(n.Count), "file"), subject) + step.RollBack(subject, n.Snapshot).String(), true
 	case restore.UnjudgedSnapshot:
 		return fmt.Sprintf("snapshot %s of %s is newer and may also precede the mass change; if it is intact, choose it with --to",
 			n.Snapshot, subject), true
@@ -82,8 +83,8 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 		return fmt.Sprintf("%s runs an older release, and refuses new copies of %s until you delete its read-only share %s",
 			n.Appliance, subject, n.Names[0]), true
 	case restore.NotHandedOver:
-		return fmt.Sprintf("%s still has %s in use, and its latest changes stay there. To lose none, first run on %[1]s: ",
-			n.Appliance, btrfs.Some(n.Names)) + "sudo btrmesh handover " + shell.Words(n.Names) + shell.Command(" --to %s", n.Successor), true
+		return fmt.Sprintf("%s still has %s in use, and its latest changes stay there. %s",
+			n.Appliance, btrfs.Some(n.Names), n.Next.Intro("To lose none, first run")), true
 	case restore.ReturnGranted:
 		return fmt.Sprintf("%s may from now on write replicas of %s into pool %s", n.Appliance, btrfs.Some(n.Names), n.Pool), true
 	case restore.ReturnNotGranted:

@@ -209,7 +209,7 @@ func (a *API) describeRestored(r inventory.Replica, as string, restored restore.
 		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, failover.DefaultEverySeconds)),
 		SourceOnline: source.IsAlive(), SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
 		Restore:       describePlan(restored.Plan),
-		SourceRemoved: !a.Members.Has(r.ID.Source), HandedOver: writer.Phase == task.HandedOver,
+		SourceRemoved: !a.Members.Has(r.ID.Source), HandedOver: writer.HasSentLast(),
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/say"
@@ -97,20 +98,19 @@ func describeNotice(n restore.Notice) string {
 	case restore.NoCommonSnapshot:
 		return n.Task + " has no snapshot in common with its target, so its first run is full"
 	case restore.LeftOutPromoted:
-		return subject + " is left out: it was promoted on another appliance. To fail back, first " +
-			shell.Command("on %s: sudo btrmesh handover --all --to %s", n.Appliance, n.Successor)
+		return subject + " is left out: it was promoted on another appliance. " + n.Next.Intro("To fail back, first").String()
 	case restore.LeftOutArchived:
 		return subject + " is left out: it was excluded or deleted on purpose, or its tasks were archived. To restore its last copy, " +
 			shell.Command("on %s: sudo btrmesh replica restore %s --as %s", n.Appliance, n.Names[0], strings.ReplaceAll(n.Share, "/", "-")+"-last")
 	case restore.LeftOutDeleted:
-		return subject + " is left out, because it was deleted. To get it back: " + shell.Command("sudo btrmesh recover %s", n.Share)
+		return subject + " is left out, because it was deleted. To get it back: " + step.Recover(n.Share).String()
 	case restore.LeftOutStopped:
 		return subject + " is left out, because it is no longer copied. To restore its last copy: " +
 			shell.Command("sudo btrmesh task restore %s --as %s", n.Task, strings.ReplaceAll(n.Share, "/", "-")+"-last")
 	case restore.LeftOutUncopied:
 		return subject + " is lost: it had no copy on another disk. To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
 	case restore.Postponed:
-		return "this leaves " + btrfs.Some(n.Names) + " for later. To recover the rest: sudo btrmesh recover"
+		return "this leaves " + btrfs.Some(n.Names) + " for later. To recover the rest: " + step.Recover().String()
 	case restore.NoRoom:
 		return "the pool has no room for " + btrfs.Some(n.Names) + ", which will come last and probably fail; " +
 			"name the shares to recover, or add space"
@@ -128,7 +128,7 @@ func describeNotice(n restore.Notice) string {
 	case restore.AbsentFromVault:
 		return "vault " + n.Pool + " has no snapshot of " + btrfs.Some(n.Names)
 	case restore.OtherVault:
-		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: sudo btrmesh recover --from LOCATION"
+		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: " + step.RecoverFrom(step.Location).String()
 	case restore.NewerWorkFound:
 		return n.Appliance + " has work that " + subject + " lacks. Restore it beside the share: " + restoreBeside(n)
 	case restore.DiskAway:
@@ -146,11 +146,11 @@ func describeNotice(n restore.Notice) string {
 	case restore.SettingsGuessed:
 		return "the settings of " + subject + " are only partly known; check its tasks afterwards, and add any policy again"
 	case restore.OtherHolder:
-		return shell.Command("%s has copies too. They may be newer. To use and continue them, run there: sudo btrmesh appliance replace %s %s",
-			n.Appliance, n.Lost, n.Successor)
+		return shell.Command("%s has copies too. They may be newer. To use and continue them, run there: ", n.Appliance) +
+			step.Replace(n.Lost, n.Successor).String()
 	case restore.RelayOfMember:
-		return shell.Command("%s has a relayed copy of %s, which belongs to %s. If that is lost, run there: "+
-			"sudo btrmesh appliance replace %[3]s %[4]s", n.Appliance, subject, n.Lost, n.Successor)
+		return shell.Command("%s has a relayed copy of %s, which belongs to %s. If that is lost, run there: ", n.Appliance, subject, n.Lost) +
+			step.Replace(n.Lost, n.Successor).String()
 	case restore.NoTask:
 		return subject + " comes from a relayed copy and gets no task; add one afterwards"
 	case restore.HolderUntrusted:

@@ -57,6 +57,7 @@ func (a *API) ShareOverviews(ctx context.Context, _ control.None) ([]control.Sha
 		control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
 	}
 	a.addProtections(all, health.Assess(inv, a.Now()))
+	a.addMoves(all, sharetree.Of(inv), replicas)
 	return all.nested(), nil
 }
 
@@ -106,6 +107,20 @@ func lastRollback(reversions catalog.Reversions, share btrfs.UUID, snapshots []s
 		return nil
 	}
 	return &control.LastRollback{TakenAt: last.Taken, Unfinished: !last.Finished, Folder: last.Folder}
+}
+
+func (a *API) addMoves(all overviews, tree *sharetree.Tree, replicas []inventory.Replica) {
+	for _, s := range tree.On(a.Me) {
+		if own := all[s.Address()]; own != nil && (len(own.Moves) == 0 || !s.IsGone()) { // a replaced share has the same name
+			own.Moves = a.svc.View.Adviser.Options(s)
+		}
+	}
+	for _, r := range replicas {
+		held := all[r.Address]
+		if c, isReported := tree.Copy(r.Route()); isReported && !held.Replica.Relayed {
+			held.Moves = a.svc.View.Adviser.OptionsOfCopy(tree, c, held.Share)
+		}
+	}
 }
 
 func (a *API) addProtections(all overviews, assessed []health.Protection) {

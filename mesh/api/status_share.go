@@ -14,7 +14,6 @@ import (
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/state/task"
 )
 
 // measureTime limits the time that the status of a share spends on its size.
@@ -91,7 +90,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	st.Causes = seq.Filter(st.Causes, func(c control.Cause) bool {
 		isAffected := func(p control.Protection) bool { return slices.Contains(c.Shares, p.Share) }
 		hasMoved := func(t control.Task) bool { // such a share is not assessed
-			return (t.Phase == task.Retired || t.Phase.InHandover()) && slices.Contains(c.Shares, t.Share)
+			return t.ShareLeft && slices.Contains(c.Shares, t.Share)
 		}
 		return concerns(c.Subject, c.Level) || slices.ContainsFunc(st.Protection, isAffected) || slices.ContainsFunc(st.Send, hasMoved)
 	})

@@ -56,7 +56,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		if len(all) == 0 && len(scope) == 0 {
 			return a.withDestinations(ctx, control.AsError(err))
 		}
-		return err
+		return a.explainStopped(err, selected)
 	}
 
 	a.svc.VaultJobs.RetryOutages(ctx, enabled...)
@@ -93,6 +93,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		if err != nil {
 			return err
 		}
+		a.adviseOnMoved(result.Copies)
 		a.adviseOnMissing(result.Copies, assessed)
 		result.Copies = appendUnlisted(result.Copies, omittedParts(assessed))
 		result.Warnings, result.Next = a.staleMounts(ctx, scope)

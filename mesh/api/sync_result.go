@@ -137,7 +137,7 @@ func (a *API) runError(one tasks.Syncing) *control.Error {
 // blockedError explains why t cannot run. If its local target pool is unusable, the hints of that pool come first.
 func (a *API) blockedError(t state.Task, reason string) *control.Error {
 	e := control.Errorf(control.CodeSyncIncomplete, "%s.", strings.TrimSuffix(reason, "."))
-	disk, isListed := a.Engine.Pools.Named(t.TargetPool)
+	disk, isListed := a.Engine.Pools.Place(t.TargetPool)
 	if t.Target == a.Me && isListed && disk.Obstacle() != "" {
 		for _, hint := range disk.Hints {
 			e = e.Hint(hint)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/text/step"
 )
 
 // ShareOverview describes a subvolume of this appliance, or a replica that it holds. The facts about other
@@ -27,6 +28,8 @@ type ShareOverview struct {
 	Newest    string `json:"newest_snapshot,omitempty"`
 
 	Rollback *LastRollback `json:"rollback,omitempty"`
+
+	Moves []step.Step `json:"-"` // the handovers, failovers and failbacks that the web UI offers
 }
 
 // LastRollback is a rollback that can be undone, or a change in place that has not finished.

@@ -49,6 +49,7 @@ type Task struct {
 	Phase          task.Phase `json:"phase,omitempty"`
 	HandedOverAt   time.Time  `json:"handed_over_at,omitzero"` // to the target; the share is read-only
 	StandIn        bool       `json:"stand_in,omitempty"`      // since a failover, its share stands in for one on its target
+	ShareLeft      bool       `json:"share_left,omitempty"`    // its target has taken over its share, or is about to
 	ChangedAt      time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
 	LagSeconds     *float64   `json:"lag_seconds,omitempty"`
 	State          State      `json:"state"`

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/web/internal/remedy"
 )
 
@@ -65,6 +66,11 @@ func TestHints_LeadToExistingForms(t *testing.T) {
 	if len(hints) < 100 {
 		t.Fatalf("only %d hints were found", len(hints))
 	}
+	hints = append(hints, step.Hints(
+		step.Recover("x1").With(step.Pool, "x2"), step.RecoverFrom("x1"), step.RecoverFrom(step.Location), step.TestRecovery("x1"),
+		step.RollBack("x1", "x2"), step.RollBackAlarm(), step.UndoRollback("x1"), step.ResumeRollback("x1"),
+		step.HandOver("x1"), step.Leave("x1", "x2"), step.FailOver("x1"), step.UndoFailover("x1"), step.FailBack("x1", "x2"),
+		step.Adopt("x1"), step.InviteSuccessor("x1"), step.Replace("x1", "x2"))...)
 	pages := new(Server).viewRoutes()
 	for _, hint := range hints {
 		r := remedy.Of(hint)

@@ -225,6 +225,9 @@ func (p movePlan) undo() string {
 // outcome describes the result, apart from its notice.
 func (p movePlan) outcome() outcome {
 	result := outcome{Hints: slices.Concat(p.cautions(), p.Next)}
+	if p.Kind == control.KindHandover { // the overview has the next steps, and drops them once the other appliance has acted
+		result = outcome{Hints: p.cautions(), next: "/"}
+	}
 	for _, c := range p.Shares {
 		result.Details = append(result.Details, p.result(c))
 	}

@@ -10,7 +10,6 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
-	"btrmesh/state/task"
 )
 
 // Limits of the overview's table.
@@ -119,7 +118,7 @@ func unprotectedShares(st control.Status) (list []control.Protection) {
 		isListed[p.Pool+":"+p.Share] = isListed[p.Pool+":"+p.Share] || p.Appliance == st.Node.Appliance
 	}
 	for _, t := range st.Send { // a cause describes a share that has moved
-		isListed[t.Pool+":"+t.Share] = isListed[t.Pool+":"+t.Share] || hasMoved(t)
+		isListed[t.Pool+":"+t.Share] = isListed[t.Pool+":"+t.Share] || t.ShareLeft
 	}
 	for _, address := range st.Verdict.WithoutTask {
 		if pool, name, _ := strings.Cut(address, ":"); !isListed[address] {
@@ -256,5 +255,3 @@ func (l locale) overviewRowOf(s overviewShare, self string) overviewRow {
 	row.ReachFrom = 100 - max(minReachPercent, int(100*min(1, float64(l.Now.Sub(row.Oldest))/float64(reachSpan))))
 	return row
 }
-
-func hasMoved(t control.Task) bool { return t.Phase == task.Retired || t.Phase.InHandover() }

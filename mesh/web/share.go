@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -62,7 +62,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 }
 
 func sharePageOf(l locale, all []subject, of subject, content shareContent) sharePage {
-	shown := sharePage{subject: of, shareContent: content, Moves: movesOf(all, of), Places: l.placesOf(of, content.history)}
+	shown := sharePage{subject: of, shareContent: content, Moves: movesOf(of), Places: l.placesOf(of, content.history)}
 	if i := slices.IndexFunc(all, func(other subject) bool { return other.Address == of.Outer }); i >= 0 {
 		shown.Around = &all[i]
 	}
@@ -130,47 +130,21 @@ func (s *Server) revisionOf(family []subject) string {
 	return revision.String()
 }
 
-// movesOf returns the handover, failover or failback that applies to a subject.
-func movesOf(all []subject, of subject) []shareMove {
-	takeOver := func(label, action, from string) []shareMove {
-		return []shareMove{{label, of.URL("do", action, "from", from, "shares", of.Share)}}
-	}
-	isSent := func(t control.Task) bool { return !t.LocalOnly && t.Target != of.Source }
-	isOwn := func(other subject) bool { return other.Replica == nil && other.SourceID == of.SourceID }
-	isWaiting := func(other subject) bool { return other.returnsThrough(of) }
-	moved := of.movedTasks()
-	switch {
-	case of.Replica == nil && len(moved) > 0 && moved[0].Phase != task.HandingOver:
-		moves := takeOver("Fail back", "failback", moved[0].Target)
-		if moved[0].Phase != task.HandedOver {
-			moves = append(moves, shareMove{"Leave for good", of.URL("do", "leave-shares", "to", moved[0].Target, "shares", of.Address)})
-		}
-		return moves
-	case of.Path != "" && slices.ContainsFunc(of.tasksIn(task.Active), isSent):
-		moves := []shareMove{{"Hand over", of.URL("do", "handover-shares", "shares", of.Address)}}
-		if i := slices.IndexFunc(of.Tasks, func(t control.Task) bool { return t.StandIn }); i >= 0 {
-			moves = append(moves, takeOver("Undo failover", "undo-failover", of.Tasks[i].Target)...)
-		}
-		return moves
-	case slices.ContainsFunc(all, isWaiting):
-		return takeOver("Fail back", "failback", of.SourceID.String())
-	case of.canTakeOver() && !slices.ContainsFunc(all, isOwn):
-		return takeOver("Fail over", "failover", of.SourceID.String())
-	default:
-		return nil
-	}
+// moveForms has the button and the form of each step that moves a share, and the field that names the other appliance.
+var moveForms = map[step.Action]struct{ label, form, otherEnd string }{
+	step.Handover:      {"Hand over", "handover-shares", "to"},
+	step.FinalHandover: {"Leave for good", "leave-shares", "to"},
+	step.Failover:      {"Fail over", "failover", "from"},
+	step.FailoverUndo:  {"Undo failover", "undo-failover", "from"},
+	step.Failback:      {"Fail back", "failback", "from"},
 }
 
-// canTakeOver reports whether the subject is a replica that its source has written directly, into a btrfs pool.
-func (of subject) canTakeOver() bool {
-	return of.Replica != nil && !model.IsVault(of.Replica.Pool) &&
-		of.Replica.State != control.StatePromoted && !of.Replica.Relayed
-}
-
-// returnsThrough reports whether the share has moved to the source of a replica of the same name.
-func (of subject) returnsThrough(replica subject) bool {
-	movedThere := func(t control.Task) bool { return t.Target == replica.Source }
-	return of.Replica == nil && of.Share == replica.Share && replica.canTakeOver() && slices.ContainsFunc(of.movedTasks(), movedThere)
+func movesOf(of subject) (moves []shareMove) {
+	for _, s := range of.Moves {
+		to := moveForms[s.Action]
+		moves = append(moves, shareMove{to.label, of.URL("do", to.form, to.otherEnd, s.Argument, "shares", strings.Join(s.Operands, "\n"))})
+	}
+	return moves
 }
 
 // Schedule returns the task that runs most often, or nil if none runs.

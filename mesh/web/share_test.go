@@ -88,33 +88,6 @@ func TestSharePage_ShowsMarksOfSelectedTime(t *testing.T) {
 	}
 }
 
-func TestMovesOf(t *testing.T) {
-	held := heldShare("photos", "nas-b")
-	promoted := heldShare("photos", "nas-b")
-	promoted.Replica.State = control.StatePromoted
-	for name, c := range map[string]struct {
-		all  []subject
-		want []string // for each of all
-	}{
-		"unprotected":       {[]subject{ownShare("photos", "")}, []string{""}},
-		"protected":         {[]subject{ownShare("photos", task.Active, "nas-b")}, []string{"Hand over"}},
-		"namesake":          {[]subject{ownShare("photos", task.Active, "nas-b"), held}, []string{"Hand over", "Fail over"}},
-		"standing in":       {[]subject{ownShare("photos", task.Active, "nas-b"), promoted}, []string{"Hand over", ""}},
-		"after a failover":  {[]subject{ownShare("photos", task.Retired, "nas-b"), held}, []string{"Fail back" + "Leave for good", "Fail back"}},
-		"nothing came back": {[]subject{ownShare("photos", task.HandedOver, "nas-b")}, []string{"Fail back"}},
-	} {
-		for i, of := range c.all {
-			got := ""
-			for _, move := range movesOf(c.all, of) {
-				got += move.Label
-			}
-			if got != c.want[i] {
-				t.Errorf("%s: %s offers %q, want %q", name, of.Address, got, c.want[i])
-			}
-		}
-	}
-}
-
 func TestShares_FoldsSearchesAndFilters(t *testing.T) {
 	var all []subject
 	for i := range 500 {

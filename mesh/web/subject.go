@@ -97,10 +97,7 @@ func (of subject) currentTasks() []control.Task {
 
 // movedTasks returns the tasks whose targets have taken over the share, or are about to.
 func (of subject) movedTasks() []control.Task {
-	if len(of.tasksIn(task.Active)) > 0 { // a retired task then belongs to an earlier move
-		return of.tasksIn(task.HandingOver, task.HandedOver, task.TargetPromoted)
-	}
-	return of.tasksIn(task.HandingOver, task.HandedOver, task.TargetPromoted, task.Retired)
+	return seq.Filter(of.Tasks, func(t control.Task) bool { return t.ShareLeft })
 }
 
 // standing is a state in the owner's words.

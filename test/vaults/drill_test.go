@@ -135,3 +135,12 @@ func TestDrill_RetentionKeepsTheOtherBranch(t *testing.T) {
 		a.WantFile("drill", "one", "old")
 	})
 }
+
+func TestDrill_EverySyncSaysHowToTakeTheVaultBack(t *testing.T) {
+	withDrill(t, func(a, _, _ *meshtest.Member, _ meshtest.Vault, _ string) {
+		for range 3 {
+			a.WantSyncFailure("--take-over")
+			time.Sleep(time.Minute)
+		}
+	})
+}

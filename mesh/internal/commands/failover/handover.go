@@ -1,16 +1,12 @@
 package failover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 
-	"btrmesh/certs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -21,6 +17,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -58,12 +55,7 @@ type handingOver struct {
 }
 
 func (h *handingOver) run(ctx context.Context) error {
-	table, err := state.Read(h.Store, shares.Read)
-	if err != nil {
-		return err
-	}
-	h.table = table
-	roots, err := h.selectTasks(ctx)
+	wanted, err := h.selectShares(ctx)
 	if err != nil {
 		return err
 	}
@@ -71,11 +63,21 @@ func (h *handingOver) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if wanted, err = h.recordStandIns(ctx, wanted); err != nil {
+		return err
+	}
+	if h.table, err = state.Read(h.Store, shares.Read); err != nil {
+		return err
+	}
+	links, roots, err := h.linksOf(wanted)
+	if err != nil || len(links) == 0 {
+		return err
+	}
 	// The target of a failover has no grant on its source. The failback gives it, and the changes follow then.
 	unsent := make([]bool, len(roots))
 	for i, t := range roots {
 		unsent[i] = lifecycle.PhaseOf(t) != task.HandedOver && !allows(info.Pools, t)
-		if unsent[i] && !h.standsIn(t) {
+		if unsent[i] && !links[i].LeadsHome() {
 			return fail.NotGranted(h.req.Target.Name, h.Name(), t.TargetPool)
 		}
 	}
@@ -99,7 +101,7 @@ func (h *handingOver) run(ctx context.Context) error {
 		notice := restore.Notice{Kind: restore.HandoverUnsent, Appliance: h.req.Target.Name, Pool: roots[i].TargetPool, Successor: h.Name()}
 		h.result.Notices = append(h.result.Notices, notice)
 	}
-	h.result.Returning = slices.ContainsFunc(roots, h.standsIn)
+	h.result.Next = h.adviser().AfterHandover(links, len(h.req.Shares) == 0)
 	return h.result.Failure()
 }
 
@@ -112,81 +114,61 @@ func allows(remote []wire.PoolInfo, t state.Task) bool {
 // standsIn reports whether the share of t came from its target in a failover.
 func (h *handingOver) standsIn(t state.Task) bool { return h.table.Of(t).Home == t.Target }
 
-// selectTasks returns the task to the target of each outermost share.
-func (h *handingOver) selectTasks(ctx context.Context) ([]state.Task, error) {
-	byShare, err := h.tasksTo(ctx, h.req.Target.ID)
-	if err != nil {
-		return nil, err
-	}
-	wanted := h.req.Shares
-	if len(wanted) == 0 {
-		wanted = slices.Collect(maps.Keys(byShare))
-		returning := seq.Filter(wanted, func(share revert.Target) bool { return h.standsIn(byShare[share]) })
-		if len(returning) > 0 {
-			wanted = returning
-		}
-	}
-	wanted = slices.SortedFunc(slices.Values(wanted), func(a, b revert.Target) int {
-		return cmp.Or(cmp.Compare(a.Share, b.Share), cmp.Compare(a.PoolName, b.PoolName))
+// recordStandIns completes the failover of those shares that were promoted by hand: it gives them their tasks to the target, and
+// stores that they stand in for it. It returns the selection as it is afterwards.
+func (h *handingOver) recordStandIns(ctx context.Context, wanted []*sharetree.Share) ([]*sharetree.Share, error) {
+	home := h.req.Target
+	unrecorded := seq.Filter(wanted, func(s *sharetree.Share) bool {
+		return s.StandsInFor(home.ID) && !s.HasRecordedHome() && s.IsInUse()
 	})
-	var roots []state.Task
-	for _, share := range wanted {
-		t, found := byShare[share]
-		if !found {
-			return nil, h.errNotReplicated(share)
-		}
-		isIncluded := func(outer state.Task) bool {
-			return outer.Pool == t.Pool && outer.TargetPool == t.TargetPool && nesting.Contains(outer.Share, t.Share)
-		}
-		if !slices.ContainsFunc(roots, isIncluded) {
-			roots = append(roots, t)
-		}
+	if h.dry || len(unrecorded) == 0 {
+		return wanted, nil
 	}
-	if len(roots) == 0 {
-		return nil, control.Errorf(control.CodeTaskNotFound, "no share is replicated to %s.", h.req.Target.Name).Hint("btrmesh status")
-	}
-	return roots, nil
-}
-
-// errNotReplicated explains why a share has no task that could hand it over.
-func (h *handingOver) errNotReplicated(share revert.Target) error {
-	e := control.Errorf(control.CodeTaskNotFound, "%s is not replicated to %s.", share.Share, h.req.Target.Name)
-	for _, t := range h.Inventory.ReportOf(h.Me).Tasks {
-		switch {
-		case t.Pool != share.Pool || t.ShareName != share.Share || t.Phase == task.Archived:
-		case t.Drift == inventory.Deleted:
-			return e.Fact("the share was deleted").Hint("btrmesh status")
-		case shares.HasMoved(t.Role) && !t.IsGone():
-			return e.Fact("another appliance has taken it over").Hint("btrmesh status")
-		}
-	}
-	return e.Hint(shell.Command("sudo btrmesh protect %s --to %s", share.Share, h.req.Target.Name))
-}
-
-// tasksTo returns a task of each existing share that is replicated to a target. It prefers one that is in a handover.
-func (h *handingOver) tasksTo(ctx context.Context, target certs.ID) (map[revert.Target]state.Task, error) {
-	report, err := h.Inventory.Ask(ctx, h.Me)
-	if err != nil {
-		return nil, err
-	}
-	byShare := map[revert.Target]state.Task{}
-	for _, listed := range report.Tasks {
-		isLeftOver := listed.Phase == task.HandedOver && listed.Drift == inventory.Replaced
-		isUsable := listed.Phase == task.Active || listed.Phase.InHandover()
-		if listed.Target != target || listed.Kind != lifecycle.Replicate || !isUsable || listed.Drift == inventory.Deleted || isLeftOver {
-			continue
-		}
-		t, err := state.Read(h.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(listed.Name) })
+	failover := &takingOver{Service: h.Service, req: TakeoverRequest{Source: home}, reachable: true}
+	for _, whole := range sharetree.Outermost(unrecorded) {
+		replica := inventory.Replica{ID: whole.PromotedFrom.ID, Address: whole.PromotedFrom.Address}
+		back, err := failover.protect(ctx, replica, new(revert.Change))
 		if err != nil {
 			return nil, err
 		}
-		t.Share = listed.ShareName
-		share := revert.Target{Pool: t.Pool, PoolName: t.PoolName, Share: t.Share}
-		if _, known := byShare[share]; !known || listed.Phase.InHandover() {
-			byShare[share] = t
+		for _, t := range back {
+			if err := h.Tasks.SetHome(t.Name, home.ID); err != nil {
+				return nil, err
+			}
 		}
 	}
-	return byShare, nil
+	return h.selectShares(ctx)
+}
+
+func (h *handingOver) selectShares(ctx context.Context) ([]*sharetree.Share, error) {
+	tree, err := h.rescan(ctx, h.req.Target)
+	if err != nil {
+		return nil, err
+	}
+	return toHandOver(tree, h.Me, h.req)
+}
+
+// linksOf returns the link to the target of each whole share, with its stored task. A dry run lists the shares that lack one in its result.
+func (h *handingOver) linksOf(wanted []*sharetree.Share) (links []sharetree.Link, stored []state.Task, err error) {
+	for _, s := range wanted {
+		if l, isSent := s.HandoverLink(h.req.Target.ID); isSent {
+			links = append(links, l)
+		} else if !h.dry {
+			return nil, nil, fmt.Errorf("%s has no task to %s", s.Name, h.req.Target.Name)
+		} else {
+			h.result.Shares = append(h.result.Shares, revert.Change{Share: s.Name, Pool: s.PoolName, Nested: len(s.WithParts()) - 1})
+		}
+	}
+	links = sharetree.Carriers(links)
+	for _, l := range links {
+		t, err := state.Read(h.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(l.Name) })
+		if err != nil {
+			return nil, nil, err
+		}
+		t.Share = l.ShareName
+		stored = append(stored, t)
+	}
+	return links, stored, nil
 }
 
 // begin starts the handover of a share with all of its nested subvolumes.

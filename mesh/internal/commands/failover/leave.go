@@ -3,14 +3,12 @@ package failover
 import (
 	"context"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
@@ -20,7 +18,6 @@ import (
 	"btrmesh/mesh/internal/replication/source"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // Leave returns the work of ending a failover for good, on the appliance that had the shares first. They become
@@ -49,44 +46,14 @@ func (svc *Service) Leave(req HandoverRequest) revert.Work {
 	})
 }
 
-// selectTakenOver returns the tasks to the target of the requested shares, each followed by those of its parts.
-func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([][]inventory.Task, error) {
+// selectTakenOver returns the links to the target of the requested shares, each followed by those of its parts.
+func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([][]sharetree.Link, error) {
 	for _, id := range []certs.ID{svc.Me, req.Target.ID} {
 		if _, err := svc.Inventory.Ask(ctx, id); err != nil {
 			return nil, svc.Contact.Explainer(id, state.Task{}).Explain(err)
 		}
 	}
-	inv := sharetree.Of(svc.Inventory.Current())
-	byName := map[string]inventory.Task{}
-	for _, t := range inv.TasksOf(svc.Me) {
-		name := t.PoolName + ":" + t.ShareName
-		_, hasTask := byName[name]
-		isSent := t.Target == req.Target.ID && t.Kind.OfShare() && t.Phase != task.Archived
-		if isSent && !t.IsGone() && (!hasTask || (sharetree.Link{Task: t, From: inv.ShareOf(t)}).IsTakenOver()) {
-			byName[name] = t
-		}
-	}
-	var roots []string
-	var trees [][]inventory.Task
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		t := byName[name]
-		isRequested := len(req.Shares) == 0 || slices.Contains(req.Shares, revert.Target{Pool: t.Pool, PoolName: t.PoolName, Share: t.ShareName})
-		if i := slices.IndexFunc(roots, func(root string) bool { return nesting.Contains(root, name) }); i >= 0 {
-			trees[i] = append(trees[i], t)
-		} else if isRequested && (sharetree.Link{Task: t, From: inv.ShareOf(t)}).IsTakenOver() {
-			roots = append(roots, name)
-			trees = append(trees, []inventory.Task{t})
-		}
-	}
-	for _, share := range req.Shares {
-		if !slices.ContainsFunc(roots, func(root string) bool { return nesting.Contains(root, share.PoolName+":"+share.Share) }) {
-			return nil, errNotTakenOver(req.Target.Name, share.Share)
-		}
-	}
-	if len(trees) == 0 {
-		return nil, errNotTakenOver(req.Target.Name, "any share")
-	}
-	return trees, nil
+	return toLeave(svc.treeWith(req.Target), svc.Me, req)
 }
 
 func errNotTakenOver(target, share string) error {
@@ -95,8 +62,8 @@ func errNotTakenOver(target, share string) error {
 }
 
 // leaveTree ends the failover of one share.
-func (svc *Service) leaveTree(ctx context.Context, tree []inventory.Task, change *revert.Change, dry bool) error {
-	if err := svc.checkStandInHasCopy(tree[0]); err != nil {
+func (svc *Service) leaveTree(ctx context.Context, tree []sharetree.Link, change *revert.Change, dry bool) error {
+	if err := svc.checkStandInHasCopy(tree[0].Task); err != nil {
 		return err
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, tree[0].Pool, tree[0].PoolName)
@@ -110,7 +77,7 @@ func (svc *Service) leaveTree(ctx context.Context, tree []inventory.Task, change
 		if err != nil {
 			return err
 		}
-		if members[i].Share, err = idleSubvolume(ctx, pool, t.Share.Subvolume, t); err != nil {
+		if members[i].Share, err = idleSubvolume(ctx, pool, t.Share.Subvolume, t.Task); err != nil {
 			return err
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/peers"
-	"btrmesh/state/task"
 )
 
 // Promote makes the newest intact snapshot of a replica the live share here.
@@ -107,7 +106,8 @@ func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore
 			return nil, alreadyPromoted(inner, *inner.Promoted)
 		}
 		writer, known := inv.Writer(inner.Route())
-		isBehind := writer.Phase != task.HandedOver && (writer.Phase.InHandover() || (outer.Phase.InHandover() && writer.Phase.Runs()))
+		isOuterFrozen := outer.IsSendingLast() || outer.HasSentLast()
+		isBehind := writer.IsSendingLast() || (isOuterFrozen && writer.Phase.Runs())
 		if !known || !isBehind {
 			continue
 		}

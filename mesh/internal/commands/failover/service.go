@@ -2,6 +2,7 @@
 package failover
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -11,9 +12,11 @@ import (
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/replication/source"
 	"btrmesh/mesh/internal/support/contact"
@@ -58,3 +61,22 @@ type Service struct {
 
 // New returns a Service.
 func New(d Deps) *Service { return &Service{Deps: d} }
+
+// treeWith derives the shares of this appliance and another from their last reports. The other may have left the mesh.
+func (svc *Service) treeWith(other state.Peer) *sharetree.Tree {
+	return sharetree.Of(inventory.Of(
+		inventory.Member{ID: svc.Me, Report: svc.Inventory.ReportOf(svc.Me)},
+		inventory.Member{ID: other.ID, Report: svc.Inventory.ReportOf(other.ID)}))
+}
+
+// rescan is like treeWith, but first reads the local pools.
+func (svc *Service) rescan(ctx context.Context, other state.Peer) (*sharetree.Tree, error) {
+	if _, err := svc.Inventory.Ask(ctx, svc.Me); err != nil {
+		return nil, err
+	}
+	return svc.treeWith(other), nil
+}
+
+func (svc *Service) adviser() advice.Adviser {
+	return advice.Adviser{Me: svc.Me, NameOf: svc.Peers.NameOf}
+}

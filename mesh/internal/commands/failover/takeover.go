@@ -11,12 +11,14 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -29,7 +31,7 @@ import (
 // TakeoverRequest selects the shares of a failover or failback.
 type TakeoverRequest struct {
 	Source state.Peer
-	Shares []string // as named on Source; none means all
+	Shares []string // SHARE or POOL:SHARE on Source; none means all
 	Back   bool     // the shares belong here, and Source has stood in
 	Accept restore.Tolerance
 }
@@ -105,7 +107,29 @@ func (t *takingOver) run(ctx context.Context) error {
 		return err
 	}
 	t.protectAll(ctx, taken) // afterwards, so that no share stays unavailable meanwhile
-	return t.result.Failure()
+	if err := t.result.Failure(); err != nil {
+		return err
+	}
+	return t.adviseReturn(ctx)
+}
+
+// adviseReturn adds to the result of a failover the step that starts the way back.
+func (t *takingOver) adviseReturn(ctx context.Context) error {
+	if t.dry || t.req.Back || !t.Members.Has(t.req.Source.ID) {
+		return nil
+	}
+	tree, err := t.rescan(ctx, t.req.Source)
+	if err != nil {
+		return err
+	}
+	var addresses []string
+	for _, c := range t.result.Shares {
+		addresses = append(addresses, c.Pool+":"+c.Share)
+	}
+	if taken := sharetree.Select(tree.On(t.Me), addresses...); len(taken) > 0 {
+		t.result.Next = []step.Step{t.adviser().HandOver(taken, t.req.Source.ID, len(t.req.Shares) == 0).Intro("to go back")}
+	}
+	return nil
 }
 
 // shareName returns the name that the share of a replica has on its source.
@@ -207,9 +231,14 @@ func (t *takingOver) continues(r inventory.Replica, own state.Task) bool {
 		return !promoted.IsZero()
 	}
 	// A share that was merely restored from the replica has the same fork.
-	writer, _ := t.Inventory.Current().Writer(r.Route())
+	if !restore.DescendsFrom(newest.Snapshot, own.ShareUUID) {
+		return false
+	}
+	tree := t.treeWith(t.req.Source)
+	writer, _ := tree.Writer(r.Route())
+	back, isReported := tree.LinkOf(writer)
 	hasStopped := lifecycle.PhaseOf(own) != task.Active && lifecycle.PhaseOf(own) != task.Disabled
-	return restore.DescendsFrom(newest.Snapshot, own.ShareUUID) && (hasStopped || writer.StandIn)
+	return hasStopped || (isReported && back.LeadsHome())
 }
 
 // promotionOf returns what the target of a local task has last reported about the promotion of its replica.

@@ -10,14 +10,12 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -33,21 +31,22 @@ func (svc *Service) UndoFailover(home state.Peer, names []string) revert.Work {
 			return revert.Changes{}, err
 		}
 		defer done()
+		p.Step("asking %s", home.Name)
+		_, unreachable := svc.Inventory.Ask(ctx, home.ID)
 		trees, err := svc.selectStandIns(ctx, home, names)
 		if err != nil {
 			return revert.Changes{}, err
 		}
-		p.Step("asking %s", home.Name)
-		report, err := svc.Inventory.Ask(ctx, home.ID)
-		if err != nil {
-			return revert.Changes{}, svc.Contact.Explainer(home.ID, state.Task{}).Explain(err)
+		if unreachable != nil {
+			return revert.Changes{}, svc.Contact.Explainer(home.ID, state.Task{}).Explain(unreachable)
 		}
 		var result revert.Changes
 		for _, tree := range trees {
-			p.Step("%s: ending the failover", tree[0].name)
-			change := revert.Change{Share: tree[0].name, Pool: tree[0].pool.Name, Nested: len(tree) - 1, Unchanged: tree[0].isUndone}
+			whole := tree[0].share
+			p.Step("%s: ending the failover", whole.Name)
+			change := revert.Change{Share: whole.Name, Pool: whole.PoolName, Nested: len(tree) - 1, Unchanged: whole.IsUndone()}
 			if !change.Unchanged {
-				change.Err = svc.undoTree(ctx, tree, home, report, &change, dry)
+				change.Err = svc.undoTree(ctx, tree, home, &change, dry)
 			}
 			result.Shares = append(result.Shares, change)
 		}
@@ -57,51 +56,19 @@ func (svc *Service) UndoFailover(home state.Peer, names []string) revert.Work {
 
 // standIn is a local subvolume that stands in for one on another appliance. It may have been deleted.
 type standIn struct {
-	name      string
-	subvolume btrfs.UUID
-	id        btrfs.UUID
-	pool      pools.View
+	share     *sharetree.Share
+	subvolume btrfs.UUID         // of share, or a promoted one that it has replaced
 	replica   *inventory.Replica // that was promoted to it, or nil
 	task      inventory.Task     // to its home; zero if it has none
-	isUndone  bool
 }
 
-// selectStandIns returns the requested shares, each followed by its parts.
+// selectStandIns returns the subvolumes of each requested share, outermost first.
 func (svc *Service) selectStandIns(ctx context.Context, home state.Peer, names []string) ([][]standIn, error) {
-	all, err := svc.standInsFor(ctx, home.ID)
+	tree, err := svc.rescan(ctx, home)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(all, func(a, b standIn) int {
-		return cmp.Or(cmp.Compare(a.name, b.name), seq.TrueFirst(b.isUndone, a.isUndone))
-	})
-	var trees [][]standIn
-	for _, s := range all {
-		i := slices.IndexFunc(trees, func(tree []standIn) bool {
-			return tree[0].pool.UUID == s.pool.UUID && nesting.Contains(tree[0].name, s.name) && (s.isUndone || !tree[0].isUndone)
-		})
-		switch {
-		case i < 0:
-			trees = append(trees, []standIn{s})
-		case !s.isUndone:
-			trees[i] = append(trees[i], s)
-		}
-	}
-	for _, name := range names {
-		if !slices.ContainsFunc(trees, func(tree []standIn) bool { return tree[0].name == name }) {
-			return nil, control.Errorf(control.CodeShareNotFound, "%s is not a whole share that stands in for %s.", name, home.Name).
-				Hint("btrmesh status")
-		}
-	}
-	if len(trees) == 0 {
-		return nil, control.Errorf(control.CodeShareNotFound, "no share stands in for %s.", home.Name).Hint("btrmesh status")
-	}
-	return seq.Filter(trees, func(tree []standIn) bool { return len(names) == 0 || slices.Contains(names, tree[0].name) }), nil
-}
-
-// standInsFor includes the promoted subvolumes that have no task yet. It omits those that a failback has taken home.
-func (svc *Service) standInsFor(ctx context.Context, home certs.ID) ([]standIn, error) {
-	report, err := svc.Inventory.Ask(ctx, svc.Me)
+	groups, err := toUndo(tree, svc.Me, home, names)
 	if err != nil {
 		return nil, err
 	}
@@ -109,51 +76,36 @@ func (svc *Service) standInsFor(ctx context.Context, home certs.ID) ([]standIn, 
 	if err != nil {
 		return nil, fmt.Errorf("list replicas: %w", err)
 	}
-	var all []standIn
 	promoted := map[btrfs.UUID]*inventory.Replica{}
-	for _, r := range seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.ID.Source == home && r.Promoted != nil }) {
+	for _, r := range seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.ID.Source == home.ID && r.Promoted != nil }) {
 		promoted[r.Promoted.UUID] = &r
-		if !slices.ContainsFunc(report.Tasks, func(t inventory.Task) bool { return t.Share.Subvolume == r.Promoted.UUID }) {
-			all = append(all, standIn{name: r.Promoted.Share, subvolume: r.Promoted.UUID, id: r.NewestEntry().ShareID(), pool: r.Pool, replica: &r})
-		}
 	}
-	for _, t := range report.Tasks {
-		replica := promoted[t.Share.Subvolume]
-		hasReturned := t.Role == shares.HandedOver && replica == nil
-		if t.StandIn && t.Target == home && !hasReturned {
-			all = append(all, standIn{
-				name: t.ShareName, subvolume: t.Share.Subvolume, id: t.ID, pool: svc.Pools.Of(t.Pool, t.PoolName),
-				replica: replica, task: t, isUndone: t.Role == shares.Copy && replica == nil && !t.StillWritable,
-			})
+	all := make([][]standIn, len(groups))
+	for i, group := range groups {
+		for _, s := range group {
+			var back inventory.Task
+			if homeward := preferring(s.TasksTo(home.ID), func(t inventory.Task) bool { return t.Phase != task.Archived }); len(homeward) > 0 {
+				back = homeward[0]
+			}
+			all[i] = append(all[i], standIn{s, s.Subvolume, promoted[s.Subvolume], back})
+			for _, former := range seq.Filter(back.Former, func(former btrfs.UUID) bool { return promoted[former] != nil }) {
+				all[i] = append(all[i], standIn{share: s, subvolume: former, replica: promoted[former]})
+			}
 		}
 	}
 	return all, nil
 }
 
-// originalOf returns the task with which a report's appliance sent the share of s here, if it still has that share.
-func (svc *Service) originalOf(s standIn, report inventory.Report) (inventory.Task, bool) {
-	for _, t := range report.Tasks {
-		isSame := t.ID == s.id || t.ShareName == s.name
-		if s.replica != nil {
-			isSame = t.Route() == s.replica.Route()
-		}
-		if t.Target == svc.Me && isSame && t.CanResume() {
-			return t, true
-		}
-	}
-	return inventory.Task{}, false
-}
-
 // undoTree ends the failover of one share.
 func (svc *Service) undoTree(
-	ctx context.Context, tree []standIn, home state.Peer, report inventory.Report, change *revert.Change, dry bool,
+	ctx context.Context, tree []standIn, home state.Peer, change *revert.Change, dry bool,
 ) error {
-	root := tree[0]
-	if _, exists := svc.originalOf(root, report); !exists {
-		return control.Errorf(control.CodeShareNotFound, "%s has lost or given up %s, so it would be live nowhere.", home.Name, root.name).
-			Hint(shell.Command("to move it there: sudo btrmesh handover %s --to %s", root.name, home.Name))
+	root := tree[0].share
+	if _, exists := root.Original(); !exists {
+		return control.Errorf(control.CodeShareNotFound, "%s has lost or given up %s, so it would be live nowhere.", home.Name, root.Name).
+			Hint(svc.adviser().HandOver([]*sharetree.Share{root}, home.ID, false).Intro("to move it there").String())
 	}
-	pool, leave, err := svc.Pools.Writable(ctx, root.pool.UUID, root.pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, root.Pool, root.PoolName)
 	if err != nil {
 		return err
 	}
@@ -168,7 +120,7 @@ func (svc *Service) undoTree(
 	change.Notices = append(unsentParts(live, home.Name), svc.FreezeNotices(live[0])...)
 	if !dry {
 		if err := svc.standDown(ctx, pool, tree, live); err != nil {
-			return fmt.Errorf("end the failover of %s: %w", root.name, err)
+			return fmt.Errorf("end the failover of %s: %w", root.Name, err)
 		}
 	}
 	for i, s := range slices.Backward(tree) {
@@ -177,12 +129,11 @@ func (svc *Service) undoTree(
 			return err
 		}
 		change.Notices = append(change.Notices, notices...)
-		original, _ := svc.originalOf(s, report)
-		isOldRelease := original.ID.IsZero() && original.Phase == task.Retired
+		original, _ := s.share.Original()
 		switch {
-		case i == 0 && original.Phase.InHandover():
+		case i == 0 && original.IsInHandover():
 			change.Notices = append(change.Notices, restore.Notice{Kind: restore.HomeHandedOver, Appliance: home.Name, Task: original.Name})
-		case isOldRelease || original.Role == shares.Copy:
+		case original.IsStopped():
 			change.Notices = append(change.Notices, restore.Notice{Kind: restore.HomeStopped, Appliance: home.Name, Task: original.Name})
 		}
 	}
@@ -241,7 +192,7 @@ func workLeftIn(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Sha
 		if s.task.Remnant == "" {
 			return nil, nil
 		}
-		return []restore.Notice{{Kind: restore.RemnantLeft, Names: []string{s.name}, Task: s.task.Name, Snapshot: s.task.Remnant}}, nil
+		return []restore.Notice{{Kind: restore.RemnantLeft, Names: []string{s.share.Name}, Task: s.task.Name, Snapshot: s.task.Remnant}}, nil
 	}
 	notice := restore.Notice{Kind: restore.WorkLeft, Names: []string{cmp.Or(live.Path, live.Name)}}
 	if s.replica == nil {

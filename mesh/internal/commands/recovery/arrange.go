@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -81,7 +81,7 @@ func (p *recoveryPlan) checkName(name string, tasks []state.Task) error {
 	for _, s := range outlineOf(p.shares).At(name).Around() {
 		if s.present.IsZero() {
 			return control.Usage("%s lies inside %s, and comes back with it.", name, s.name).
-				Hint(shell.Command("sudo btrmesh recover %s", s.name))
+				Hint(step.Recover(s.name).String())
 		}
 	}
 	isLost := slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.name == name })

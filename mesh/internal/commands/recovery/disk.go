@@ -11,7 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/pools"
@@ -94,8 +94,8 @@ func (svc *Service) lostReplicas(ctx context.Context, d backupDisk) ([]inventory
 	}
 	if slices.ContainsFunc(lost, func(r inventory.Replica) bool { return r.Source != lost[0].Source }) {
 		return nil, control.Usage("the disk at %s has the copies of several appliances. Choose the one that is lost.", d.Path).
-			Hint(d.view.ListFromDisk()).Hint(shell.Command("sudo btrmesh pool adopt %s", d.Name)).
-			Hint(shell.Command("sudo btrmesh appliance replace OLD %s", svc.Name()))
+			Hint(d.view.ListFromDisk()).Hint(step.Adopt(d.Name).String()).
+			Hint(step.Replace("OLD", svc.Name()).String())
 	}
 	return append(lost, own...), nil
 }

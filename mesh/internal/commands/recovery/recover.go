@@ -10,7 +10,7 @@ import (
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/support/operation"
@@ -182,34 +182,19 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 	default:
 		return nil
 	}
-	return restore.WithGaps(e, r.plan.gaps).Hint("to continue: sudo btrmesh recover" + r.flagsFor(ctx, failed))
+	return restore.WithGaps(e, r.plan.gaps).Hint(r.repetition(ctx, failed).Intro("to continue").String())
 }
 
-// flagsFor returns the options that a recovery needs to get past the problems of some shares.
-func (r *recovering) flagsFor(ctx context.Context, failed []*lostShare) string {
+// repetition returns the command that continues the recovery of the failed shares.
+func (r *recovering) repetition(ctx context.Context, failed []*lostShare) step.Step {
 	failedWith := func(code string) bool {
 		return slices.ContainsFunc(failed, func(s *lostShare) bool { return control.AsError(s.problem).Code == code })
 	}
-	flags := ""
-	if names := r.plan.options.Shares; len(names) > 0 {
-		flags = " " + shell.Words(names)
-	}
-	if disk := r.plan.options.Disk; disk != "" {
-		flags += shell.Command(" --from %s", disk)
-	}
-	if pool := r.plan.options.Pool; pool != "" {
-		flags += shell.Command(" --pool %s", pool)
-	}
-	if len(r.poolsToAdopt(ctx, r.plan)) > 0 {
-		flags += " --yes"
-	}
-	if r.plan.options.Accept.Missing || failedWith(control.CodePartMissing) {
-		flags += " --allow-missing"
-	}
-	if r.plan.options.Accept.Damage || failedWith(control.CodeSnapshotDamaged) {
-		flags += " --skip-damaged"
-	}
-	return flags
+	given := r.plan.options
+	return step.RecoverFrom(given.Disk, given.Shares...).With(step.Pool, given.Pool).
+		Switch(step.Yes, len(r.poolsToAdopt(ctx, r.plan)) > 0).
+		Switch(step.AllowMissing, given.Accept.Missing || failedWith(control.CodePartMissing)).
+		Switch(step.SkipDamaged, given.Accept.Damage || failedWith(control.CodeSnapshotDamaged))
 }
 
 func countShares(n int) string {

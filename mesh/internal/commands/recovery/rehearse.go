@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -178,7 +179,7 @@ func (r *rehearsing) selectPlaces() ([]place, error) {
 	}
 	if len(names) == 0 {
 		e := control.Errorf(control.CodeReplicaNotFound, "no copies were found to test.")
-		return nil, restore.WithGaps(e, gaps).Hint("for a vault or disk of another appliance: sudo btrmesh recover --test --from LOCATION")
+		return nil, restore.WithGaps(e, gaps).Hint(step.TestRecovery(step.Location).Intro("for a vault or disk of another appliance").String())
 	}
 	return slices.SortedFunc(maps.Keys(names), func(a, b place) int { return cmp.Compare(names[a], names[b]) }), nil
 }

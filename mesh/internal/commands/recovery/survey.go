@@ -151,9 +151,7 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 	isWanted := slices.ContainsFunc(direct, func(at *restore.Shelf) bool { return !at.IsGivenUp() }) || p.isRequested(s)
 	switch {
 	case len(promoted) > 0 && !hasReturned:
-		p.note(restore.Notice{
-			Kind: restore.LeftOutPromoted, Share: s.name, Appliance: svc.Peers.NameOf(promoted[0].Copy.ID.Holder), Successor: svc.Name(),
-		})
+		p.note(svc.leftOutPromoted(s.name, promoted[0].Copy))
 		return false
 	case len(promoted) == 0 && !isWanted:
 		last := direct[0].Copy

@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -118,9 +121,7 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 	siblings := f.SiblingsOf(t)
 	for _, at := range f.Shelves {
 		if at.Copy.State == inventory.Promoted && slices.ContainsFunc(siblings, at.IsWrittenBy) && t.Phase != task.Archived {
-			p.note(restore.Notice{
-				Kind: restore.LeftOutPromoted, Share: t.Share, Appliance: svc.Peers.NameOf(at.Copy.ID.Holder), Successor: svc.Name(),
-			})
+			p.note(svc.leftOutPromoted(t.Share, at.Copy))
 			return false
 		}
 	}
@@ -146,4 +147,11 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 		p.note(restore.Notice{Kind: restore.LeftOutStopped, Share: t.Share, Task: t.Name})
 	}
 	return false
+}
+
+// leftOutPromoted returns the notice for a share whose copy c has become live on another appliance.
+func (svc *Service) leftOutPromoted(share string, c inventory.Copy) restore.Notice {
+	tree := sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return id == c.ID.Holder }))
+	adviser := advice.Adviser{Me: svc.Me, NameOf: svc.Peers.NameOf}
+	return restore.Notice{Kind: restore.LeftOutPromoted, Share: share, Next: adviser.ForPromoted(tree, c)}
 }

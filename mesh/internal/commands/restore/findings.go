@@ -8,7 +8,6 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/state/task"
 )
 
 // findings returns what speaks against restoring one subvolume of a choice from a copy.
@@ -18,7 +17,7 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 		notices = o.Finder.otherTips(part.Snapshot)
 	}
 	// The parts of a handover end with their own last snapshots.
-	isHandedOver := from.Shelf != nil && from.Shelf.Task.Phase == task.HandedOver
+	isHandedOver := from.Shelf != nil && from.Shelf.Task.HasSentLast()
 	if !part.Exact && !isHandedOver {
 		notices = append(notices, Notice{Kind: PartOfOtherTime, Snapshot: part.Snapshot.Name})
 	}

@@ -7,7 +7,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 )
 
@@ -23,7 +23,7 @@ func (o *Order) limitToFolder(c Choice) (Choice, error) {
 		name := path.Join(o.As, part.Path)
 		e := control.Usage("%s was a subvolume at the time of snapshot %s, so it can only return as a whole.", name, c.Root.Name)
 		if part.State == nesting.Found {
-			e = e.Hint(shell.Command("sudo btrmesh rollback %s --to %s", name, part.Snapshot.Name))
+			e = e.Hint(step.RollBack(name, part.Snapshot.Name).String())
 		}
 		return Choice{}, e
 	}

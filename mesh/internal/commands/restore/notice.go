@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -111,6 +112,7 @@ type Notice struct {
 	Names                      []string
 	Flags                      btrfs.InodeFlags
 	Policy                     *OmittedPolicy
+	Next                       step.Step // that ends it, if that depends on the state of the share
 }
 
 // Reason returns the problem of a share as one line.

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/support/operation"
 )
@@ -37,9 +38,9 @@ type Change struct {
 
 // Changes is the result of an operation on several shares. It accompanies an error if some were changed.
 type Changes struct {
-	Shares    []Change
-	Notices   []restore.Notice
-	Returning bool // a handover gives the shares back to the appliance that they came from
+	Shares  []Change
+	Notices []restore.Notice
+	Next    []step.Step // if all shares have succeeded
 
 	Casualties    []Casualty // that a rollback leaves out
 	CasualtiesErr error      // why they are unknown

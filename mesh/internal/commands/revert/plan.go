@@ -16,6 +16,7 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -196,7 +197,7 @@ func (p *Plan) inheritUnfinished() error {
 }
 
 func resumeHint(pool *pools.Pool, share string) string {
-	return shell.Command("sudo btrmesh rollback %s --resume", pool.Name+":"+share)
+	return step.ResumeRollback(pool.Name + ":" + share).String()
 }
 
 // holders returns the names of the tasks that keep the snapshot of a step.

@@ -16,7 +16,7 @@ import (
 // open alarms has. tasks are the local tasks of that subvolume.
 func (r *rollingBack) notePinsOfOtherHosts(tasks []inventory.Task, open []restore.Bound) {
 	for _, other := range r.Inventory.Current().Tasks() {
-		isSameShare := slices.ContainsFunc(tasks, func(t inventory.Task) bool { return hostedSameShare(other, t) })
+		isSameShare := slices.ContainsFunc(tasks, func(t inventory.Task) bool { return t.HasSameShare(other) })
 		if other.Share.Appliance == r.Me || !isSameShare {
 			continue
 		}
@@ -37,11 +37,4 @@ func (r *rollingBack) notePinsOfOtherHosts(tasks []inventory.Task, open []restor
 			}
 		}
 	}
-}
-
-// hostedSameShare reports whether the task of another appliance belongs to the share of a local task.
-func hostedSameShare(other, local inventory.Task) bool {
-	hasSameID := !local.ID.IsZero() && other.ID == local.ID
-	wasTakenOver := !local.TookOver.IsZero() && other.Share.Subvolume == local.TookOver
-	return other.Kind.OfShare() && (hasSameID || wasTakenOver)
 }

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
@@ -28,7 +29,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 			Hint(shell.Command("btrmesh snapshot list %s", live.Name))
 	case last.Kind.IsTakeover():
 		return control.Errorf(control.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind).
-			Hint(shell.Command("sudo btrmesh rollback %s --to %s  # returns to the state before it", live.Name, last.Saved))
+			Hint(step.RollBack(live.Name, last.Saved).Remark("returns to the state before it").String())
 	case last.Kind == model.Undone && last.Finished:
 		r.addUnchanged(in, live, folder)
 		return nil

@@ -141,3 +141,19 @@ func (a Adviser) ForFailure(l sharetree.Link) (steps []step.Step, areComplete bo
 	}
 	return a.undoDeleted(l.From), false
 }
+
+// ForPromoted returns the first step that brings back a share of this appliance whose copy c was promoted on another.
+func (a Adviser) ForPromoted(tree *sharetree.Tree, c inventory.Copy) step.Step {
+	heirs := seq.Filter(tree.StandIns(c.ID.Holder, a.Me), func(s *sharetree.Share) bool {
+		return s == tree.PromotedFrom(c) || (s.ID == c.ShareID && !s.ID.IsZero())
+	})
+	for i := range heirs {
+		for heirs[i].Parent != nil && heirs[i].Parent.StandsInFor(a.Me) {
+			heirs[i] = heirs[i].Parent
+		}
+	}
+	if steps := a.WayHome(heirs, a.Me, true); len(steps) > 0 {
+		return steps[0]
+	}
+	return a.run(c.ID.Holder, "btrmesh status")
+}

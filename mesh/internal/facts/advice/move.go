@@ -40,8 +40,10 @@ func (a Adviser) ForMove(m sharetree.Move, with ...sharetree.Move) []step.Step {
 // endHandover returns the steps that complete or undo the handover of m. names includes its share.
 func (a Adviser) endHandover(m sharetree.Move, names []string) []step.Step {
 	undo := a.takeBack(m.Link).Intro("to undo it,")
+	original, _ := m.From.Original()
+	isAwaitedByFailback := m.Stage == sharetree.HandingOver && m.LeadsHome() && (original.From == nil || original.SupportsMoves())
 	switch {
-	case m.Stage == sharetree.HandedOver && m.SupportsMoves():
+	case isAwaitedByFailback, m.Stage == sharetree.HandedOver && m.SupportsMoves():
 		return []step.Step{a.takeOver(m.Link, names), undo}
 	case m.Stage == sharetree.HandingOver:
 		return []step.Step{a.run(m.From.Appliance, shell.Command("sudo btrmesh task handover %s", m.Name)), undo}

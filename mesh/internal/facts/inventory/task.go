@@ -99,11 +99,27 @@ type Task struct {
 // IsGone reports whether the share of t no longer exists.
 func (t Task) IsGone() bool { return t.Drift == Deleted || t.Drift == Replaced }
 
+// IsLive reports whether the record of the share of t has it in use.
+func (t Task) IsLive() bool { return t.Role == shares.Live }
+
+// HasSameShare reports whether the task of another appliance belongs to the share of t, before or after a move.
+func (t Task) HasSameShare(other Task) bool {
+	hasSameID := !t.ID.IsZero() && other.ID == t.ID
+	wasTakenOver := !t.TookOver.IsZero() && other.Share.Subvolume == t.TookOver
+	return other.Kind.OfShare() && (hasSameID || wasTakenOver)
+}
+
 // IsSendingLast reports whether t has yet to send the final state of a read-only share.
 func (t Task) IsSendingLast() bool { return t.Phase == task.HandingOver }
 
 // HasSentLast reports whether the replica of t has the final state of a read-only share.
 func (t Task) HasSentLast() bool { return t.Phase == task.HandedOver }
+
+// HasLeft reports whether the target of t has taken over its share, or is about to. A retired task of a share that is live
+// again belongs to an earlier move.
+func (t Task) HasLeft() bool {
+	return t.Phase.InHandover() || t.Phase == task.TargetPromoted || (t.Phase == task.Retired && shares.HasMoved(t.Role))
+}
 
 // HasEnded reports whether the share of a local task has taken over from a promotion, which its next run will end.
 func (t Task) HasEnded(p Promotion) bool {

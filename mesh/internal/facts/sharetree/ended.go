@@ -71,6 +71,6 @@ func awaitsFailback(inv *inventory.Inventory, t inventory.Task) bool {
 			return false
 		}
 		writer, hasWriter := inv.Writer(c.Route())
-		return !hasWriter || writer.Phase == task.HandedOver
+		return !hasWriter || writer.HasSentLast()
 	})
 }

@@ -6,8 +6,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/shares"
-	"btrmesh/state/task"
 )
 
 // Link is a task together with the share that it sends. Shares move between appliances along links.
@@ -73,13 +71,6 @@ func (l Link) LeadsHome() bool { return l.From.StandsInFor(l.Target) }
 
 // IsInHandover reports whether the share of l was made read-only for its target.
 func (l Link) IsInHandover() bool { return l.Phase.InHandover() }
-
-// HasLeft reports whether the target of l has taken over the share, or is about to.
-func (l Link) HasLeft() bool {
-	isActive := func(t inventory.Task) bool { return t.Phase == task.Active }
-	isFromEarlierMove := l.Role == shares.Live && slices.ContainsFunc(l.From.Tasks, isActive)
-	return l.IsInHandover() || l.Phase == task.TargetPromoted || (l.Phase == task.Retired && !isFromEarlierMove)
-}
 
 // Heir returns the share on the target of l that was made from its share, or nil. It prefers one that is in use.
 func (l Link) Heir() *Share {

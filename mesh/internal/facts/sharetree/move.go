@@ -66,6 +66,13 @@ func (m Move) GoesWith(other Move) bool {
 	return hasSameEnds && m.Stage == other.Stage && m.LeadsHome() == other.LeadsHome()
 }
 
+// Includes reports whether the named task of its appliance sends the share of m, or one of its parts, to the target.
+func (m Move) Includes(task string) bool {
+	return slices.ContainsFunc(m.From.WithParts(), func(s *Share) bool {
+		return slices.ContainsFunc(s.LinksTo(m.Target), func(l Link) bool { return l.Name == task })
+	})
+}
+
 func (l Link) handoverStage(parts []Link) Stage {
 	if l.IsSendingLast() || slices.ContainsFunc(parts, Link.IsSendingLast) {
 		return HandingOver
@@ -76,10 +83,13 @@ func (l Link) handoverStage(parts []Link) Stage {
 	return HandedOver
 }
 
-// awaitsTakeover reports whether the target of l has a replica of the share, and has not made it live.
+// awaitsTakeover reports whether the target of l has or expects a replica of the share, and has not made it live.
 func (l Link) awaitsTakeover() bool {
 	replica, exists := l.Replica()
-	if !exists || replica.State == inventory.Promoted {
+	if !exists { // the failback grants the way home
+		return l.IsSendingLast() && l.LeadsHome()
+	}
+	if replica.State == inventory.Promoted {
 		return false
 	}
 	there := l.From.tree.TasksOf(l.Target)

@@ -1,10 +1,12 @@
 package sharetree
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
 
+	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
 )
 
@@ -49,3 +51,17 @@ func Select(among []*Share, names ...string) []*Share {
 
 // CutPool reads a name that the owner typed as POOL/NAME.
 func CutPool(given string) (pool, name string, found bool) { return strings.Cut(given, "/") }
+
+// Qualify replaces each name that is the Operand of an existing share of an appliance by its Address. A subvolume that the
+// tree lacks then cannot make it ambiguous.
+func (tree *Tree) Qualify(appliance certs.ID, names []string) []string {
+	addresses := map[string]string{}
+	for _, s := range seq.Filter(tree.On(appliance), func(s *Share) bool { return !s.IsGone() }) {
+		addresses[s.Operand()] = s.Address()
+	}
+	qualified := make([]string, len(names))
+	for i, name := range names {
+		qualified[i] = cmp.Or(addresses[name], name)
+	}
+	return qualified
+}

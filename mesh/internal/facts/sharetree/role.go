@@ -73,6 +73,17 @@ func (s *Share) Original() (Link, bool) {
 	return Link{}, false
 }
 
+// BringsBack reports whether c is the copy of a share that has taken over from one on the holder of c.
+func (tree *Tree) BringsBack(c inventory.Copy) bool {
+	source := tree.SourceOf(c)
+	return slices.ContainsFunc(tree.left, func(l Link) bool {
+		if l.From.Appliance != c.ID.Holder || l.Target != c.ID.Source {
+			return false
+		}
+		return (l.ID == c.ShareID && !l.ID.IsZero()) || (source != nil && l.Heir() == source)
+	})
+}
+
 // Host returns the share that continues the history of c, or nil. That is the share of its writer, unless a failover
 // or failback has moved it beside c.
 func (tree *Tree) Host(c inventory.Copy) *Share {

@@ -21,6 +21,7 @@ type Tree struct {
 	*inventory.Inventory
 
 	shares []*Share
+	left   []Link // along which a share has left
 	byKey  map[key]*Share
 	byName map[location][]*Share
 }
@@ -52,6 +53,9 @@ func Of(inv *inventory.Inventory) *Tree {
 		if t.Kind.OfShare() {
 			s := tree.add(t.Share, t.PoolName, t.ShareName)
 			s.Tasks = append(s.Tasks, t)
+			if t.HasLeft() {
+				tree.left = append(tree.left, Link{t, s})
+			}
 		}
 	}
 	for _, s := range tree.shares {

@@ -78,6 +78,11 @@ func (r Replica) IsRelayed() bool { return r.Task.Kind == lifecycle.Relay }
 // ShareName returns the name of the share on the appliance that took the snapshots.
 func (r Replica) ShareName() string { return cmp.Or(r.OriginalName, r.Task.ShareName) }
 
+// IsOfShareCalled reports whether name is SHARE or POOL:SHARE on the appliance that took the snapshots.
+func (r Replica) IsOfShareCalled(name string) bool {
+	return name == r.ShareName() || name == r.Task.PoolName+":"+r.ShareName()
+}
+
 // HasShare reports whether r has snapshots of a subvolume.
 func (r Replica) HasShare(share btrfs.UUID) bool { return hasShare(r.Copy, share) }
 

@@ -2,7 +2,6 @@ package places
 
 import (
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/internal/facts/shares"
 )
 
 // IsGivenUp reports whether the owner does not want the share of r back after a loss. The end of a task does not show
@@ -13,7 +12,7 @@ func (r Replica) IsGivenUp() bool {
 		return false
 	}
 	isExcluded := r.Policy != nil && model.MatchesShare(r.Policy.Exclude, t.PoolName, t.ShareName)
-	if t.Role != shares.Live || isExcluded {
+	if !t.IsLive() || isExcluded {
 		return true
 	}
 	isCopiedElsewhere := len(r.Siblings) > 0

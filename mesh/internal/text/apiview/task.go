@@ -103,10 +103,11 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 		shown.Guard = Guard(shares.Guard(record))
 	}
 	shown.StandIn = !t.LocalOnly && record.Home == t.Target
-	if shown.Phase.InHandover() {
+	if lifecycle.PhaseOf(t).InHandover() {
 		shown.HandedOverAt = record.Handover.Began
 	}
 	entry := svc.Inventory.Task(t)
+	shown.ShareLeft = entry.Of(record).HasLeft()
 	if scanned, ok := tree.Writer(entry.Route()); ok && scanned.Share == entry.Share && scanned.ShareName != record.Renamed.From {
 		shown.Share = scanned.ShareName // the stored name changes only with the next run
 	}

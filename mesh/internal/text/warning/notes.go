@@ -10,7 +10,6 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/state/task"
 )
 
 // LeftOut returns a note for each replicated share with nested subvolumes that have no enabled
@@ -27,7 +26,7 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 			continue
 		}
 		t := all[at]
-		if hasMoved := t.Phase == task.Retired || t.Phase == task.HandedOver; hasMoved {
+		if t.ShareLeft {
 			continue
 		}
 		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0],

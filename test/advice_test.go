@@ -1,0 +1,133 @@
+package test
+
+import (
+	"go/ast"
+	"go/constant"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// rule reports whether a node breaks it, and whether it applies to the nodes inside.
+type rule func(ast.Node, *types.Info) (isBroken, descends bool)
+
+// violations type-checks a package and returns the nodes that break r.
+func (r rule) violations(t *testing.T, config types.Config, files *token.FileSet, parsed ...*ast.File) (found []token.Position) {
+	t.Helper()
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
+	if _, err := config.Check("reader", files, parsed, info); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range parsed {
+		ast.Inspect(file, func(node ast.Node) bool {
+			isBroken, descends := r(node, info)
+			if isBroken {
+				found = append(found, files.Position(node.Pos()))
+			}
+			return descends && !isBroken
+		})
+	}
+	return found
+}
+
+// enforce applies r to the shipped packages for which isOwner is false. It first tries r on some statements, of which
+// samples says whether they break it.
+func (r rule) enforce(t *testing.T, isOwner func(pkg string) bool, problem string, samples map[string]bool) {
+	t.Helper()
+	const header = `package reader
+		import ("btrmesh/mesh/control"; "btrmesh/mesh/internal/facts/inventory"; "btrmesh/state/task")
+		func read(reported inventory.Task, shown control.Task, stored task.Phase, verb string) {`
+	files := token.NewFileSet()
+	config := types.Config{Importer: exportData(t, files)}
+	for sample, isBroken := range samples {
+		if found := r.violations(t, config, files, parseSource(t, files, "reader.go", header+sample+"}")); (len(found) > 0) != isBroken {
+			t.Errorf("the check has %d findings in %s", len(found), sample)
+		}
+	}
+	for _, p := range packages(t) {
+		if isShipped := !strings.Contains(p.name(), "test"); !isShipped || isOwner(p.name()) {
+			continue
+		}
+		var parsed []*ast.File
+		for _, name := range p.GoFiles {
+			parsed = append(parsed, parseSource(t, files, filepath.Join(p.Dir, name), nil))
+		}
+		for _, at := range r.violations(t, config, files, parsed...) {
+			t.Errorf("%s %s", at, problem)
+		}
+	}
+}
+
+// recoveryCommand also matches a command line that takes its verb from a variable.
+var recoveryCommand = regexp.MustCompile(
+	`btrmesh (recover|rollback|failover|handover|failback|pool adopt|appliance replace)\b|sudo btrmesh (%|$)`)
+
+func spellsRecoveryCommand(node ast.Node, info *types.Info) (isBroken, descends bool) {
+	e, isExpr := node.(ast.Expr)
+	if !isExpr {
+		return false, true
+	}
+	if call, isCall := e.(*ast.CallExpr); isCall && types.ExprString(call.Fun) == "strings.Contains" { // it reads a hint
+		return false, false
+	}
+	typed := info.Types[e]
+	if typed.Value != nil && typed.Value.Kind() == constant.String {
+		return recoveryCommand.MatchString(constant.StringVal(typed.Value)), false
+	}
+	isHelp := typed.Type != nil && typed.Type.String() == "reader.commandDoc" // the manual of a command is no hint
+	return false, !isHelp
+}
+
+func TestLayers_OnePackageWritesRecoveryHints(t *testing.T) {
+	isOwner := func(pkg string) bool { return pkg == "internal/text/step" }
+	rule(spellsRecoveryCommand).enforce(t, isOwner, "spells out a command; use package advice or step", map[string]bool{
+		`_ = "then: sudo btrmesh pool adopt tank"`: true,
+		`_ = "btrmesh " + control.KindFailback`:    true,
+		`_ = "sudo btrmesh " + verb`:               true,
+		`_ = "sudo btrmesh task handover x"`:       false,
+	})
+}
+
+// infersRole finds the code that reads a role from a reported task. A stored task is different: the services that run its
+// state machine read its phase.
+func infersRole(node ast.Node, info *types.Info) (isBroken, descends bool) {
+	isIn := func(e ast.Expr, pkg string, names ...string) bool {
+		selector, isSelector := e.(*ast.SelectorExpr)
+		if !isSelector || !slices.Contains(names, selector.Sel.Name) {
+			return false
+		}
+		return info.Uses[selector.Sel].Pkg().Name() == pkg
+	}
+	isReportedPhase := func(e ast.Expr) bool { return isIn(e, "inventory", "Phase") || isIn(e, "control", "Phase") }
+	isOfMove := func(e ast.Expr) bool { return isIn(e, "task", "HandingOver", "HandedOver", "Retired") }
+	switch n := node.(type) {
+	case *ast.SelectorExpr:
+		return isIn(n, "inventory", "StandIn", "Role", "TookOver") || (n.Sel.Name == "InHandover" && isReportedPhase(n.X)), true
+	case *ast.BinaryExpr:
+		sides := []ast.Expr{n.X, n.Y}
+		return slices.ContainsFunc(sides, isReportedPhase) && slices.ContainsFunc(sides, isOfMove), true
+	case *ast.CallExpr:
+		return slices.ContainsFunc(n.Args, isOfMove), true
+	case *ast.SwitchStmt:
+		return isReportedPhase(n.Tag) && slices.ContainsFunc(n.Body.List, func(s ast.Stmt) bool {
+			clause, isClause := s.(*ast.CaseClause)
+			return isClause && slices.ContainsFunc(clause.List, isOfMove)
+		}), true
+	}
+	return false, true
+}
+
+func TestLayers_OnlyTheTreeInfersRoles(t *testing.T) {
+	rule(infersRole).enforce(t, buildsTree, "infers the role of a share from a task; ask a share or link of sharetree", map[string]bool{
+		`_ = reported.StandIn`:                            true,
+		`_ = reported.Phase.InHandover()`:                 true,
+		`_ = shown.Phase != task.Retired`:                 true,
+		`switch reported.Phase { case task.HandedOver: }`: true,
+		`_ = reported.Phase == task.Disabled`:             false,
+		`_ = stored == task.HandingOver`:                  false,
+	})
+}
