@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/files/browse"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
@@ -54,6 +55,7 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 			o.Warnings = append(o.Warnings, warning)
 		}
 		if o.Error != nil && o.Error.Code == control.CodePartMissing {
+			o.Error.Facts = slices.DeleteFunc(slices.Clone(o.Error.Facts), func(fact string) bool { return fact == fail.LeavesPartsEmpty })
 			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
 		}
 		changed := a.changedInPlace(ctx, o.Shares)

@@ -84,7 +84,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 			n.Appliance, subject, n.Names[0]), true
 	case restore.NotHandedOver:
 		return fmt.Sprintf("%s still has %s in use, and its latest changes stay there. %s",
-			n.Appliance, btrfs.Some(n.Names), n.Next.Intro("To lose none, first run")), true
+			n.Appliance, btrfs.Some(n.Names), n.Next), true
 	case restore.ReturnGranted:
 		return fmt.Sprintf("%s may from now on write replicas of %s into pool %s", n.Appliance, btrfs.Some(n.Names), n.Pool), true
 	case restore.ReturnNotGranted:

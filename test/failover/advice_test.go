@@ -38,9 +38,12 @@ func TestHandover_AfterAPromotionByHandSparesTheOwnShares(t *testing.T) {
 				b.Write("photos/raw", map[string]string{"two": "away"})
 				time.Sleep(6 * time.Minute)
 				const hint = "on nas-b: sudo btrmesh handover photos --to nas-a"
-				if recovered := a.TryRecover(control.RecoveryScope{}); !strings.Contains(recovered.Warning, hint) {
-					a.T.Errorf("the recovery warns %q, want %q", recovered.Warning, hint)
+				plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
+				a.Check(err)
+				if !strings.Contains(strings.Join(plan.Warnings, "\n"), hint) {
+					a.T.Errorf("the recovery warns %q, want %q", plan.Warnings, hint)
 				}
+				a.MustRecover(control.RecoveryScope{})
 				a.WantMention(hint)
 
 				b.HandOverAll(a)

@@ -17,7 +17,7 @@ func TestStatus_SuggestsOneReversalForAPromotedTree(t *testing.T) {
 		b.Promote("photos@nas-a")
 		time.Sleep(time.Minute)
 		for _, m := range []*meshtest.Member{a, b} {
-			if got := m.HintsWith("replica reverse"); len(got) != 1 || !strings.Contains(got[0], "reverse photos@nas-a") {
+			if got := m.HintsWith("btrmesh failover"); len(got) != 1 || !strings.Contains(got[0], "failover photos --from nas-a") {
 				f.T.Errorf("%s suggests %q", m.Name, got)
 			}
 		}

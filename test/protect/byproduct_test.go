@@ -112,7 +112,7 @@ func TestPolicy_FailbackWorksAtAnyPace(t *testing.T) {
 				a.Start()
 				time.Sleep(pause)
 				b.WantTasks("")
-				b.WantMention("replica reverse photos@nas-a")
+				b.WantMention("failover photos --from nas-a")
 				_, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
 				b.Check(err)
 				time.Sleep(pause)

@@ -5,6 +5,9 @@ import (
 	"btrmesh/mesh/control"
 )
 
+// LeavesPartsEmpty is the fact about missing parts that does not hold for a change in place.
+const LeavesPartsEmpty = "nothing was restored; --allow-missing restores the rest and leaves them empty"
+
 // maxNamedFiles limits the files that one error names.
 const maxNamedFiles = 2000
 
@@ -12,7 +15,7 @@ const maxNamedFiles = 2000
 func PartsMissing(subject, snapshot string, paths []string) *control.Error {
 	e := control.Errorf(control.CodePartMissing, "no copy was found of %s in snapshot %s of %s.",
 		control.Count(int64(len(paths)), "nested subvolume"), snapshot, subject)
-	return naming(e, "missing", paths).Fact("nothing was restored; --allow-missing restores the rest and leaves them empty")
+	return naming(e, "missing", paths).Fact(LeavesPartsEmpty)
 }
 
 // PartsUnverified reports that a verification found no replica of some nested subvolumes.

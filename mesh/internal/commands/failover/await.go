@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/commands/restore"
@@ -81,8 +82,12 @@ func (t *takingOver) checkHandedOver() error {
 	}
 	source := t.req.Source.Name
 	if !t.req.Back {
+		next := t.adviser().HandOver(inUse, t.Me, false).Intro("To lose none, first run")
+		if !t.dry { // it is too late for a handover
+			next = step.Command("btrmesh status").On(source).Intro("Keep clients away from it, and see")
+		}
 		t.result.Notices = append(t.result.Notices, restore.Notice{
-			Kind: restore.NotHandedOver, Appliance: source, Names: namesOf(inUse), Next: t.adviser().HandOver(inUse, t.Me, false),
+			Kind: restore.NotHandedOver, Appliance: source, Names: namesOf(inUse), Next: next,
 		})
 		return nil
 	}

@@ -13,7 +13,6 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
-	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/source"
 	"btrmesh/mesh/pools"
@@ -63,7 +62,7 @@ func errNotTakenOver(target, share string) error {
 
 // leaveTree ends the failover of one share.
 func (svc *Service) leaveTree(ctx context.Context, tree []sharetree.Link, change *revert.Change, dry bool) error {
-	if err := svc.checkStandInHasCopy(tree[0].Task); err != nil {
+	if err := svc.checkStandInHasCopy(tree[0]); err != nil {
 		return err
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, tree[0].Pool, tree[0].PoolName)
@@ -116,10 +115,8 @@ func (svc *Service) retire(ctx context.Context, pool *pools.Pool, members []sour
 }
 
 // checkStandInHasCopy fails if the share that took over from that of t has no copy, so that its loss would leave no live one.
-func (svc *Service) checkStandInHasCopy(t inventory.Task) error {
-	inv := svc.Inventory.Current()
-	replica, _ := inv.Copy(t.Route())
-	if slices.ContainsFunc(inv.CopiesOf(replica.Promotion.Subvolume), func(c inventory.Copy) bool { return c.State == inventory.Intact }) {
+func (svc *Service) checkStandInHasCopy(t sharetree.Link) error {
+	if l, _ := sharetree.Of(svc.Inventory.Current()).LinkOf(t.Task); l.From != nil && l.HeirHasCopy() { // any member may have it
 		return nil
 	}
 	standIn := svc.Peers.NameOf(t.Target)

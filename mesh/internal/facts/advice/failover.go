@@ -51,11 +51,15 @@ func (a Adviser) waysToEnd(links []sharetree.Link) []step.Step {
 	case steps[0].Action == step.Failback:
 		return steps
 	}
+	leave := a.on(home, step.Leave(a.NameOf(standIn), operands(sharetree.SharesOf(links)...)...)).Intro("or, to leave them there,")
+	if slices.ContainsFunc(links, func(l sharetree.Link) bool { return !l.HeirHasCopy() }) {
+		leave = leave.Remark("once they have a copy")
+	}
 	return []step.Step{
 		steps[0].Intro("to fail back, first"),
 		steps[1].Intro("then,"),
 		a.on(standIn, step.UndoFailover(a.NameOf(home), operands(heirs...)...)).Intro("or, to keep using the shares here,"),
-		a.on(home, step.Leave(a.NameOf(standIn), operands(sharetree.SharesOf(links)...)...)).Intro("or, to leave them there,"),
+		leave,
 	}
 }
 

@@ -74,6 +74,11 @@ func (a Adviser) forUnsent(s *sharetree.Share) []step.Step {
 	if outer := s.Parent; outer != nil && outer.WasPromotedFrom(replica.ID.Source) && len(outer.Tasks) == 0 {
 		return nil
 	}
+	writer, _ := s.Tree().Writer(replica.Route())
+	if original, isReported := s.Tree().LinkOf(writer); isReported && original.SupportsMoves() && !s.Home.IsZero() {
+		// Unlike replica reverse, this needs neither a grant nor a working source.
+		return []step.Step{a.takeOver(original, operands(original.From)).Remark("completes the promotion")}
+	}
 	every := input.SecondsText(cmp.Or(replica.Settings.EverySeconds, defaultEvery))
 	return a.runAll(s.Appliance, shell.Command("sudo btrmesh replica reverse %s --every %s", replica.Address, every))
 }

@@ -86,6 +86,12 @@ func (s *Share) LeavingLink(target certs.ID) (Link, bool) {
 	return sent[max(0, slices.IndexFunc(sent, Link.IsTakenOver))], true
 }
 
+// HeirHasCopy reports whether the share that took over from that of l has an intact copy. Until then, the old one cannot be left.
+func (l Link) HeirHasCopy() bool {
+	heir := l.Heir()
+	return heir != nil && slices.ContainsFunc(heir.Copies(), func(c inventory.Copy) bool { return c.State == inventory.Intact })
+}
+
 // AwaitsDecision reports whether the target of l took its share over without a handover, and the owner has not ended that failover.
 func (l Link) AwaitsDecision() bool {
 	return l.Role == shares.Superseded && !l.ID.IsZero() && l.Target != l.From.Appliance
