@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/peers"
@@ -164,6 +165,23 @@ func (svc *Service) acceptGranters(ctx context.Context, r *records, p state.Poli
 		accepted = append(accepted, h.ID)
 	}
 	return accepted, nil
+}
+
+// hasGranter reports whether a new policy that chooses its own targets would find another appliance now.
+func (svc *Service) hasGranter(ctx context.Context, r records) bool {
+	o := svc.observeMembers(r)
+	o.Holders = seq.Filter(o.Holders, func(h placement.Holder) bool {
+		mayBeTrusted := h.Trust == state.TrustUndecided || h.Trust == state.TrustGiven
+		return h.ID != svc.Me && mayBeTrusted && !h.Draining
+	})
+	for i, info := range svc.askHolders(ctx, o, peers.AskTimeout) {
+		isTrusted := o.Holders[i].Trust == state.TrustGiven
+		accepts := func(p wire.PoolInfo) bool { return isGrantedByName(p) || (isTrusted && p.Grant.Granted) }
+		if info != nil && slices.ContainsFunc(info.Pools, accepts) {
+			return true
+		}
+	}
+	return false
 }
 
 // isGrantedByName ignores a grant for all members, which nobody has arranged for this appliance.

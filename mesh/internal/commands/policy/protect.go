@@ -68,6 +68,9 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	o := svc.observe(ctx, r)
 	w := wish{Request: req, shares: shares, policies: r.policies, present: placement.Reconcile(r.policies, o.World, o.tasks)}
 	w.hasPeers = len(svc.Peers.Others()) > 0
+	if w.isPlain() && slices.ContainsFunc(r.policies, svc.staysHere) && svc.hasGranter(ctx, r) {
+		w.passOver = seq.Filter(r.policies, svc.staysHere)
+	}
 	if !selects {
 		w.rotation = w.chooseRotation(seq.Filter(r.policies, svc.RotatesLocalDisks))
 	}
@@ -112,4 +115,9 @@ func (r records) tasksThatDiffer(p Status, req Request) []string {
 		}
 	}
 	return names
+}
+
+// staysHere reports whether p sends only to the disks and vaults of this appliance.
+func (svc *Service) staysHere(p state.Policy) bool {
+	return len(p.Targets) > 0 && !slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance != svc.Me })
 }

@@ -6,6 +6,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // wish is a request to protect shares, with the present state of the policies.
@@ -16,9 +17,16 @@ type wish struct {
 	present  placement.Result
 	rotation *state.Policy // that the targets join; usually nil
 	hasPeers bool
+	passOver []state.Policy // they stand in for no peer, although they may name a pool
 }
 
 func (w wish) isForAll() bool { return len(w.shares) == 0 && len(w.Shares) == 0 }
+
+// isPlain reports whether the request asks only for a copy of everything, so that it cannot be meant as an edit.
+func (w wish) isPlain() bool {
+	hasOptions := w.Exclude != nil || w.ReplaceAfterSeconds != nil || w.Set != (task.Patch{})
+	return w.isForAll() && w.Name == "" && len(w.Targets) == 0 && !hasOptions
+}
 
 // chooseRotation returns the rotation that the requested disks join, or nil. It prefers one that has them already.
 func (w wish) chooseRotation(rotations []state.Policy) *state.Policy {
@@ -59,6 +67,9 @@ func (w wish) choose() (Request, error) {
 	candidates := seq.Filter(w.policies, w.keepsTargets)
 	if len(w.Targets) == 0 && w.hasPeers { // a vault stands in for no peer
 		candidates = slices.DeleteFunc(candidates, placement.NamesOnlyVaults)
+	}
+	for _, local := range w.passOver {
+		candidates = slices.DeleteFunc(candidates, func(p state.Policy) bool { return p.Name == local.Name })
 	}
 	slices.SortStableFunc(candidates, func(a, b state.Policy) int { return preference(a) - preference(b) })
 	isSatisfied := func(p state.Policy) bool { return w.isCoveredBy(p) && !w.changes(p) }
