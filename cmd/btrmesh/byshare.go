@@ -54,9 +54,14 @@ func withAlternatives(e *control.Error, line []string) *control.Error {
 	given := e.Args["name"]
 	choices := e.Args["found"]
 	isList := slices.Contains([]string{"task", "replica"}, e.Args["kind"]) && strings.Contains(choices, "\n")
+	hasChoices := e.Code == control.CodeAmbiguous && isList
+	if archived := e.Args["archived"]; e.Code == control.CodeTaskNotFound && archived != "" {
+		choices = archived
+		hasChoices = true
+	}
 	at := slices.Index(line[1:], given) + 1
 	isRepeated := slices.Contains(line[at+1:], given) // then the argument cannot be told from a flag's value
-	if e.Code != control.CodeAmbiguous || !isList || at == 0 || isRepeated {
+	if !hasChoices || at == 0 || isRepeated {
 		return e
 	}
 	for choice := range strings.SplitSeq(choices, "\n") {

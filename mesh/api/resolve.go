@@ -22,7 +22,6 @@ import (
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // findTask resolves the name of a task, that of its share, or a unique prefix of the former. An archived task needs its whole name.
@@ -34,14 +33,16 @@ func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 	if err != nil {
 		return state.Task{}, err
 	}
-	all = slices.DeleteFunc(all, func(t state.Task) bool { return t.Phase == task.Archived })
-	switch own := tasksOfShare(all, given); {
+	called := sharetree.TasksCalled(all, given)
+	switch own := tasksOfShare(called, given); {
 	case len(own) == 1:
 		return own[0], nil
 	case len(own) > 1:
 		return state.Task{}, severalTasks(given, own)
+	case len(called) > 0: // as a prefix, the name would select the task of another share
+		return state.Task{}, onlyArchivedTasks(given, called)
 	}
-	return control.Find("task", given, all, func(t state.Task) string { return t.Name })
+	return control.Find("task", given, slices.DeleteFunc(all, isArchived), func(t state.Task) string { return t.Name })
 }
 
 // resolveTask calls findTask in a new read transaction.

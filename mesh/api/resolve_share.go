@@ -1,24 +1,39 @@
 package api
 
 import (
+	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
 // tasksOfShare returns the tasks, apart from archived ones, whose share is called SHARE or POOL:SHARE.
 func tasksOfShare(all []state.Task, given string) []state.Task {
-	name := path.Clean(given) // shell completion appends a slash
-	return seq.Filter(all, func(t state.Task) bool {
-		return t.Phase != task.Archived && (t.Share == name || t.PoolName+":"+t.Share == name)
-	})
+	return slices.DeleteFunc(sharetree.TasksCalled(all, given), isArchived)
+}
+
+func isArchived(t state.Task) bool { return t.Phase == task.Archived }
+
+// onlyArchivedTasks returns the error for the name of a share that has no other tasks. Its arguments let a client repeat
+// its command for each.
+func onlyArchivedTasks(given string, tasks []state.Task) *control.Error {
+	var names []string
+	for _, t := range tasks {
+		names = append(names, t.Name)
+	}
+	e := control.Fail(control.CodeTaskNotFound, "task", given, "name", given, "archived", names)
+	e.Msg = fmt.Sprintf("%q has only archived tasks, which need their own names: %s.", given, strings.Join(names, ", "))
+	e.Hints = []string{"btrmesh task list --archived"}
+	return e
 }
 
 // severalTasks returns the error for a name that selects all of tasks. If they belong to one share, the

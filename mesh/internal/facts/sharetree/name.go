@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
+	"btrmesh/state"
 )
 
 // Address returns POOL:NAME, or only the name if the pool is unknown.
@@ -64,4 +65,12 @@ func (tree *Tree) Qualify(appliance certs.ID, names []string) []string {
 		qualified[i] = cmp.Or(addresses[name], name)
 	}
 	return qualified
+}
+
+// TasksCalled returns the stored tasks, in any phase, whose share IsCalled given.
+func TasksCalled(all []state.Task, given string) []state.Task {
+	return seq.Filter(all, func(t state.Task) bool {
+		recorded := Share{PoolName: t.PoolName, Name: t.Share}
+		return recorded.IsCalled(given)
+	})
 }
