@@ -101,7 +101,7 @@ func submit(ctx context.Context, client *mail.Client, from, to string, m Message
 	if err := errors.Join(message.From(from), message.To(to)); err != nil {
 		return err
 	}
-	message.Subject(m.Title())
+	message.Subject(m.mailSubject())
 	message.SetBodyString(mail.TypeTextPlain, m.Body())
 	err := client.DialAndSendWithContext(ctx, message)
 	if message.IsDelivered() {

@@ -237,11 +237,11 @@ func (svc *Service) alarmScope(code string, source certs.ID, share string) contr
 	name := svc.Peers.NameOf(source)
 	scope := control.Scope{
 		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
-		Summary: "shares of " + name + " lack newer work, which is kept until you acknowledge this",
+		Summary: "shares of " + name + " lack newer work. It is kept until you acknowledge this",
 	}
 	if code == codeMassChange {
 		scope.Summary = ransomwarePrefix + "many files on " + name +
-			" were deleted or rewritten, and earlier snapshots are pinned until you acknowledge this"
+			" were deleted or rewritten. Earlier snapshots are pinned until you acknowledge this"
 		scope.Urgent = true
 	}
 	return scope
