@@ -76,6 +76,8 @@ type Protection struct {
 
 	PartOf string     // the name of the outermost assessed share around it, if any
 	Whole  btrfs.UUID // equal for the parts and versions of one share; zero if unknown
+
+	Recovered bool // it is Orphaned, but the successor of its appliance has the share back from another place
 }
 
 // Copy is a reported copy with its age. Offline also covers an unreachable holder.
@@ -177,6 +179,7 @@ func AssessTree(tree *sharetree.Tree, now time.Time) []Protection {
 	}
 	judgeNesting(result)
 	MarkWholes(result)
+	markRecovered(result)
 	return result
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/sharetree"
 )
 
@@ -72,4 +74,28 @@ func worstOfEach(all []Protection, identify func(Protection) (id btrfs.UUID, nam
 		}
 	}
 	return worst
+}
+
+// markRecovered sets Recovered. Such copies stay a problem, because they may have newer work.
+func markRecovered(all []Protection) {
+	type version struct {
+		appliance certs.ID
+		id        btrfs.UUID
+	}
+	isLive := map[version]bool{}
+	for _, p := range all {
+		if len(p.Tasks) > 0 && !p.Node.Identity().IsZero() && p.Node.IsInUse() {
+			isLive[version{p.Share.Appliance, p.Node.Identity()}] = true
+		}
+	}
+	for i, p := range all {
+		if p.Status != Orphaned {
+			continue
+		}
+		successor := p.Share.Appliance
+		if best := p.BestCopy(); model.IsVault(best.PoolName) { // its copies keep their source until the recovery
+			successor = best.ID.Holder
+		}
+		all[i].Recovered = isLive[version{successor, p.Node.Identity()}]
+	}
 }

@@ -217,6 +217,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		}
 		return "was deleted, or replaced by a new share of the same name"
 	case health.Orphaned:
+		if p.Recovered {
+			return "has been recovered, but nothing continues its copy on " + svc.Place(best.Copy) + " yet"
+		}
 		if advice.AwaitsRecovery(p) {
 			return "has not been recovered from " + svc.Place(best.Copy)
 		}

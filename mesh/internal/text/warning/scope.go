@@ -23,6 +23,9 @@ const codeFirstCopy = "share.first_copy"
 // codeLost identifies the cause of the warnings about shares that a recovery brings back.
 const codeLost = "share.lost"
 
+// codeUncontinued identifies the cause of the warnings about the copies that a recovery has not reached.
+const codeUncontinued = "share.uncontinued"
+
 // syncHint runs all tasks of an appliance.
 const syncHint = "sudo btrmesh sync"
 
@@ -201,6 +204,10 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	}
 	if advice.AwaitsRecovery(p) {
 		scope.Summary = "shares have not been recovered from their vault"
+	}
+	if p.Recovered {
+		scope.Cause.Code = codeUncontinued
+		scope.Summary = "shares of " + name + " have been recovered, but nothing continues some of their copies yet"
 	}
 	if svc.View.Adviser.IsLostWithDisk(p) {
 		scope.Cause.Code = codeLost
