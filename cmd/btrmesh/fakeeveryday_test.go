@@ -10,7 +10,8 @@ import (
 func registerEveryday(s *control.Server) {
 	control.Handle(s, control.RouteProtect, func(_ context.Context, r control.Protect) (control.Protected, error) {
 		p := control.Policy{
-			Name: "everything", Shares: r.Names, Copies: 1, Selected: []control.PolicyShare{{Share: "photos"}},
+			Name: "everything", Shares: r.Names, To: r.To, Copies: 1,
+			Selected:     []control.PolicyShare{{Share: "photos"}, {Share: "photos/raw", PartOf: "photos"}},
 			TaskSettings: r.Set.Apply(control.TaskSettings{EverySeconds: 300, KeepSource: 2, KeepTarget: "last=24"}),
 		}
 		placed := []control.Placement{{Share: "photos", Target: "nas-b:tank", EstimateBytes: 1 << 20, Reason: "most room"}}

@@ -29,6 +29,9 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 	}
 	var text []string
 	p, restore := planOf(a)
+	if protected, ok := any(a.Value).(control.Protected); ok && p != nil && s.Owner != "" { // the daemon words its plan for scripts
+		p.Facts = s.Protected(protected)
+	}
 	if p != nil {
 		text = append(s.planLines(*p), s.RestorePlanWithGaps(restore)...)
 	} else {

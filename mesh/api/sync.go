@@ -98,14 +98,26 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		result.Copies = appendUnlisted(result.Copies, omittedParts(assessed))
 		result.Warnings, result.Next = a.staleMounts(ctx, scope)
 	}
+	returned := a.returnedTasks()
 	for _, t := range slices.Concat(selected, retired) {
-		if !t.Enabled && t.Phase != task.Archived {
+		if !t.Enabled && t.Phase != task.Archived && !returned[t.Name] {
 			result.Disabled = append(result.Disabled, t.Name)
 		}
 	}
 	sharetree.MarkParts(result.Copies, func(row *control.SyncCopy) (string, string, *string) { return row.Place, row.Share, &row.PartOf })
 	result.Error = syncError(result.Copies)
 	return send(result)
+}
+
+// returnedTasks returns the names of the local tasks whose work a failback has completed.
+func (a *API) returnedTasks() map[string]bool {
+	returned := map[string]bool{}
+	for _, s := range sharetree.Of(a.svc.Inventory.Current()).On(a.Me) {
+		for _, l := range s.Links() {
+			returned[l.Name] = l.HasReturned()
+		}
+	}
+	return returned
 }
 
 // splitRetired takes out the tasks that were retired during the sync, if another place has copied their share.

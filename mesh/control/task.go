@@ -68,6 +68,9 @@ type Task struct {
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
 
+	// Returned means that its share stood in for one on its target, which has failed back since.
+	Returned bool `json:"returned,omitempty"`
+
 	// Failure lasts until a run succeeds, while State also follows retries, queues and unplugged disks.
 	Failure *TaskFailure `json:"failure,omitempty"`
 

@@ -18,7 +18,10 @@ type Place struct {
 	FreeBytes  *int64
 }
 
-const stateOffline control.State = "offline"
+const (
+	stateOffline control.State = "offline"
+	stateStopped control.State = "stopped"
+)
 
 // Places returns the places that hold copies or are the target of a local task, those with a problem first.
 func Places(st control.Status) []Place {
@@ -80,6 +83,8 @@ func copyState(c control.Copy) control.State {
 		return stateOffline
 	case c.State != control.CopyIntact:
 		return control.State(c.State)
+	case c.Stopped:
+		return stateStopped
 	case c.Late:
 		return control.StateLate
 	}
@@ -116,7 +121,7 @@ func urgency(state control.State) int {
 	switch state {
 	case control.StateOK:
 		return 0
-	case control.StateSending, control.StateWaiting, control.StatePaused, control.StatePromoted, control.StateAway:
+	case control.StateSending, control.StateWaiting, control.StatePaused, control.StatePromoted, control.StateAway, stateStopped:
 		return 1
 	default:
 		return 2

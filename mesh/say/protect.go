@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -20,6 +21,9 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), control.Count(selected, "share"))},
 		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
 		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
+	}
+	if s.Owner != "" && p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
+		facts = append(facts, control.Fact{Name: "note", Text: "--every 1h is usual for a vault, because a provider may bill each copy"})
 	}
 	if away := p.Policy.AwaySeconds; away > 0 {
 		facts = append(facts, control.Fact{Name: "away", Text: "a disk may be unplugged for " + control.Duration(time.Duration(away)*time.Second)})

@@ -2,6 +2,7 @@ package say
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,6 +40,9 @@ func Copies(p control.Protection, now time.Time) string {
 	return strings.Join(list, ", ")
 }
 
+// codeTakenOver is the code of the note about a writable share that is live on another appliance.
+const codeTakenOver = "share.taken_over"
+
 // Caveat returns the clause that follows a verdict of "safe" while there are problems, such as a place that refuses new
 // data although its copies are still current. It is empty for any other verdict.
 func Caveat(st control.Status) string {
@@ -46,6 +50,9 @@ func Caveat(st control.Status) string {
 		return ""
 	}
 	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.Level != control.Note && !c.Expected })
+	if len(problems) == 0 && slices.ContainsFunc(st.Causes, func(c control.Cause) bool { return c.Code == codeTakenOver }) {
+		return ", but keep clients away from the old shares here"
+	}
 	switch len(problems) {
 	case 0:
 		return ""

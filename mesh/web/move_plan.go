@@ -53,6 +53,7 @@ func (p movePlan) consequences(selection shareSelection) *consequences {
 	result.Shares = selection.choices(planned)
 	if p.Restore != nil {
 		result.Plan = p.previewOf(p.Restore)
+		result.Plan.IsFolded = !slices.ContainsFunc(result.Plan.Rows, func(row restoreRow) bool { return row.IsDoubtful })
 	}
 	if len(p.changed()) > 0 {
 		result.Changes = p.changes()

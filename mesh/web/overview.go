@@ -73,6 +73,8 @@ func (l locale) overviewOf(st control.Status, vaults []control.Vault) overview {
 			cards = append(cards, l.causeCardOf(c, st))
 		}
 	}
+	slices.SortStableFunc(cards, func(a, b causeCard) int { return seq.TrueFirst(a.Tone != idle, b.Tone != idle) })
+	offerRecoveryOnce(cards)
 	o.Causes = fold(cards)
 	if slices.ContainsFunc(cards, func(c causeCard) bool { return c.Tone == bad }) && st.Verdict.Level != "" {
 		o.Verdict.Tone = bad

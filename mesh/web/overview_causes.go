@@ -17,6 +17,7 @@ const (
 	codeNoChannel = "alert.no_channel"
 	codeOffline   = "appliance.offline"
 	codeAccepted  = "guard.accepted"
+	codeTakenOver = "share.taken_over"
 	taskCodes     = "task." // a prefix
 )
 
@@ -78,10 +79,41 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	if len(c.Alarms) > 0 {
 		l.describeMassChange(&card, st)
 	}
+	if c.Code == codeTakenOver { // it is a note only for scripts
+		card.Tone = warn
+		card.Advice = "Files that clients save here are not copied, and a failback moves them to a pinned restore point."
+	}
+	if c.Level == control.Note { // its card has a button for that
+		card.Hints = seq.Filter(card.Hints, func(hint string) bool {
+			r := remedy.Of(hint)
+			return r.Label != remedy.Dismiss || r.On != ""
+		})
+	}
 	if c.Code == codeOffline {
 		card.Links = offlineLinks(c.Subject, st)
 	}
 	return card
+}
+
+// offerRecoveryOnce leaves the button for a recovery only on the first of the cards that it would end.
+func offerRecoveryOnce(cards []causeCard) {
+	type button struct{ on, path string }
+	isOffered := map[button]bool{}
+	for i, card := range cards {
+		cards[i].Hints = nil
+		for _, hint := range card.Hints {
+			r := remedy.Of(hint)
+			if r.Label == remedy.Recover && isOffered[button{r.On, r.Path}] {
+				cards[i].Advice = cmp.Or(card.Advice, "The recovery above includes this.")
+				continue
+			}
+			cards[i].Hints = append(cards[i].Hints, hint)
+		}
+		for _, hint := range card.Hints {
+			r := remedy.Of(hint)
+			isOffered[button{r.On, r.Path}] = true
+		}
+	}
 }
 
 // withTaskTitle names a task by its share and its place, if it is the subject of a condition and starts its text.

@@ -15,6 +15,7 @@ type restorePreview struct {
 	Rows     []restoreRow
 	Steps    []string // sentences below the table
 	Cautions []string // hints
+	IsFolded bool     // the form lists the shares already, and no row needs attention
 }
 
 // restoreRow is one share or nested subvolume.

@@ -1,10 +1,12 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"time"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -18,9 +20,26 @@ type shownTasks struct {
 // Subject returns the address of a task's share.
 func (t shownTasks) Subject(of control.Task) string { return subjectOf(of, t.replicas) }
 
+// listedTasks counts the tasks that a failback has left behind among the archived ones.
+func (s *Server) listedTasks(ctx context.Context, req control.TasksRequest) ([]control.Task, error) {
+	current, err := s.API.Tasks(ctx, control.TasksRequest{})
+	if err != nil {
+		return nil, err
+	}
+	listed := seq.Filter(current, func(t control.Task) bool { return t.Returned == req.Archived })
+	if !req.Archived {
+		return listed, nil
+	}
+	archived, err := s.API.Tasks(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return append(archived, listed...), nil
+}
+
 func (s *Server) tasks(r *http.Request) (any, error) {
 	req := control.TasksRequest{Archived: r.FormValue("archived") != ""}
-	all, err := s.API.Tasks(r.Context(), req)
+	all, err := s.listedTasks(r.Context(), req)
 	if err != nil {
 		return nil, err
 	}

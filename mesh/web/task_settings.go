@@ -5,17 +5,13 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
 
-// The proposed intervals. Each copy to a vault makes requests that a provider may bill.
-const (
-	defaultEverySeconds = 300
-	vaultEverySeconds   = 3600
-)
+// defaultEverySeconds is the interval that is proposed for a pool.
+const defaultEverySeconds = 300
 
 // defaultSettings returns the settings that the forms propose for a new task.
 func defaultSettings(localOnly bool) task.Settings {
@@ -26,23 +22,15 @@ func defaultSettings(localOnly bool) task.Settings {
 
 // proposeFor adapts the settings of a new task or policy to its targets, which have the form APPLIANCE:POOL.
 func proposeFor(targets []string, settings task.Settings) task.Settings {
-	if isTooOftenForVault(targets, settings) {
-		settings.EverySeconds = vaultEverySeconds
+	if setting.IsTooOftenForVault(targets, settings) {
+		settings.EverySeconds = setting.VaultEverySeconds
 	}
 	return settings
 }
 
-func isTooOftenForVault(targets []string, settings task.Settings) bool {
-	isVault := func(target string) bool {
-		_, pool, _ := strings.Cut(target, ":")
-		return model.IsVault(pool)
-	}
-	return slices.ContainsFunc(targets, isVault) && settings.Schedule == "" && settings.EverySeconds < vaultEverySeconds
-}
-
 // vaultIntervalFacts points out an interval that is shorter than the proposal for a vault.
 func vaultIntervalFacts(targets []string, settings task.Settings) []control.Fact {
-	if !isTooOftenForVault(targets, settings) {
+	if !setting.IsTooOftenForVault(targets, settings) {
 		return nil
 	}
 	return []control.Fact{{Name: "note", Text: "Every hour is usual for a vault, because a provider may bill the requests of each copy"}}

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
+	"btrmesh/state/task"
 )
 
 // Around returns the shares around s, innermost first. Each is followed by its namesakes, because the reports do not
@@ -39,3 +40,14 @@ func (tree *Tree) NamesAround() map[string][]string {
 
 // IsAtTop reports whether s has no parent in any listing of its pool, which saves reading one.
 func IsAtTop(s btrfs.Share) bool { return !strings.Contains(s.Name, "/") }
+
+// HasReturned reports whether the share of l stood in for its target, which has taken it back. The task then waits only
+// for the next failover.
+func (l Link) HasReturned() bool {
+	if l.Phase != task.HandedOver || !l.LeadsHome() {
+		return false
+	}
+	return slices.ContainsFunc(l.From.tree.On(l.Target), func(home *Share) bool {
+		return home.Identity() == l.From.Identity() && home.IsInUse() && !home.IsArchived()
+	})
+}

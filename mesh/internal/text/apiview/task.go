@@ -160,7 +160,9 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	if missing && scanned.Drift == inventory.Replaced && shown.Code == control.CodeNoCommonSnapshot {
 		shown.Hints = replacedHints(scanned)
 	}
-	if l, isShare := tree.LinkOf(scanned); isShare && shown.Code != "" {
+	l, isShare := tree.LinkOf(scanned)
+	shown.Returned = isShare && shown.Phase == task.HandedOver && l.HasReturned()
+	if isShare && shown.Code != "" {
 		shown.Hints = svc.FailureHints(l, shown.Hints)
 	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count

@@ -12,6 +12,12 @@ type route struct {
 // Acknowledge is the label of the links that end an alarm.
 const Acknowledge = "This was me…"
 
+// Labels of the remedies that a page shows only once.
+const (
+	Dismiss = "Dismiss…"
+	Recover = "Recover…"
+)
+
 // Overview is the label of the link to an appliance's first page.
 const Overview = "Open the overview"
 
@@ -27,7 +33,7 @@ var routes = []route{
 	{"doctor", "Run the checks", "/doctor"},
 	{"ping", "Check the connection", "/doctor"},
 	{"history", "See the history", "/activity"},
-	{"notice dismiss", "Dismiss…", "/?do=dismiss&code={1}&subject={2}"},
+	{"notice dismiss", Dismiss, "/?do=dismiss&code={1}&subject={2}"},
 	{"notice list", "See dismissed notices", "/doctor"},
 	{"version", "See the appliances", "/appliances"},
 	{"share list", "See the shares", "/shares"},
@@ -48,7 +54,7 @@ var routes = []route{
 	{"failback", "Fail back…", "/?do=failback&from={from}&shares={*}" + tolerance},
 	{"recover --test", "Test a recovery…", "/?do=test-recovery&place={from}"},
 	{"recover --from", "Recover from it…", "/?do=recover-vault&location={from}"},
-	{"recover", "Recover…", "/?do=recover&pool={pool}&shares={*}" + tolerance},
+	{"recover", Recover, "/?do=recover&pool={pool}&shares={*}" + tolerance},
 
 	{"alert add", "Set up alerts", "/alerts"},
 	{"alert test", "Send a test alert…", "/alerts?do=test-alert"},

@@ -1,0 +1,21 @@
+package setting
+
+import (
+	"slices"
+	"strings"
+
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/state/task"
+)
+
+// VaultEverySeconds is the interval that is proposed for a vault. Each copy makes requests that a provider may bill.
+const VaultEverySeconds = 3600
+
+// IsTooOftenForVault reports whether settings fall short of that interval for a target of the form APPLIANCE:POOL.
+func IsTooOftenForVault(targets []string, settings task.Settings) bool {
+	isVault := func(target string) bool {
+		_, pool, _ := strings.Cut(target, ":")
+		return model.IsVault(pool)
+	}
+	return slices.ContainsFunc(targets, isVault) && settings.Schedule == "" && settings.EverySeconds < VaultEverySeconds
+}
