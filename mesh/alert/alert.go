@@ -37,7 +37,7 @@ type Message struct {
 func (m Message) Title() string {
 	switch {
 	case m.Over:
-		return m.Appliance + ": resolved: " + m.textUpTo(". ") // the other sentences give advice that no longer holds
+		return m.Appliance + ": resolved: " + m.Text
 	case m.Level != "":
 		return m.Appliance + ": problem: " + m.Text
 	}

@@ -2,6 +2,14 @@ package alert
 
 import "strings"
 
+// withoutStaleAdvice returns m for a person. A resolution keeps only its first sentence, which names the problem.
+func (m Message) withoutStaleAdvice() Message {
+	if m.Over {
+		m.Text = m.textUpTo(". ")
+	}
+	return m
+}
+
 // mailSubject returns the first clause of the title. The body has all of it.
 func (m Message) mailSubject() string {
 	const maxBytes = 120

@@ -18,7 +18,7 @@ func TestMessage_SubjectAndResolutionAreBrief(t *testing.T) {
 			t.Errorf("the subject is %q, and the body %q", got, m.Body())
 		}
 		m.Over = true
-		if got := m.Title(); got != "nas-a: resolved: "+c.resolved {
+		if got := m.chatText(); got != "nas-a: resolved: "+c.resolved {
 			t.Errorf("the resolution is %q", got)
 		}
 	}

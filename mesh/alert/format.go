@@ -21,7 +21,7 @@ func (m Message) fit(formatTitle, formatHint func(string) string) string {
 	const omitted = "\n…"
 	valid := func(text string) string { return strings.ToValidUTF8(strings.TrimSpace(text), "\uFFFD") }
 	room := maxChatBytes - len(omitted) - len(m.linkText())
-	text := truncate(formatTitle(valid(m.Title())), room)
+	text := truncate(formatTitle(valid(m.withoutStaleAdvice().Title())), room)
 	separator := "\n\n"
 	for _, hint := range m.Hints {
 		longer := text + separator + formatHint(valid(hint))

@@ -102,7 +102,7 @@ func submit(ctx context.Context, client *mail.Client, from, to string, m Message
 		return err
 	}
 	message.Subject(m.mailSubject())
-	message.SetBodyString(mail.TypeTextPlain, m.Body())
+	message.SetBodyString(mail.TypeTextPlain, m.withoutStaleAdvice().Body())
 	err := client.DialAndSendWithContext(ctx, message)
 	if message.IsDelivered() {
 		return nil // an error while disconnecting must not cause a duplicate
