@@ -161,7 +161,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 		shown.Hints = replacedHints(scanned)
 	}
 	l, isShare := tree.LinkOf(scanned)
-	shown.Returned = isShare && shown.Phase == task.HandedOver && l.HasReturned()
+	shown.Returned = isShare && !t.Enabled && l.HasReturned()
 	if isShare && shown.Code != "" {
 		shown.Hints = svc.FailureHints(l, shown.Hints)
 	}
