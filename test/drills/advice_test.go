@@ -12,8 +12,8 @@ var recoveryCommands = []string{"recover", "rollback", "failover", "handover", "
 
 var (
 	placeholder = regexp.MustCompile(`^[A-Z]{3,}$`)
-	// laterIntro matches the introduction of a command that depends on an earlier step.
-	laterIntro = regexp.MustCompile(`(?i)\b(then|afterwards)\b[^.]*btrmesh `)
+	// laterIntro matches the introduction of a command that depends on an earlier step, or on a machine that btrmesh cannot name.
+	laterIntro = regexp.MustCompile(`(?i)\b(then|afterwards|run there)\b[^.]*btrmesh `)
 )
 
 // is reports whether the hint runs a command, such as "pool adopt".

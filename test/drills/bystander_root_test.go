@@ -41,6 +41,23 @@ func (d *drill) addBystander(k *disk, name string) {
 	d.bystander = b
 }
 
+// recoverBystander follows docs/recovery.md on a new target, whose predecessor was a source too.
+func (d *drill) recoverBystander() {
+	lost := d.bystander
+	if lost == nil {
+		return
+	}
+	successor := d.target()
+	k := successor.tank
+	if lost.disk.label != k.label {
+		lost.disk.destroy()
+		k = d.addPool(successor, lost.disk.label)
+	}
+	d.do(d.source, "appliance", "replace", lost.host.name, successor.name)
+	d.do(successor, "recover")
+	d.bystander = &bystander{host: successor, disk: k, name: lost.name}
+}
+
 // hasBystander reports whether there is a bystander whose appliance is running.
 func (d *drill) hasBystander() bool { return d.bystander != nil && d.bystander.host.isRunning() }
 

@@ -24,7 +24,11 @@ var (
 // parseHints returns the commands in the lines that an appliance printed.
 func parseHints(appliance string, lines []string) []hint {
 	var hints []hint
-	for _, line := range lines {
+	unjoined := strings.ReplaceAll(strings.Join(lines, "\n"), "; ", "\n") // piped output joins its warnings
+	for line := range strings.SplitSeq(unjoined, "\n") {
+		if strings.HasPrefix(strings.TrimSpace(line), "usage: ") {
+			continue
+		}
 		on := appliance
 		if other := hintAppliance.FindStringSubmatch(line); other != nil {
 			on = other[1]

@@ -33,6 +33,7 @@ func (d *drill) reinstallTarget() {
 		d.sync()
 	}
 	d.wantRestored(p.host, share+"/draft", contentOf("draft"))
+	d.recoverBystander()
 }
 
 // reuseName renames a share and gives its name to a new one. A reader without the database must tell them apart.

@@ -107,10 +107,11 @@ func (d *drill) preview(a advice, on *appliance, args []string) ([]touchedShare,
 	return touched, d.checkAccepted(r)
 }
 
-// checkAccepted also accepts a command that finds the problem that it is meant to find, or waits for an absent appliance.
+// checkAccepted also accepts a command that finds the problem that it is meant to find, or waits for an absent place.
 func (d *drill) checkAccepted(r result) error {
 	isDiagnosis := slices.Contains([]int{exitDegraded, exitCritical, exitDoctor}, r.exit)
-	missesAbsent := r.exit == exitUnreachable && d.namesAbsent(r.output())
+	lacksPlace := r.exit == exitUnreachable || strings.Contains(r.stderr, "not every place could be searched")
+	missesAbsent := lacksPlace && d.namesAbsent(r.stderr)
 	if r.ok() || isDiagnosis || missesAbsent {
 		return nil
 	}
@@ -128,9 +129,11 @@ func (d *drill) checkSyntax(h hint, reason string) error {
 	return nil
 }
 
-// namesAbsent reports whether a text mentions an appliance that is off or hangs.
-func (l *lab) namesAbsent(text string) bool {
-	return slices.ContainsFunc(l.appliances, func(a *appliance) bool { return !a.isRunning() && strings.Contains(text, a.name) })
+// namesAbsent reports whether a text mentions an appliance that is off or hangs, or a disk that is unplugged.
+func (d *drill) namesAbsent(text string) bool {
+	isOff := func(a *appliance) bool { return !a.isRunning() && strings.Contains(text, a.name) }
+	isUnplugged := func(p *place) bool { return !p.isAvailable() && strings.Contains(text, p.String()) }
+	return slices.ContainsFunc(d.appliances, isOff) || slices.ContainsFunc(d.places, isUnplugged)
 }
 
 // applianceNamed returns the latest appliance with a name, or nil.

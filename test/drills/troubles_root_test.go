@@ -317,6 +317,7 @@ func (d *drill) recoverVaults() {
 // loseTarget removes the target from the mesh, and sets up a new one in the same way.
 func (d *drill) loseTarget() {
 	d.replaceHolder(d.placesOf(targetPool)[0], d.source)
+	d.recoverBystander()
 	for _, end := range d.placesOf(relayEnd) {
 		d.do(end.host, "pool", "allow", "tank", d.target().name)
 	}
