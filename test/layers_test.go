@@ -99,7 +99,7 @@ var layers = map[string][]string{
 	"btrfs/digest":     {"btrfs", "btrfs/internal/property"},
 	"btrfs/image":      {"internal/machine/mkfs"},
 	"btrfs/receive":    {"btrfs", "btrfs/internal/alias", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
-	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
+	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "internal/testkit/testimage"},
 	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper"},
 	"test/drills":      {"btrfs/image", "test/internal/daemon", "test/internal/distro"},
 	"test/journal":     {},
@@ -130,10 +130,12 @@ var layers = map[string][]string{
 
 	"test/internal/daemon":     {},
 	"test/internal/distro":     {"btrfs/image", "test/internal/daemon"},
-	"test/internal/runner":     {"test/internal/daemon"},
+	"test/internal/runner":     {"internal/testkit/testimage", "test/internal/daemon"},
 	"test/internal/formats":    {},
 	"test/internal/manual":     {},
 	"internal/testkit/ptytest": {},
+
+	"internal/testkit/testimage": {"btrfs/image"},
 	"test/internal/ownersim": {
 		"btrfs", "btrfs/btrfstest", "mesh/control",
 		"internal/vault/backend", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo", "internal/vault/tree",

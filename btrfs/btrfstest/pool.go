@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/image"
+	"btrmesh/internal/testkit/testimage"
 )
 
 // keep is declared here because a flag can be registered only once, and every test with a real pool
@@ -34,7 +35,7 @@ func NewPool(tb testing.TB, o PoolOptions) *btrfs.Pool {
 	tb.Helper()
 	dir := tb.TempDir()
 	file, mount := filepath.Join(dir, "image"), filepath.Join(dir, "pool")
-	if err := image.Create(file, cmp.Or(o.Size, 2<<30), cmp.Or(o.Label, "test")); err != nil {
+	if err := testimage.Create(tb, file, cmp.Or(o.Size, 2<<30), cmp.Or(o.Label, "test")); err != nil {
 		tb.Fatal(err)
 	}
 	if err := os.Mkdir(mount, 0o755); err != nil {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
+	"btrmesh/internal/testkit/testimage"
 	"btrmesh/test/internal/daemon"
 )
 
@@ -129,7 +130,7 @@ func (a *appliance) launchUntilCleanup(t *testing.T) {
 // createPool creates the appliance's image and mounts it until the test ends.
 func (a *appliance) createPool(t *testing.T) {
 	t.Helper()
-	if err := image.Create(a.image, 1<<30, "tank"); err != nil {
+	if err := testimage.Create(t, a.image, 1<<30, "tank"); err != nil {
 		t.Fatal(err)
 	}
 	check(t, os.Mkdir(a.pool, 0o755))

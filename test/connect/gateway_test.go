@@ -162,6 +162,7 @@ func TestGateway_RunSurvivesItsRestart(t *testing.T) {
 	})
 }
 
+//test:race
 func TestGateway_RunContinuesWhileTheConnectionBecomesDirect(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.IsStrict.Store(true)
@@ -173,6 +174,7 @@ func TestGateway_RunContinuesWhileTheConnectionBecomesDirect(t *testing.T) {
 	})
 }
 
+//test:race
 func TestGateway_CodeAdmitsOneApplianceUntilItIsRevoked(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		a, b, server := h.A, h.B, h.Server
@@ -240,6 +242,7 @@ func TestPair_WorksWithoutUDP(t *testing.T) {
 	})
 }
 
+//test:race
 func TestFailover_TreatsAnUnreachableSourceAsRunning(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.IsStrict.Store(true)

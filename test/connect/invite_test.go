@@ -18,6 +18,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
+//test:race
 func TestInvite_ConcurrentJoinsAdmitOne(t *testing.T) {
 	const many = 20
 	meshtest.WithCluster(t, many+1, func(f *meshtest.Cluster) {

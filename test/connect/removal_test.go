@@ -46,6 +46,7 @@ func wantRemovalWarning(m *meshtest.Member, timeout time.Duration, by *meshtest.
 	})
 }
 
+//test:race
 func TestRemove_FailsRunOnBothSides(t *testing.T) {
 	for i, name := range []string{"source", "target"} {
 		t.Run(name, func(t *testing.T) {

@@ -235,6 +235,8 @@ func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 }
 
 // The shares are listed before the task's next run notices the rename.
+//
+//test:race
 func TestReusedShareName_NotShownAsReplicated(t *testing.T) {
 	meshtest.WithPair(t, 86400, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T

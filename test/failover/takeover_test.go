@@ -246,6 +246,7 @@ func TestFailback_ContinuesTheReplicaOfARenamedShare(t *testing.T) {
 	})
 }
 
+//test:race
 func TestStatus_LeadsFromAnEmptyPoolToTheFailback(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Halt()

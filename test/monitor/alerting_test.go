@@ -58,6 +58,7 @@ func TestAlerts_HungCheckIsReportedAndStopsHeartbeat(t *testing.T) {
 	})
 }
 
+//test:race
 func TestAlerts_NothingIsResolvedBeforeTheFirstCheck(t *testing.T) {
 	meshtest.WithAlerts(t, func(a *meshtest.Member, check *meshtest.ConfigCheck, receiver *meshtest.AlertReceiver) {
 		check.Condition.Store(&control.Condition{Code: "config.invalid", Level: control.Degraded, Text: "the configuration is invalid."})

@@ -96,6 +96,7 @@ func TestVerify_ScheduleGivesWayToRunsOnlyForAWhile(t *testing.T) {
 	})
 }
 
+//test:race
 func TestDamage_HidesFileNamesFromReadOnlyClients(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.Write("photos", map[string]string{"secret-name": "1"})
@@ -110,6 +111,7 @@ func TestDamage_HidesFileNamesFromReadOnlyClients(t *testing.T) {
 	})
 }
 
+//test:race
 func TestRepair_RunsWaitWithoutFailing(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		replicas, err := b.Daemon.Services.Inventory.List(b.Ctx())

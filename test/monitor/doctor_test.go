@@ -44,6 +44,8 @@ func TestDoctor_ReportsEachFault(t *testing.T) {
 }
 
 // Some VPNs drop only large packets, so queries succeed but transfers stall.
+//
+//test:race
 func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)
@@ -59,6 +61,8 @@ func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
 }
 
 // A problem between two appliances may be visible on only one of them.
+//
+//test:race
 func TestDoctor_ChecksPeer(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)

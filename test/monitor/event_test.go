@@ -23,6 +23,7 @@ func eventTypes(m *meshtest.Member, req control.EventsRequest) (types []string) 
 	return types
 }
 
+//test:race
 func TestEvents_ListAndFollow(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		time.Sleep(5 * time.Second)

@@ -79,6 +79,7 @@ func TestGuard_CountsEachFileOnceAndCoversImports(t *testing.T) {
 	})
 }
 
+//test:race
 func TestGuard_NoRetentionUntilPinIsWritten(t *testing.T) {
 	meshtest.WithGuardedShare(t, func(a, b *meshtest.Member, _ string) {
 		b.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpWriteMeta, Err: syscall.EIO, Every: true})

@@ -15,6 +15,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
+//test:race
 func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T
@@ -62,6 +63,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 	})
 }
 
+//test:race
 func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T
@@ -95,6 +97,7 @@ func TestVerify_RunsOnSchedule(t *testing.T) {
 	})
 }
 
+//test:race
 func TestVerify_ResumesAfterOutage(t *testing.T) {
 	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)
@@ -127,6 +130,7 @@ func TestDigests_ServedOnlyToTarget(t *testing.T) {
 	})
 }
 
+//test:race
 func TestVerify_Cancel(t *testing.T) {
 	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)
@@ -163,6 +167,7 @@ func TestVerify_LocalTarget(t *testing.T) {
 	})
 }
 
+//test:race
 func TestVerify_RelayedReplica(t *testing.T) {
 	meshtest.WithCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
@@ -180,6 +185,8 @@ func TestVerify_RelayedReplica(t *testing.T) {
 }
 
 // Random digests must end in a refusal or a bounded list of differences.
+//
+//test:race
 func TestVerify_BoundsHostileDigests(t *testing.T) {
 	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)

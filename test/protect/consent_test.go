@@ -125,6 +125,7 @@ func TestTrust_EndsShortageAndCanBeWithdrawn(t *testing.T) {
 	})
 }
 
+//test:race
 func TestAddPolicy_ListsAndAcceptsHoldersThatGrantAPool(t *testing.T) {
 	meshtest.WithStranger(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		c.Grant(a)

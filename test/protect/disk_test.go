@@ -50,6 +50,7 @@ func wantNoWarning(a *meshtest.Member) control.Status {
 	return st
 }
 
+//test:race
 func TestProtect_PlainDiskGetsAVault(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		disk := a.NewPlainDisk()
@@ -84,6 +85,7 @@ func TestProtect_PlainDiskGetsAVault(t *testing.T) {
 	})
 }
 
+//test:race
 func TestProtect_SecondDiskAtTheSameMountPointTakesTurns(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		first := a.NewPlainDisk()

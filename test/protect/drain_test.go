@@ -190,6 +190,7 @@ func TestDeleteReplica_OlderCopyElsewhereDoesNotSilenceTheWarning(t *testing.T) 
 	})
 }
 
+//test:race
 func TestTotals_SurviveRestart(t *testing.T) {
 	meshtest.WithNamedTarget(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.Halt()

@@ -92,6 +92,7 @@ func TestDryRun_ReportsRefusal(t *testing.T) {
 	})
 }
 
+//test:race
 func TestAddTask_RejectsInvalidRequests(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		t := f.T

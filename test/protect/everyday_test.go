@@ -108,6 +108,7 @@ func TestSync_NamesOfflineApplianceAndCopiesTheRest(t *testing.T) {
 	})
 }
 
+//test:race
 func TestSync_NamesUnpluggedDiskAndClosedWindow(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]

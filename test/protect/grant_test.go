@@ -183,6 +183,7 @@ func TestGrant_IsNoticedByStatus(t *testing.T) {
 	})
 }
 
+//test:race
 func TestGrant_IncludesNestedSubvolumes(t *testing.T) {
 	meshtest.WithStranger(t, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		meshtest.Allow(a.T, b, control.AllowPool{Shares: []string{"photos"}})

@@ -66,6 +66,7 @@ func TestRetention_KeepsOldestWhileSlotsAreUnused(t *testing.T) {
 	})
 }
 
+//test:race
 func TestEditTask_CountsSnapshotsToDelete(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.EditEachMinute(1, 5)

@@ -29,6 +29,8 @@ func cancelAndDisable(a *meshtest.Member, task string) {
 }
 
 // With a gateway, the run waits two minutes for another path.
+//
+//test:race
 func TestSync_GivesUpOnAnApplianceThatGoesOffline(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.PairThroughRentedServer()

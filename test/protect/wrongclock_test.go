@@ -179,6 +179,8 @@ func TestWrongClock_MakesNoOldCopyCurrent(t *testing.T) {
 }
 
 // After a correction of the clock, the last report of a silent member lies in the future.
+//
+//test:race
 func TestWrongClock_OldReportAllowsNoDeletion(t *testing.T) {
 	corrections := map[string]func(*meshtest.Member, time.Duration){
 		"while running":    (*meshtest.Member).SetSkew,

@@ -50,6 +50,7 @@ func TestBacklog_IsThinnedByTargetPolicy(t *testing.T) {
 	})
 }
 
+//test:race
 func TestBacklog_YieldsToLowSpace(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.Set(task, `{"window":"12:00-12:01"}`)
@@ -64,6 +65,7 @@ func TestBacklog_YieldsToLowSpace(t *testing.T) {
 	})
 }
 
+//test:race
 func TestBacklog_OversizeSnapshotDoesNotBlockTheShare(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		meshtest.Allow(f.T, b, control.AllowPool{QuotaBytes: 256 << 10})
@@ -79,6 +81,7 @@ func TestBacklog_OversizeSnapshotDoesNotBlockTheShare(t *testing.T) {
 	})
 }
 
+//test:race
 func TestLocalOnly_KeepsHistoryButIsNeverSafe(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
@@ -133,6 +136,8 @@ func TestSet_SendsAPartThatWasSnapshottedDuringItsOwnRun(t *testing.T) {
 }
 
 // The outer run finds no change while the inner run takes a snapshot of the whole set.
+//
+//test:race
 func TestSet_SimultaneousRunsSendTheOuterSnapshot(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
 		_, err := a.AddPolicy(a.Ctx(), control.SetPolicy{

@@ -15,6 +15,8 @@ import (
 )
 
 // The window closes at 00:01, during the first run, and opens two minutes later.
+//
+//test:race
 func TestWindow_PausesAndResumesRun(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		t := f.T

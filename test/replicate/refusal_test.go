@@ -144,6 +144,7 @@ func TestRun_FirstRunDoesNotWaitForEstimate(t *testing.T) {
 	})
 }
 
+//test:race
 func TestSpace_LateEstimateEndsRun(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
@@ -158,6 +159,7 @@ func TestSpace_LateEstimateEndsRun(t *testing.T) {
 	})
 }
 
+//test:race
 func TestSpace_ConcurrentRunsKeepReserve(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

@@ -27,6 +27,7 @@ func wantFirstCopy(m *meshtest.Member, source *meshtest.Member, share string, ki
 	}
 }
 
+//test:race
 func TestRelative_WaitsForFirstCopyOfImage(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

@@ -17,6 +17,7 @@ func findDamage(m *meshtest.Member) {
 	m.Volume.CorruptReads(nil)
 }
 
+//test:race
 func TestDamage_SurvivesAnUnchangedRun(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		findDamage(b)

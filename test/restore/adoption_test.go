@@ -9,6 +9,7 @@ import (
 )
 
 //test:full
+//test:race
 func TestRecover_CompletesAnInterruptedAdoption(t *testing.T) {
 	for _, pools := range []string{"configured", "discovered"} {
 		for _, stage := range []string{"directory made", "owner recorded"} {

@@ -258,6 +258,7 @@ func TestBadPlace_AllowsRollbackToATimeAfterTheLastRun(t *testing.T) {
 }
 
 //test:full
+//test:race
 func TestSlowPlace_StandsInForAnUnreadableLocalSnapshot(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		p := newFourPlaces(f, []string{"nas-a:usb"})

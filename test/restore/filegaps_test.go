@@ -77,6 +77,7 @@ func TestFile_ListsSayWhetherAGapMatters(t *testing.T) {
 	})
 }
 
+//test:race
 func TestFile_PlaceWithoutReplicaIsNoGap(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		b.EraseReplicas()

@@ -78,6 +78,7 @@ func TestStatus_AsksWhichShareASubvolumeContinues(t *testing.T) {
 	})
 }
 
+//test:race
 func TestRecover_IncludesADeletedShareThatWasRestored(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]

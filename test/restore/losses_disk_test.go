@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:race
 func TestRecover_FromABackupDiskRestoresThePolicy(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

@@ -103,6 +103,7 @@ func TestFetch_ResumesARecoveryFromAVault(t *testing.T) {
 	withLostVault(t, func(spare *meshtest.Member) { wantResumed(spare, time.Minute, spare.RecoverAll) })
 }
 
+//test:race
 func TestFetch_RestartsAtTheCheckpointOfAnotherStream(t *testing.T) {
 	withLostVault(t, func(spare *meshtest.Member) {
 		kept := spare.Volume.Kept

@@ -102,6 +102,7 @@ func TestRestore_WarnsOfPartThatNeverHadATask(t *testing.T) {
 	})
 }
 
+//test:race
 func TestPromote_RefusesWithoutPartThatIsCopiedElsewhere(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
 		a.Add("photos", b, meshtest.Daily)

@@ -134,6 +134,7 @@ func TestRestoreTask_FailsBeforeFirstRun(t *testing.T) {
 	})
 }
 
+//test:race
 func TestRestoreTask_InterruptedRestoreDoesNotAnswerAnother(t *testing.T) {
 	meshtest.PairWithTask(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		for _, version := range []string{"A", "B", "C", "D"} {

@@ -24,6 +24,7 @@ var (
 // Each seed applies random faults and operator actions to a mesh, which must then converge.
 //
 //test:full
+//test:race
 func TestSimulation_MeshConverges(t *testing.T) {
 	first, end := 0, *simulationSeeds
 	if meshtest.RaceEnabled {

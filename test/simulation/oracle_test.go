@@ -10,6 +10,8 @@ import (
 )
 
 // With real daemons, the run that follows a rollback can end before the oracle reads the disks.
+//
+//test:race
 func TestOracle_RunOvertakesTheEndOfARollback(t *testing.T) {
 	t.Parallel()
 	script, err := ownersim.ParseScript(`seed 0

@@ -90,6 +90,7 @@ func TestVault_NoticesThatItWasRolledBack(t *testing.T) {
 	})
 }
 
+//test:race
 func TestVault_VerificationComparesWithTheSource(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		end := a.Verify(control.VerifyReplica{Deep: true, Restored: true})

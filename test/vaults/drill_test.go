@@ -47,6 +47,7 @@ func wantOtherTip(m *meshtest.Member, command string, warnings any, snapshot, pl
 	}
 }
 
+//test:race
 func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 	withDrill(t, func(a, b, _ *meshtest.Member, v meshtest.Vault, drill string) {
 		const vault = "nas-a:vault/usb"

@@ -47,6 +47,7 @@ func TestSync_AsksABucketOnceForAllShares(t *testing.T) {
 	})
 }
 
+//test:race
 func TestSync_ReplacesLostFilesOfAnUnchangedShare(t *testing.T) {
 	for _, pattern := range []string{"data/*/*", "index/*", "snapshots/*", "config"} {
 		t.Run(pattern, func(t *testing.T) {
@@ -64,6 +65,7 @@ func TestSync_ReplacesLostFilesOfAnUnchangedShare(t *testing.T) {
 	}
 }
 
+//test:race
 func TestEvidence_OutageOutlastsARestart(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
 		answered := a.Vault("cloud").AnsweredAt

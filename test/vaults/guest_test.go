@@ -139,6 +139,7 @@ func TestGuest_DeletedFilesExpireOnlyByASteadyClock(t *testing.T) {
 	})
 }
 
+//test:race
 func TestGuest_QuotaStopsARunUntilItIsRaised(t *testing.T) {
 	const quota = 2 << 20
 	withFriend(t, quota, func(f *friends) {
@@ -190,6 +191,7 @@ func TestGuest_PruneSaysThatTheQuotaIsFreedLater(t *testing.T) {
 	})
 }
 
+//test:race
 func TestGuest_SurvivesLostDatabasesAtTheHostAndTheGateway(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		f.B.LoseDatabase()
@@ -240,6 +242,7 @@ func TestGuest_FreeSpaceIsLimitedByTheDisk(t *testing.T) {
 	})
 }
 
+//test:race
 func TestGuest_StrangersOpenNothing(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		stranger, before := f.spare, f.guest().UsedBytes

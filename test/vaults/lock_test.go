@@ -51,6 +51,7 @@ func TestVault_RecoveryNamesTheLockOfACrashedPruneAndOutlastsIt(t *testing.T) {
 	})
 }
 
+//test:race
 func TestBucket_RecoveryWorksAsSoonAsTheLockHasExpired(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
 		time.Sleep(time.Minute)

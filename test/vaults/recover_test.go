@@ -102,6 +102,7 @@ func TestVault_FormerOwnerDeletesNothing(t *testing.T) {
 	})
 }
 
+//test:race
 func TestVault_RestoresSharesWhoseTasksWereArchived(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		_, err := a.Purge(a.Ctx(), control.Purge{})
@@ -146,6 +147,7 @@ func TestSync_SuggestsThePendingRecovery(t *testing.T) {
 	})
 }
 
+//test:race
 func TestVault_RollbackFindsTheAlarmBeforeTheFirstRunAfterARecovery(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		for _, content := range []string{"good", "encrypted"} {

@@ -48,6 +48,7 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 	})
 }
 
+//test:race
 func TestAccess_ReadOnlyVerify(t *testing.T) {
 	meshtest.PairWithTask(t, 3600, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
 		const verify = "/v1/replicas/photos@nas-a/verify"

@@ -33,6 +33,7 @@ func TestWeb_ProtectStoresWhatItShows(t *testing.T) {
 	})
 }
 
+//test:race
 func TestWeb_OverviewChangesNothing(t *testing.T) {
 	meshtest.WithAlerts(t, func(a *meshtest.Member, _ *meshtest.ConfigCheck, _ *meshtest.AlertReceiver) {
 		isStarted := func() bool {

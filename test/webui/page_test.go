@@ -270,6 +270,8 @@ func TestWeb_ThrottlesLogins(t *testing.T) {
 }
 
 // TestWeb_EscapesShareNames replicates a share whose name contains HTML.
+//
+//test:race
 func TestWeb_EscapesShareNames(t *testing.T) {
 	const evil = `<img src=x onerror=alert(1)>"'`
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {

@@ -57,6 +57,7 @@ func TestWeb_LoginLeadsOnlyToItsOwnPages(t *testing.T) {
 	})
 }
 
+//test:race
 func TestWebURL_ReachesOtherMembers(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		for _, step := range []struct{ announced, want string }{

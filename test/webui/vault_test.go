@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:race
 func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0].Browse()

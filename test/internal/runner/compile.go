@@ -8,17 +8,20 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 )
 
 // program returns the path of a job's test program below the build directory.
 func (j job) program(buildDir string) string {
+	kind := "tests"
 	if j.mode == raceMode {
-		return filepath.Join(buildDir, "race", j.dir+".test")
+		kind = "race"
 	}
-	return filepath.Join(buildDir, "tests", j.dir+".test")
+	return filepath.Join(buildDir, kind, strconv.Itoa(j.namesakes), filepath.Base(j.dir)+".test")
 }
 
 // compilation is one call of "go test -c", which names programs after the last element of their package's path.
+// Only packages of the same name need separate calls. Few large calls keep all cores busy.
 type compilation struct {
 	module, outputDir, flag string
 }

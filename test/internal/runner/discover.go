@@ -25,12 +25,16 @@ const (
 // tierDirective, followed by "full" or "long" in a test's comment, takes the test out of the default tier.
 const tierDirective = "//test:"
 
+// raceDirective in the comment of a scenario repeats it under the race detector in the full tier, instead of the long one.
+const raceDirective = "//test:race"
+
 // test is a top-level test, fuzz target or example.
 type test struct {
-	name       string
-	tier       tier
-	needsRoot  bool // its file has the build tag root
-	allowsRace bool // its file is built with the race detector and without the tag root
+	name         string
+	tier         tier
+	needsRoot    bool // its file has the build tag root
+	allowsRace   bool // its file is built with the race detector and without the tag root
+	isRaceSample bool // it has the raceDirective
 }
 
 // suite is the tests of one package.
@@ -103,7 +107,8 @@ func testsOf(path string, file *ast.File) ([]test, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", fn.Name, err)
 		}
-		tests = append(tests, test{name: fn.Name.Name, tier: level, needsRoot: !isPlain, allowsRace: allowsRace})
+		isRaceSample := fn.Doc != nil && slices.ContainsFunc(fn.Doc.List, func(c *ast.Comment) bool { return c.Text == raceDirective })
+		tests = append(tests, test{name: fn.Name.Name, tier: level, needsRoot: !isPlain, allowsRace: allowsRace, isRaceSample: isRaceSample})
 	}
 	return tests, nil
 }
@@ -125,7 +130,7 @@ func tierOf(doc *ast.CommentGroup) (tier, error) {
 	}
 	for _, comment := range doc.List {
 		name, found := strings.CutPrefix(comment.Text, tierDirective)
-		if !found {
+		if !found || comment.Text == raceDirective {
 			continue
 		}
 		if !slices.Contains([]tier{fullTier, longTier}, tier(name)) {

@@ -7,7 +7,10 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
+
+	"btrmesh/internal/testkit/testimage"
 )
 
 // isolation runs a command in private mount, network and PID namespaces. However it ends, it leaves no
@@ -17,10 +20,24 @@ var isolation = []string{
 	"sh", "-c", `ip link set lo up && mkdir -p /run/netns && mount -t tmpfs netns /run/netns && "$@"; exit $?`, "sh",
 }
 
+// imagesInMemory follows isolation. It mounts a tmpfs for disk images on its first argument, and runs the others.
+var imagesInMemory = []string{"sh", "-c", `mount -t tmpfs images "$0" && exec env ` + testimage.DirVariable + `="$0" "$@"`}
+
+// hasMemoryForImages reports whether the disk images of all concurrent jobs fit into memory.
+func hasMemoryForImages(cores int) (bool, error) {
+	const bytesPerJob = 2 << 30
+	var info syscall.Sysinfo_t
+	if err := syscall.Sysinfo(&info); err != nil {
+		return false, fmt.Errorf("read the size of the memory: %w", err)
+	}
+	return int64(info.Totalram)*int64(info.Unit) >= int64(cores)*maxJobsPerCore*bytesPerJob, nil
+}
+
 // executor runs jobs.
 type executor struct {
 	buildDir  string
 	converter string // the path of test2json
+	imageDir  string // an empty directory; "" keeps disk images on the disk
 	env       []string
 	timeout   time.Duration // per job
 }
@@ -41,6 +58,9 @@ func (e executor) execute(ctx context.Context, j job) result {
 		line = append(line, "-test.cpu=1", "-test.parallel=1")
 	}
 	if j.mode == rootMode {
+		if e.imageDir != "" {
+			line = slices.Concat(imagesInMemory, []string{e.imageDir}, line)
+		}
 		line = slices.Concat(isolation, line)
 	}
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)

@@ -127,6 +127,12 @@ func prepare(ctx context.Context, jobs []job, selected selection, progress io.Wr
 	if slices.Contains(selected.tiers, longTier) {
 		e.env = append(e.env, "BTRMESH_TEST_LONG=1")
 		e.timeout = 17 * time.Hour
+		return e, nil // its images are larger, and should meet the delays of a real disk
 	}
-	return e, nil
+	fits, err := hasMemoryForImages(runtime.GOMAXPROCS(0))
+	if err != nil || !fits {
+		return e, err
+	}
+	e.imageDir = filepath.Join(buildDir, "images")
+	return e, os.MkdirAll(e.imageDir, 0o755)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +23,8 @@ type job struct {
 	mode   mode
 	tests  []string
 	oneCPU bool
+
+	namesakes int // earlier packages whose directories have the same name
 }
 
 // maxBatch limits the tests of one job, so that no core idles while another finishes a large package.
@@ -45,14 +48,30 @@ func label(dir, name string, m mode) string {
 	return dir + "." + name + " (" + string(m) + ")"
 }
 
-// includes reports whether the run has a test in mode m. The race detector belongs to the full tier.
-func (s selection) includes(dir string, t test, m mode) bool {
-	level := t.tier
-	if m == raceMode && level == defaultTier {
-		level = fullTier
-	}
-	return runsIn(dir, t, m) && slices.Contains(s.tiers, level) && s.pattern.MatchString(label(dir, t.name, m))
+// includes reports whether the run has a test in mode m.
+func (s selection) includes(in suite, t test, m mode) bool {
+	return runsIn(in.dir, t, m) && slices.Contains(s.tiers, in.tierIn(t, m)) && s.pattern.MatchString(label(in.dir, t.name, m))
 }
+
+// tierIn returns the tier that runs a test in mode m. Under the race detector, the full tier has
+// the unit tests and a sample of the scenarios, and the long tier has the others.
+func (s suite) tierIn(t test, m mode) tier {
+	switch {
+	case m != raceMode || t.tier == longTier:
+		return t.tier
+	case s.hasScenarios() && !t.isRaceSample:
+		return longTier
+	default:
+		return fullTier
+	}
+}
+
+func (s suite) simulates() bool {
+	return slices.Contains(s.imports, "btrmesh/internal/testkit/meshtest")
+}
+
+// hasScenarios reports whether the suite tests whole simulated appliances rather than a package.
+func (s suite) hasScenarios() bool { return strings.HasPrefix(s.dir, "test/") && s.simulates() }
 
 func runsIn(dir string, t test, m mode) bool {
 	switch m {
@@ -68,11 +87,14 @@ func runsIn(dir string, t test, m mode) bool {
 // plan returns the jobs for the selected tests, in the order in which they should start.
 func plan(suites []suite, selected selection) []job {
 	var jobs []job
+	seen := map[string]int{}
 	for _, s := range suites {
+		namesakes := seen[filepath.Base(s.dir)]
+		seen[filepath.Base(s.dir)]++
 		for _, m := range []mode{plainMode, rootMode, raceMode} {
 			var names []string
 			for _, t := range s.tests {
-				if selected.includes(s.dir, t, m) {
+				if selected.includes(s, t, m) {
 					names = append(names, t.name)
 				}
 			}
@@ -81,7 +103,7 @@ func plan(suites []suite, selected selection) []job {
 				size = 1 // no daemon may discover the pools of another test
 			}
 			for batch := range slices.Chunk(names, size) {
-				jobs = append(jobs, job{dir: s.dir, mode: m, tests: batch, oneCPU: s.needsOneCPU(m)})
+				jobs = append(jobs, job{dir: s.dir, mode: m, tests: batch, oneCPU: s.needsOneCPU(m), namesakes: namesakes})
 			}
 		}
 	}
@@ -93,21 +115,25 @@ func plan(suites []suite, selected selection) []job {
 // wait, so a second thread would only compete with other jobs. The race detector crashes when two timers of
 // one synctest bubble fire on different CPUs (https://go.dev/issue/78156), and finds races on one CPU as well.
 func (s suite) needsOneCPU(m mode) bool {
-	simulates := slices.Contains(s.imports, "btrmesh/internal/testkit/meshtest")
 	switch m {
 	case plainMode:
-		return simulates
+		return s.simulates()
 	case raceMode:
-		return simulates || slices.Contains(s.imports, "testing/synctest")
+		return s.simulates() || slices.Contains(s.imports, "testing/synctest")
 	default:
 		return false
 	}
 }
 
+// slowest lists the packages in which a single test on real btrfs takes many minutes.
+var slowest = []string{"test/drills", "test/simulation", "test/upgrade"}
+
 // rank puts the jobs first that take long or mostly wait, so that the others can use the idle cores.
 func (j job) rank() int {
 	isScenario := strings.HasPrefix(j.dir, "test/")
 	switch {
+	case j.mode == rootMode && slices.Contains(slowest, j.dir):
+		return -1
 	case j.mode == rootMode && isScenario:
 		return 0
 	case j.mode == rootMode:

@@ -26,6 +26,8 @@ func TestPlan_TiersRunEachTestOnce(t *testing.T) {
 		"p/b_test.go": source("//go:build !race", "", "package p", "func TestBulk() {}"),
 		"p/c_test.go": source("//go:build root", "", "package p", "func TestC() {}", "func TestD() {}", "//test:long", "func TestE() {}"),
 
+		"test/p/a_test.go": source("package p", `import "btrmesh/internal/testkit/meshtest"`,
+			"func TestF() {}", "//test:race", "func TestG() {}"),
 		"p/testdata/x_test.go": source("package x", "func TestFixture() {}"),
 	})
 	suites, err := discover()
@@ -33,9 +35,9 @@ func TestPlan_TiersRunEachTestOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	for level, want := range map[string][]string{
-		"default": {"root TestC", "root TestD", "plain TestA TestBulk"},
-		"full":    {"plain FuzzB", "race TestA FuzzB"},
-		"long":    {"root TestE"},
+		"default": {"root TestC", "root TestD", "plain TestF TestG", "plain TestA TestBulk"},
+		"full":    {"race TestG", "plain FuzzB", "race TestA FuzzB"},
+		"long":    {"root TestE", "race TestF"},
 	} {
 		selected, err := parseSelection(level, "")
 		if err != nil {
@@ -48,6 +50,21 @@ func TestPlan_TiersRunEachTestOnce(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: jobs are %q, want %q", level, got, want)
 		}
+	}
+}
+
+func TestPlan_GivesNamesakesSeparatePrograms(t *testing.T) {
+	selected, err := parseSelection("default", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests := []test{{name: "TestA", tier: defaultTier}}
+	var got []string
+	for _, j := range plan([]suite{{dir: "a/p", tests: tests}, {dir: "b/p", tests: tests}, {dir: "b/q", tests: tests}}, selected) {
+		got = append(got, j.program(""))
+	}
+	if want := []string{"tests/0/p.test", "tests/1/p.test", "tests/0/q.test"}; !slices.Equal(got, want) {
+		t.Errorf("programs are %q, want %q", got, want)
 	}
 }
 
