@@ -99,14 +99,10 @@ func describeNotice(n restore.Notice) string {
 		return n.Task + " has no snapshot in common with its target, so its first run is full"
 	case restore.LeftOutPromoted:
 		return subject + " is left out: it was promoted on another appliance. " + n.Next.Intro("To fail back, first").String()
-	case restore.LeftOutArchived:
-		return subject + " is left out: it was excluded or deleted on purpose, or its tasks were archived. To restore its last copy, " +
-			shell.Command("on %s: sudo btrmesh replica restore %s --as %s", n.Appliance, n.Names[0], strings.ReplaceAll(n.Share, "/", "-")+"-last")
+	case restore.NoLongerCopied:
+		return describeLastCopy(n.Last)
 	case restore.LeftOutDeleted:
 		return subject + " is left out, because it was deleted. To get it back: " + step.Recover(n.Share).String()
-	case restore.LeftOutStopped:
-		return subject + " is left out, because it is no longer copied. To restore its last copy: " +
-			shell.Command("sudo btrmesh task restore %s --as %s", n.Task, strings.ReplaceAll(n.Share, "/", "-")+"-last")
 	case restore.LeftOutUncopied:
 		return subject + " is lost: it had no copy on another disk. To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
 	case restore.Postponed:
@@ -158,6 +154,27 @@ func describeNotice(n restore.Notice) string {
 			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))
 	}
 	return about(fmt.Sprintf("notice %d", n.Kind))
+}
+
+// describeLastCopy says why a share or part is left out, and how to get it.
+func describeLastCopy(last restore.LastCopy) string {
+	subject := last.Share
+	if last.HasNamesake {
+		subject = "an earlier share that was also called " + subject
+	}
+	if last.Task != "" {
+		return subject + " is left out, because it is no longer copied. To restore its last copy: " + restoreLastCopy(last)
+	}
+	return subject + " is left out: it was excluded or deleted on purpose, or its tasks were archived. To restore its last copy, " +
+		restoreLastCopy(last)
+}
+
+func restoreLastCopy(last restore.LastCopy) string {
+	as := strings.ReplaceAll(last.Share, "/", "-") + "-last"
+	if last.Task != "" {
+		return shell.Command("sudo btrmesh task restore %s --as %s", last.Task, as)
+	}
+	return shell.Command("on %s: sudo btrmesh replica restore %s --as %s", last.Holder, last.Replica, as)
 }
 
 // addPolicyCommand returns the command that adds an omitted policy under its free name.

@@ -55,3 +55,38 @@ func TestRollback_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 		wantLastCopyOfRaw(a, strings.Join(last.Warnings, "\n"))
 	})
 }
+
+func TestHolder_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
+	for name, warningOf := range map[string]func(a, b *meshtest.Member) string{
+		"failover": func(a, b *meshtest.Member) string {
+
+			var warnings []string
+			for _, share := range b.Succeeds(b.TryFailover(a)).Shares {
+				warnings = append(warnings, share.Warnings...)
+			}
+			return strings.Join(warnings, "\n")
+
+		},
+		"replica restore": func(_, b *meshtest.Member) string {
+			done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "back"})
+			b.Check(err)
+			return done.Warning
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+				deleteShareWithExcludedParts(a)
+				a.Halt()
+				time.Sleep(time.Minute)
+				warning := warningOf(a, b)
+				hint := regexp.MustCompile(`sudo btrmesh replica restore (\S+) --as ([\w-]+)`).FindStringSubmatch(warning)
+				if hint == nil || strings.Contains(warning, "cache") {
+					b.T.Fatalf("the warning is %q", warning)
+				}
+				_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: hint[1], As: hint[2]})
+				b.Check(err)
+				b.WantFile(hint[2], "two", "good")
+			})
+		})
+	}
+}

@@ -244,7 +244,11 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 }
 
 func (p *recoveryPlan) note(n restore.Notice) {
-	if !slices.ContainsFunc(p.notices, func(other restore.Notice) bool { return reflect.DeepEqual(other, n) }) {
+	isSame := func(other restore.Notice) bool {
+		isPartOfSurvey := n.Kind == restore.NoLongerCopied && n.Part != "" && other.Kind == n.Kind && other.Share == n.Last.Share
+		return isPartOfSurvey || reflect.DeepEqual(other, n)
+	}
+	if !slices.ContainsFunc(p.notices, isSame) {
 		p.notices = append(p.notices, n)
 	}
 }

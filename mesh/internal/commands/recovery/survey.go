@@ -154,10 +154,9 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 		p.note(svc.leftOutPromoted(s.name, promoted[0].Copy))
 		return false
 	case len(promoted) == 0 && !isWanted:
-		last := direct[0].Copy
-		p.note(restore.Notice{
-			Kind: restore.LeftOutArchived, Share: s.name, Appliance: svc.Peers.NameOf(last.ID.Holder), Names: []string{last.Address},
-		})
+		last := svc.lastCopyIn(direct[0], s)
+		last.HasNamesake = slices.ContainsFunc(p.namesakesOf(s), func(at *restore.Shelf) bool { return !at.IsGivenUp() })
+		p.note(restore.Notice{Kind: restore.NoLongerCopied, Share: s.name, Last: last})
 		return false
 	}
 	return true
@@ -165,6 +164,14 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 
 // isRequested reports whether the owner has named s, and cannot mean another share of that name.
 func (p *recoveryPlan) isRequested(s *lostShare) bool {
-	isNamesake := func(at *restore.Shelf) bool { return at.ShareName() == s.name && !slices.Contains(s.shelves, at) }
-	return slices.Contains(p.options.Shares, s.name) && !slices.ContainsFunc(p.finder.Shelves, isNamesake)
+	return slices.Contains(p.options.Shares, s.name) && len(p.namesakesOf(s)) == 0
+}
+
+// namesakesOf returns the replicas of other shares with the name of s.
+func (p *recoveryPlan) namesakesOf(s *lostShare) []*restore.Shelf {
+	return seq.Filter(p.finder.Shelves, func(at *restore.Shelf) bool { return at.ShareName() == s.name && !slices.Contains(s.shelves, at) })
+}
+
+func (svc *Service) lastCopyIn(at *restore.Shelf, s *lostShare) restore.LastCopy {
+	return restore.LastCopy{Share: s.name, Holder: svc.Peers.NameOf(at.Copy.ID.Holder), Replica: at.Copy.Address}
 }

@@ -144,7 +144,7 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 		s.notices = append(s.notices, restore.Notice{Kind: restore.StaysDisabled, Task: t.Name})
 		return true
 	default:
-		p.note(restore.Notice{Kind: restore.LeftOutStopped, Share: t.Share, Task: t.Name})
+		p.note(restore.Notice{Kind: restore.NoLongerCopied, Share: t.Share, Last: restore.LastCopy{Share: t.Share, Task: t.Name}})
 	}
 	return false
 }

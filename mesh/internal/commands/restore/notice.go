@@ -35,10 +35,9 @@ const (
 
 	NoCommonSnapshot // Task; this and the following kinds belong to a recovery, and use Share
 	LeftOutPromoted
-	LeftOutArchived // its copy is the replica Names[0] on Appliance
+	NoLongerCopied // Last; also of a Part in any restore
 	LeftOutNameTaken
 	LeftOutDeleted
-	LeftOutStopped         // Task has its last copy; also of a task restore or rollback
 	LeftOutUncopied        // Task has never sent it
 	Postponed              // the shares Names
 	NoRoom                 // for the shares Names
@@ -113,6 +112,16 @@ type Notice struct {
 	Flags                      btrfs.InodeFlags
 	Policy                     *OmittedPolicy
 	Next                       step.Step // that ends it, if that depends on the state of the share
+	Last                       LastCopy
+}
+
+// LastCopy locates the copy of a share or part that no task continues.
+type LastCopy struct {
+	Share       string
+	HasNamesake bool   // another share has its name now
+	Task        string // restores it; if there is none, Holder and Replica are set
+	Holder      string
+	Replica     string
 }
 
 // Reason returns the problem of a share as one line.

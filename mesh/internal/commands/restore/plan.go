@@ -117,9 +117,9 @@ func (o *Order) Describe(ctx context.Context, c Choice, used map[string]StoredCo
 			continue
 		case part.State == nesting.Missing:
 			row.Action = Missing
-			p.Notices = append(p.Notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
-		case part.Elsewhere:
-			p.Notices = append(p.Notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
+			fallthrough
+		default:
+			p.Notices = append(p.Notices, o.Finder.findingsOfEmpty(c, part)...)
 		}
 		p.Plan.Parts = append(p.Plan.Parts, row)
 	}

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
@@ -92,58 +90,31 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 	o := svc.NewFetcher(f, pool, p).OrderOfTask(t, req)
 	if exists {
 		result, err := o.confirm(ctx, dry)
-		return o.taskOutcome(result.Planned), err
+		return result.outcome(), err
 	}
 	chosen, err := o.prepareWithParents(ctx)
 	if err != nil || dry {
-		return o.taskOutcome(chosen), err
+		return chosen.outcome(), err
 	}
 	result, err := o.CreateForTask(ctx, chosen)
 	if err != nil {
 		return Outcome{}, err
 	}
 	if err := result.Incomplete(req.As); err != nil {
-		return o.taskOutcome(result.Planned), err
+		return result.outcome(), err
 	}
 	if isHidden := func(n Notice) bool { return n.Kind == NewerMayExist }; slices.ContainsFunc(result.Notices, isHidden) {
 		result.Notices = slices.DeleteFunc(result.Notices, isHidden)
 		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
 			req.As, result.Root.Name)
 		hint := shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name)
-		return o.taskOutcome(result.Planned), WithGaps(e, result.Plan.Gaps).Hint(hint)
+		return result.outcome(), WithGaps(e, result.Plan.Gaps).Hint(hint)
 	}
-	return o.taskOutcome(result.Planned), nil
+	return result.outcome(), nil
 }
 
 func (p Planned) outcome() Outcome {
 	return Outcome{Snapshot: p.Root.Name, Plan: p.Plan, Notices: p.Notices}
-}
-
-// taskOutcome describes a restore of the share of a task.
-func (o *Order) taskOutcome(p Planned) Outcome {
-	p.Notices = slices.Concat(p.Notices, o.StoppedParts(p.Choice))
-	return p.outcome()
-}
-
-// StoppedParts returns a notice for each part that stays empty, but has a copy from before its exclusion.
-func (o *Order) StoppedParts(c Choice) []Notice {
-	f := o.Finder
-	var notices []Notice
-	for _, part := range c.Parts {
-		if part.State != nesting.Excluded || part.Tentative {
-			continue
-		}
-		name := path.Join(o.Task.Share, part.Path)
-		tasks := f.TasksWhere(func(t state.Task) bool { return t.ShareUUID == part.Share || t.Share == name })
-		if slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Enabled }) {
-			continue
-		}
-		hasCopy := func(t state.Task) bool { return len(f.HistoryOf(t.ShareUUID, f.SiblingsOf(t))) > 0 }
-		if i := slices.IndexFunc(tasks, hasCopy); i >= 0 {
-			notices = append(notices, Notice{Kind: LeftOutStopped, Share: name, Task: tasks[i].Name})
-		}
-	}
-	return notices
 }
 
 // CreateForTask is like create for the share of a task. If that gets its own name again, its next runs are prepared.

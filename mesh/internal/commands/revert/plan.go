@@ -77,6 +77,9 @@ func (p *Plan) Root() *Step { return p.Steps[0] }
 func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]BoundShare, root BoundShare, c restore.Planned) error {
 	p.Chosen = c.Plan
 	appliesInPlace := func(n restore.Notice) bool {
+		if n.Kind == restore.NoLongerCopied {
+			return !slices.Contains(root.Nested, n.Part) // a live part stays
+		}
 		return n.Kind != restore.PartLeftEmpty && n.Kind != restore.RockstorSeesSnapshot
 	}
 	p.Notices = append(p.Notices, seq.Filter(c.Notices, appliesInPlace)...)

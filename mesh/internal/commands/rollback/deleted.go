@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -47,9 +48,10 @@ func (r *rollingBack) recreate(ctx context.Context, o *restore.Order) revert.Cha
 	if err == nil && !r.dry {
 		result, err = o.CreateForTask(ctx, p)
 	}
-	if err == nil {
-		r.result.Notices = append(r.result.Notices, o.StoppedParts(result.Choice)...)
-	}
+	// Scripts read these among the warnings of the whole command.
+	namesLastCopy := func(n restore.Notice) bool { return n.Kind == restore.NoLongerCopied }
+	r.result.Notices = append(r.result.Notices, seq.Filter(result.Notices, namesLastCopy)...)
+	result.Notices = slices.DeleteFunc(result.Notices, namesLastCopy)
 	return revert.Change{
 		Share: o.As, Pool: o.Pool.Name, Path: path.Join(o.Pool.Path, o.As), Nested: restore.CountFound(result.Parts),
 		Snapshot: result.Root.Name, Taken: result.Root.Taken, Plan: result.Plan, Notices: result.Notices,
