@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
@@ -41,12 +42,20 @@ func describeNotices(notices []restore.Notice) []string {
 	return lines
 }
 
-// describeTip names the last snapshot of a place.
+// describeTip compares the last snapshot of a place with the chosen one.
 func describeTip(n restore.Notice) string {
+	tip := "snapshot " + n.Snapshot + " on " + n.Appliance
 	if n.Snapshot == "" {
-		return "the last snapshot on " + n.Appliance
+		tip = "the last snapshot on " + n.Appliance
 	}
-	return "snapshot " + n.Snapshot + " on " + n.Appliance
+	switch n.Order {
+	case model.Older:
+		return n.Appliance + " has a newer snapshot" + say.Prefixed(", ", n.Snapshot)
+	case model.Diverged:
+		return "the history has branched, and " + tip + " may have work that the chosen snapshot lacks"
+	default:
+		return "no record shows whether " + tip + " is older or newer than the chosen snapshot"
+	}
 }
 
 func describeNotice(n restore.Notice) string {
@@ -64,8 +73,9 @@ func describeNotice(n restore.Notice) string {
 	case restore.Modified:
 		return about("the snapshot changed after it was received: " + n.Problem)
 	case restore.PassedOver:
-		return about("the newer snapshot " + n.Snapshot + " is damaged; --skip-damaged restores its readable files")
-	case restore.PassedModified:
+		if n.Problem == "" {
+			return about("the newer snapshot " + n.Snapshot + " is damaged; --skip-damaged restores its readable files")
+		}
 		return about("the newer snapshot " + n.Snapshot + " changed after it was received; --snapshot restores it as it is")
 	case restore.InDoubt:
 		return about("verification found damaged files in this replica, although all files of this snapshot could be read")
@@ -77,12 +87,11 @@ func describeNotice(n restore.Notice) string {
 		return about("the replica omits the nested subvolumes " + btrfs.Some(n.Names))
 	case restore.PromotedElsewhere:
 		return about("the share was already promoted on " + n.Appliance)
-	case restore.NewerElsewhere:
-		return about(n.Appliance + " has a newer snapshot" + say.Prefixed(", ", n.Snapshot))
-	case restore.DivergedElsewhere:
-		return about("the history has branched, and " + describeTip(n) + " may have work that the chosen snapshot lacks")
-	case restore.UnorderedElsewhere:
-		return about("no record shows whether " + describeTip(n) + " is older or newer than the chosen snapshot")
+	case restore.WorkElsewhere:
+		if n.Task != "" {
+			return n.Appliance + " has work that " + subject + " lacks. Restore it beside the share: " + restoreBeside(n)
+		}
+		return about(describeTip(n))
 	case restore.NewerMayExist:
 		return about(n.Appliance + say.Prefixed(":", n.Pool) + " was not searched, and may have a newer snapshot: " + n.Problem)
 	case restore.PartOfOtherTime:
@@ -118,15 +127,14 @@ func describeNotice(n restore.Notice) string {
 	case restore.ForeignSnapshots:
 		return "passed over " + control.Count(int64(n.Count), "snapshot") + " of other programs in vault " + n.Pool + "; see restic snapshots"
 	case restore.Edited:
-		return about("restic has changed snapshot " + n.Snapshot + ", so files may be missing or incomplete in it")
-	case restore.EditedInVault:
+		if n.Snapshot != "" {
+			return about("restic has changed snapshot " + n.Snapshot + ", so files may be missing or incomplete in it")
+		}
 		return "restic has rewritten or repaired " + btrfs.Some(n.Names) + " in vault " + n.Pool + ", so files may be missing or incomplete there"
 	case restore.AbsentFromVault:
 		return "vault " + n.Pool + " has no snapshot of " + btrfs.Some(n.Names)
 	case restore.OtherVault:
 		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: " + step.RecoverFrom(step.Location).String()
-	case restore.NewerWorkFound:
-		return n.Appliance + " has work that " + subject + " lacks. Restore it beside the share: " + restoreBeside(n)
 	case restore.DiskAway:
 		return n.Appliance + ":" + n.Pool + " is unplugged, and was not searched"
 	case restore.LeftOutNameTaken:

@@ -37,7 +37,7 @@ func (p *recoveryPlan) noteCaveats(c vaultpool.Caveats) {
 		p.note(restore.Notice{Kind: restore.ForeignSnapshots, Pool: c.Vault, Count: c.Foreign})
 	}
 	if len(c.Edited) > 0 {
-		p.note(restore.Notice{Kind: restore.EditedInVault, Pool: c.Vault, Names: c.Edited})
+		p.note(restore.Notice{Kind: restore.Edited, Pool: c.Vault, Names: c.Edited})
 	}
 	if len(c.Absent) > 0 {
 		p.note(restore.Notice{Kind: restore.AbsentFromVault, Pool: c.Vault, Names: c.Absent})

@@ -1,13 +1,14 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -36,7 +37,7 @@ func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare
 	if err != nil {
 		return fmt.Errorf("read the origin of %s: %w", s.name, err)
 	}
-	live := model.Position{Subvolume: s.present, Sequence: math.MaxUint64, Exact: true, Forks: restoration.Forks}
+	live := livePosition(s.present, restoration.Forks)
 	reversions, err := svc.Catalog.In(pool).Reversions()
 	if err != nil {
 		return err
@@ -44,55 +45,56 @@ func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare
 	if last, isReverted := reversions.Last(s.present); isReverted { // it may have been recovered in place
 		live.Forks = last.Forks
 	}
-	var commits model.Commits
-	for _, t := range s.tasks {
-		if t.shelf == nil {
-			continue
-		}
-		states := model.Positions(p.finder.HistoryIn([]*restore.Shelf{t.shelf}))
-		if !t.Recovering { // the share continues this replica
-			states = append(states, live)
-		}
-		commits = append(commits, states)
-	}
-	for _, t := range s.tasks {
-		if t.shelf == nil || !t.Recovering {
-			continue
-		}
-		newest, _, found := nesting.Newest(p.finder.HistoryIn([]*restore.Shelf{t.shelf}), true)
-		if found && newest.Share != s.present && !commits.Compare(live, newest.Position()).Covers() {
-			s.newer = append(s.newer, NewerSnapshot{Name: newest.Name, In: t.shelf.Copy, Task: t.Name})
-		}
-	}
+	s.newer = s.workLackedBy(p.finder, live, func(t recoveredTask) bool { return t.Recovering })
 	return nil
 }
 
-// noteNewerWork looks for work that a recovered share lacks, in the replicas for which a policy has added tasks since.
+// noteNewerWork is like findNewer for a share whose recovery has finished. Its pool may be away, so it relies on reports.
 func (svc *Service) noteNewerWork(p *recoveryPlan, s *lostShare) {
-	for _, t := range s.tasks {
-		if t.shelf == nil || t.Recovering {
-			continue
-		}
-		held := t.shelf.Copy
-		note := func(snapshot string) {
-			place := svc.Peers.NameOf(held.ID.Holder) + ":" + held.PoolName
-			noted := seq.Filter(p.notices, func(n restore.Notice) bool { return n.Kind == restore.NewerWorkFound && n.Snapshot == snapshot })
-			if sharetree.InPool(noted, func(n restore.Notice) string { return n.Share }).At(s.name).IsCovered() {
-				return
-			}
-			p.note(restore.Notice{Kind: restore.NewerWorkFound, Share: s.name, Task: t.Name, Snapshot: snapshot, Appliance: place})
-		}
-		for _, alarm := range held.Alarms {
-			if alarm.Kind == model.AbandonedBranch {
-				note(alarm.Snapshot)
-			}
-		}
-		inv := p.finder.Reported()
-		lacksIt := func(c inventory.Copy) bool {
-			return model.Compare(inv.Position(c), inv.Position(held)) == model.Diverged
-		}
-		if slices.ContainsFunc(inv.CopiesOf(t.ShareUUID), lacksIt) { // the next run raises the alarm
-			note(held.SnapshotName)
+	isFinished := func(t recoveredTask) bool { return !t.Recovering }
+	finished := seq.Filter(s.tasks, isFinished)
+	if len(finished) == 0 {
+		return
+	}
+	current := slices.MinFunc(finished, func(a, b recoveredTask) int { return seq.TrueFirst(a.Enabled, b.Enabled) })
+	live := livePosition(current.ShareUUID, nil)
+	if copies := p.finder.Reported().CopiesOf(current.ShareUUID); len(copies) > 0 {
+		newest := slices.MaxFunc(copies, func(a, b inventory.Copy) int { return cmp.Compare(a.Sequence, b.Sequence) })
+		live.Forks = p.finder.Reported().Position(newest).Forks
+	}
+	for _, newer := range s.workLackedBy(p.finder, live, isFinished) {
+		noted := seq.Filter(p.notices, func(n restore.Notice) bool { return n.Kind == restore.WorkElsewhere && n.Snapshot == newer.Name })
+		if !sharetree.InPool(noted, func(n restore.Notice) string { return n.Share }).At(s.name).IsCovered() {
+			p.note(restore.Notice{
+				Kind: restore.WorkElsewhere, Share: s.name, Task: newer.Task, Snapshot: newer.Name, Appliance: svc.Restores.PlaceOf(newer.In),
+			})
 		}
 	}
+}
+
+// livePosition returns a position after all snapshots of a subvolume.
+func livePosition(subvolume btrfs.UUID, forks model.Forks) model.Position {
+	return model.Position{Subvolume: subvolume, Sequence: math.MaxUint64, Exact: true, Forks: forks}
+}
+
+// workLackedBy returns the snapshots with work that live lacks, in the replicas of the wanted tasks.
+func (s *lostShare) workLackedBy(f *restore.Finder, live model.Position, wanted func(recoveredTask) bool) []NewerSnapshot {
+	var continued, waiting []*restore.Shelf
+	for _, t := range s.tasks {
+		switch {
+		case t.shelf == nil:
+		case t.Recovering:
+			waiting = append(waiting, t.shelf)
+		default:
+			continued = append(continued, t.shelf)
+		}
+	}
+	lacked := f.WorkLackedBy(live, continued, waiting)
+	var newer []NewerSnapshot
+	for _, t := range seq.Filter(s.tasks, wanted) {
+		for _, name := range lacked[t.shelf] {
+			newer = append(newer, NewerSnapshot{Name: name, In: t.shelf.Copy, Task: t.Name})
+		}
+	}
+	return newer
 }

@@ -90,7 +90,7 @@ func modifications(c Choice, r inventory.Replica) []Notice {
 		return []Notice{{Kind: Modified, Problem: c.modified.Problem}}
 	}
 	if newest := r.Newest(); !c.Named && newest.Problem != "" && newest.Dir != c.Root.Name {
-		return []Notice{{Kind: PassedModified, Snapshot: newest.Dir}}
+		return []Notice{{Kind: PassedOver, Snapshot: newest.Dir, Problem: newest.Problem}}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
@@ -15,19 +16,16 @@ type NoticeKind uint8
 
 // The kinds of Notice.
 const (
-	Modified           NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
-	PassedOver                               // Snapshot is newer than the restored one, but damaged
-	PassedModified                           // Snapshot is newer than the restored one, but was modified
-	InDoubt                                  // the copy may share damage that reading it did not show
-	AfterMassChange                          // Snapshot precedes a mass change
-	FlagsLost                                // Flags
-	Omitted                                  // Names are nested subvolumes without a task
-	PromotedElsewhere                        // Appliance
-	NewerElsewhere                           // the place Appliance has the newer Snapshot, whose name may be unknown
-	DivergedElsewhere                        // likewise, but Snapshot ends another branch of the history
-	UnorderedElsewhere                       // likewise, but no record orders Snapshot and the restored one
-	NewerMayExist                            // Pool of Appliance was not searched, because of Problem
-	PartOfOtherTime                          // Snapshot
+	Modified          NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
+	PassedOver                              // Snapshot is newer than the restored one, but damaged, or modified as in Problem
+	InDoubt                                 // the copy may share damage that reading it did not show
+	AfterMassChange                         // Snapshot precedes a mass change
+	FlagsLost                               // Flags
+	Omitted                                 // Names are nested subvolumes without a task
+	PromotedElsewhere                       // Appliance
+	WorkElsewhere                           // Snapshot, if known, in the place Appliance is in that Order; Task, if set, restores it
+	NewerMayExist                           // Pool of Appliance was not searched, because of Problem
+	PartOfOtherTime                         // Snapshot
 	PartLeftEmpty
 	PartNotPlaced  // other data is at its path
 	PartInHandover // on Appliance
@@ -46,12 +44,11 @@ const (
 	PlannedAfterMassChange // Snapshot
 	StaysDisabled          // Task
 	SettingsGuessed
-	PolicyKept     // the stored namesake of Policy stays
-	OtherHolder    // Appliance has copies of the appliance Lost, which Successor replaces
-	OtherVault     // the lost appliance also wrote to the vault Pool
-	DiskAway       // Pool of Appliance was not searched, because it is unplugged
-	NewerWorkFound // Snapshot in the place Appliance has work that the recovered Share lacks; Task restores it
-	RelayOfMember  // the copy on Appliance is of the member Lost
+	PolicyKept    // the stored namesake of Policy stays
+	OtherHolder   // Appliance has copies of the appliance Lost, which Successor replaces
+	OtherVault    // the lost appliance also wrote to the vault Pool
+	DiskAway      // Pool of Appliance was not searched, because it is unplugged
+	RelayOfMember // the copy on Appliance is of the member Lost
 	NoTask
 	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
 
@@ -90,8 +87,7 @@ const (
 	HomeStopped     // Task on Appliance has to be enabled
 
 	ForeignSnapshots // the vault Pool has Count snapshots of other programs
-	Edited           // restic has changed the chosen Snapshot
-	EditedInVault    // restic has changed the newest snapshots of the shares Names in the vault Pool
+	Edited           // restic has changed the chosen Snapshot, or the newest snapshots of the shares Names in the vault Pool
 	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
 
 	RockstorSeesSnapshot // Rockstor takes the new subvolume Names[0] for a snapshot
@@ -111,7 +107,8 @@ type Notice struct {
 	Names                      []string
 	Flags                      btrfs.InodeFlags
 	Policy                     *OmittedPolicy
-	Next                       step.Step // that ends it, if that depends on the state of the share
+	Next                       step.Step   // that ends it, if that depends on the state of the share
+	Order                      model.Order // of the restored state to Snapshot
 	Last                       LastCopy
 }
 

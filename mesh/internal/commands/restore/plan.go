@@ -129,8 +129,8 @@ func (o *Order) Describe(ctx context.Context, c Choice, used map[string]StoredCo
 }
 
 func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting.Part, from StoredCopy, notices []Notice) PlannedPart {
-	has := func(kinds ...NoticeKind) bool {
-		return slices.ContainsFunc(notices, func(n Notice) bool { return slices.Contains(kinds, n.Kind) })
+	has := func(kind NoticeKind) bool {
+		return slices.ContainsFunc(notices, func(n Notice) bool { return n.Kind == kind })
 	}
 	row.Action = Create
 	row.Snapshot = part.Snapshot.Name
@@ -141,8 +141,8 @@ func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting
 	}
 	row.Bytes = o.sizeOf(ctx, from)
 	row.Alarm = has(AfterMassChange)
-	row.Damage = has(PassedOver, PassedModified) || !from.isIntact()
-	row.NewerWork = has(NewerElsewhere, DivergedElsewhere, UnorderedElsewhere)
+	row.Damage = has(PassedOver) || !from.isIntact()
+	row.NewerWork = has(WorkElsewhere)
 	return row
 }
 

@@ -12,7 +12,8 @@ import (
 // tip is the last snapshot of one subvolume in one place.
 type tip struct {
 	model.Position
-	name, place string // an older release reports no name
+	name, place string      // an older release reports no name
+	repeats     model.Point // see model.Provenance
 	intact      bool
 	settled     bool // the owner has acknowledged that a restore left it out, or it has no work of its own
 }
@@ -28,20 +29,67 @@ func (f *Finder) otherTips(s model.Snapshot) []Notice {
 	all := f.tipsOf(s)
 	var notices []Notice
 	for _, t := range all.list {
-		notice := Notice{Snapshot: t.name, Appliance: t.place}
-		switch order := all.commits.Compare(s.Position(), t.Position); {
-		case order == model.Older && t.intact:
-			notice.Kind = NewerElsewhere
-		case order == model.Diverged && all.isOpen(t):
-			notice.Kind = DivergedElsewhere
-		case order == model.Unordered && all.isOpen(t):
-			notice.Kind = UnorderedElsewhere
-		default:
-			continue
+		if order, isLacking := all.lacks(s.Position(), t); isLacking {
+			notices = append(notices, Notice{Kind: WorkElsewhere, Snapshot: t.name, Appliance: t.place, Order: order})
 		}
-		notices = append(notices, notice)
 	}
 	return notices
+}
+
+// WorkLackedBy is like the check of a restore for a share that is live already. It returns the names of the snapshots
+// that may have work which the share lacks, for each of its replicas. The share has been sent to those that are continued.
+func (f *Finder) WorkLackedBy(live model.Position, continued, others []*Shelf) map[*Shelf][]string {
+	var all tips
+	tipsIn := map[*Shelf][]tip{}
+	for i, at := range slices.Concat(continued, others) {
+		first := len(all.list)
+		all.add("", f.HistoryIn([]*Shelf{at}), len(at.abandoned()) == 0)
+		tipsIn[at] = all.list[first:]
+		if i < len(continued) {
+			all.commits[i] = append(all.commits[i], live)
+		}
+	}
+	lacked := map[*Shelf][]string{}
+	for at, list := range tipsIn {
+		names := at.abandoned()
+		for _, t := range list {
+			_, isLacking := all.lacks(live, t)
+			if isLacking && !t.addsNothingTo(live) && !slices.Contains(names, t.name) {
+				names = append(names, t.name)
+			}
+		}
+		lacked[at] = names
+	}
+	return lacked
+}
+
+// addsNothingTo reports whether t is of a live subvolume, or only repeats one of its ancestors. It raises no alarm then.
+func (t tip) addsNothingTo(live model.Position) bool {
+	repeated := model.Position{Subvolume: t.repeats.Share, Sequence: t.repeats.Sequence, Exact: true}
+	return t.Subvolume == live.Subvolume || model.Compare(live, repeated).Covers()
+}
+
+// abandoned returns the names of the snapshots for which the holder has raised the alarm about newer work.
+func (s *Shelf) abandoned() (names []string) {
+	for _, alarm := range s.Copy.Alarms {
+		if alarm.Kind == model.AbandonedBranch {
+			names = append(names, alarm.Snapshot)
+		}
+	}
+	return names
+}
+
+// lacks reports whether a state may lack work that t has, and returns their order.
+func (all *tips) lacks(have model.Position, t tip) (model.Order, bool) {
+	order := all.commits.Compare(have, t.Position)
+	switch {
+	case order.Covers():
+		return order, false
+	case order == model.Older:
+		return order, t.intact
+	default:
+		return order, all.isOpen(t)
+	}
 }
 
 // isOpen reports whether t ends its branch, and the owner has not decided about that branch.
@@ -76,8 +124,7 @@ func (f *Finder) tipsOf(s model.Snapshot) tips {
 	for _, at := range f.Shelves {
 		if len(at.Snapshots) > 0 && (keys[at.Copy.ID.Key] || at.Lineage == s.Lineage || at.Copy.ShareID == s.ShareID()) {
 			listed[at.Copy.Route()] = true
-			hasAlarm := slices.ContainsFunc(at.Copy.Alarms, func(a model.Alarm) bool { return a.Kind == model.AbandonedBranch })
-			all.add(placeOf(at.Copy), seq.Filter(f.Records(at), isOfShare), !hasAlarm)
+			all.add(placeOf(at.Copy), seq.Filter(f.Records(at), isOfShare), len(at.abandoned()) == 0)
 		}
 	}
 	inv := f.Reported()
@@ -106,6 +153,7 @@ func (all *tips) add(place string, history []model.Snapshot, isSettled bool) {
 		hasNoOwnWork := s.Provenance.Repeats != model.Point{} && history[len(history)-1].Supersedes(s)
 		all.list = append(all.list, tip{
 			Position: s.Position(), name: s.Name, place: place, intact: s.IsIntact(), settled: isAcknowledged || hasNoOwnWork,
+			repeats: s.Provenance.Repeats,
 		})
 	}
 }
