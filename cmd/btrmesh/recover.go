@@ -191,7 +191,7 @@ func (s *session) unsearched(gaps []control.Silence) error {
 	if len(gaps) == 0 {
 		return nil
 	}
-	e := control.Errorf(control.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched.")
+	e := control.Errorf(control.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched in full.")
 	for _, gap := range gaps {
 		e = e.Fact("%s%s: %s", gap.Appliance, say.Prefixed(":", gap.Pool), gap.Reason)
 	}

@@ -161,7 +161,11 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		control.NoteSilence(ctx, silence)
 		shown.Gaps = append(shown.Gaps, silence)
 		place := gap.Appliance + say.Prefixed(":", gap.Pool)
-		shown.Warnings = append(shown.Warnings, place+" was not searched, and may have other or newer copies: "+gap.Reason)
+		warning := place + " was not searched, and may have other or newer copies: " + gap.Reason
+		if gap.Partial {
+			warning = gap.Describe(place)
+		}
+		shown.Warnings = append(shown.Warnings, warning)
 	}
 	shown.Warnings = append(shown.Warnings, describeNotices(plan.Notices)...)
 	for _, s := range plan.Shares {

@@ -52,8 +52,12 @@ func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *restor
 		}
 	}
 	for _, gap := range plan.Gaps {
-		unsearched := gap.Appliance + say.Prefixed(":", gap.Pool) + " was not searched"
-		if !slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, unsearched) }) {
+		place := gap.Appliance + say.Prefixed(":", gap.Pool)
+		unsearched := place + " was not searched"
+		namesIt := func(w string) bool {
+			return strings.Contains(w, unsearched) || strings.Contains(w, place+" was searched, but")
+		}
+		if !slices.ContainsFunc(warnings, namesIt) {
 			p.Cautions = append(p.Cautions, unsearched+": "+gap.Reason)
 		}
 	}

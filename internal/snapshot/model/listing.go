@@ -12,6 +12,15 @@ type Gap struct {
 	Appliance string
 	Pool      string // empty if the whole appliance is affected
 	Reason    string
+	Partial   bool // the place was searched, and only some of its snapshots were skipped
+}
+
+// Describe returns a sentence about the gap. subject stands for its place.
+func (g Gap) Describe(subject string) string {
+	if g.Partial {
+		return subject + " was searched, but " + g.Reason
+	}
+	return subject + " was not searched: " + g.Reason
 }
 
 // Add appends the items and gaps of another listing.

@@ -206,7 +206,7 @@ func (r *rehearsing) testPlace(ctx context.Context, at place, senders []state.Ta
 	test.Plan.Add(restore.Plan{Gaps: gaps})
 	test.hasFaultyCopy = test.hasFaultyCopy && len(gaps) == 0
 	for _, gap := range gaps {
-		test.Failures = append(test.Failures, "it was not searched: "+gap.Reason)
+		test.Failures = append(test.Failures, gap.Describe("it"))
 	}
 	for _, t := range senders {
 		if len(gaps) == 0 && !slices.ContainsFunc(there, func(s *restore.Shelf) bool { return s.IsWrittenBy(t) }) {

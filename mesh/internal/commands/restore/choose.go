@@ -165,7 +165,7 @@ func WithGaps(e *control.Error, gaps []model.Gap) *control.Error {
 		if gap.Pool != "" {
 			place += ":" + gap.Pool
 		}
-		e = e.Fact("%s was not searched: %s", place, gap.Reason)
+		e = e.Fact("%s", gap.Describe(place))
 	}
 	return e
 }

@@ -96,7 +96,8 @@ func (s *Set) InheritedTasks(pool string) []inventory.Task {
 func (v *Vault) InheritedGaps() (gaps []model.Gap) {
 	add := func(count int, why string) {
 		if count > 0 {
-			gaps = append(gaps, model.Gap{Appliance: v.set.Name(), Pool: v.PoolName(), Reason: control.Count(int64(count), "snapshot") + why})
+			reason := control.Count(int64(count), "snapshot") + why
+			gaps = append(gaps, model.Gap{Appliance: v.set.Name(), Pool: v.PoolName(), Reason: reason, Partial: true})
 		}
 	}
 	inherited := v.State().Inherited
