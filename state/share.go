@@ -30,6 +30,9 @@ type Share struct {
 	TookOver Takeover `cbor:"240,keyasint,omitzero"` // the last one in place
 
 	Guard ShareGuard `cbor:"245,keyasint,omitzero"`
+
+	// OnFormerDisk means that the pool has got another file system since it had Subvolume.
+	OnFormerDisk bool `cbor:"269,keyasint,omitzero"`
 }
 
 // ShareGuard says how a source judges the mass changes of a share. With the zero value, it follows the share's places.

@@ -75,8 +75,7 @@ type Task struct {
 	// Restored is the local snapshot from which the share was last restored. It
 	// identifies the restored share as a descendant after that snapshot is deleted.
 	Restored btrfs.UUID `cbor:"43,keyasint,omitzero"`
-	// OnFormerDisk is the value that ShareUUID had when the pool last got another file system, or zero.
-	OnFormerDisk btrfs.UUID `cbor:"269,keyasint,omitzero"`
+
 	// Phase is empty until the first transition. Enabled and HandedOver are kept in step with it.
 	Phase task.Phase `cbor:"44,keyasint,omitzero"`
 	// CommittedAt is when the target last acknowledged Base in a recorded run.

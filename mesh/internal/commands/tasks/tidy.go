@@ -165,7 +165,9 @@ func MovePool(tx *state.Tx, pool string, disk btrfs.UUID) ([]state.Task, error) 
 	moved := seq.Filter(all, func(t state.Task) bool { return t.PoolName == pool && t.Pool != disk })
 	for i := range moved {
 		moved[i].Pool = disk
-		moved[i].OnFormerDisk = moved[i].ShareUUID
+		if err := shares.NoteNewDisk(tx, &moved[i]); err != nil {
+			return nil, err
+		}
 		if err := tx.PutTask(moved[i]); err != nil {
 			return nil, err
 		}

@@ -49,7 +49,7 @@ func (svc *Service) absenceOf(
 	if err != nil {
 		return Absence{}, err
 	}
-	absence := Absence{Cause: Removed, SameDisk: t.OnFormerDisk != t.ShareUUID}
+	absence := Absence{Cause: Removed, SameDisk: !table.Of(t).OnFormerDisk}
 	if last.UUID.IsZero() {
 		absence.Cause = Lost
 	}

@@ -131,6 +131,14 @@ func SetHome(tx *state.Tx, t *state.Task, home certs.ID) error {
 	return change(tx, t, func(s *state.Share) { s.Home = home })
 }
 
+// NoteNewDisk records that the pool of t has got another file system. The caller stores t.
+func NoteNewDisk(tx *state.Tx, t *state.Task) error {
+	if !lifecycle.KindOf(*t).OfShare() || t.ShareUUID.IsZero() { // it has no record
+		return nil
+	}
+	return change(tx, t, func(s *state.Share) { s.OnFormerDisk = true })
+}
+
 // Reclaim records that the share of t is live again after a takeover in place. The caller stores t.
 func Reclaim(tx *state.Tx, t *state.Task, ended state.Takeover, home certs.ID) error {
 	return change(tx, t, func(s *state.Share) {
