@@ -155,6 +155,9 @@ func describeNotice(n restore.Notice) string {
 	case restore.RelayOfMember:
 		return shell.Command("%s has a relayed copy of %s, which belongs to %s. If that is lost, run there: ", n.Appliance, subject, n.Lost) +
 			step.Replace(n.Lost, n.Successor).String()
+	case restore.SecondReplica:
+		return fmt.Sprintf("%s has a second replica of %s, which is kept but not continued. It may have other work. To restore it, %s",
+			n.Last.Holder, subject, restoreLastCopy(n.Last))
 	case restore.NoTask:
 		return subject + " comes from a relayed copy and gets no task; add one afterwards"
 	case restore.HolderUntrusted:

@@ -83,6 +83,7 @@ type recoveryPlan struct {
 type lostShare struct {
 	task    *state.Task      // in the second case, instead of shelves and tasks
 	shelves []*restore.Shelf // best first
+	surplus []*restore.Shelf // of shelves; see surplusReplicas
 	history []model.Snapshot // oldest first
 	name    string
 	as      string // its name here, if that may differ; see localName
@@ -221,6 +222,9 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 	inferPolicies(p.finder.Shelves)
 	for _, s := range p.groupByShare(known) {
 		known = svc.planTasks(s, known)
+		for _, at := range s.surplus {
+			p.note(restore.Notice{Kind: restore.SecondReplica, Share: s.name, Last: svc.lastCopyIn(at, s)})
+		}
 		isUsurped := slices.ContainsFunc(s.tasks, recoveredTask.isUsurped) && svc.locate(ctx, p, s) == nil && s.vacant
 		if !isUsurped && !svc.needsRecovery(p, s, known) {
 			svc.noteNewerWork(p, s)

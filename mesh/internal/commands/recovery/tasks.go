@@ -60,8 +60,10 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 		planned := recoveredTask{Task: known[i], shelf: at, enable: old.Phase.Runs() || isFailback, targetName: svc.Peers.NameOf(t.Target)}
 		s.tasks = append(s.tasks, planned)
 	}
-	for _, at := range s.shelves {
-		if id := at.Copy.ID; id.Source == svc.Me {
+	own := seq.Filter(s.shelves, func(at *restore.Shelf) bool { return at.Copy.ID.Source == svc.Me })
+	s.surplus = surplusReplicas(own, known)
+	for _, at := range own {
+		if id := at.Copy.ID; !slices.Contains(s.surplus, at) {
 			add(at.Task, at, state.Task{
 				Target: id.Holder, TargetPool: at.Copy.PoolName, TargetDisk: id.Pool, ReplicaName: string(id.Key), Set: at.Set,
 			})
@@ -73,6 +75,35 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 		}
 	}
 	return known
+}
+
+// surplusReplicas returns the replicas of one share that get no task, because another task sends it to their place. A stored
+// task takes precedence, then one that was running, then the order of the replicas.
+func surplusReplicas(replicas []*restore.Shelf, known []state.Task) (surplus []*restore.Shelf) {
+	hasTask := map[place]bool{}
+	var unwritten []*restore.Shelf
+	for _, at := range replicas {
+		writers := seq.Filter(known, at.IsWrittenBy)
+		if len(writers) == 0 {
+			unwritten = append(unwritten, at)
+		}
+		for _, writer := range writers {
+			for _, t := range shares.TasksOf(known, writer.ShareUUID) {
+				if t.Phase != task.Archived {
+					hasTask[place{t.Target, t.TargetPool}] = true
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(unwritten, func(a, b *restore.Shelf) int { return seq.TrueFirst(a.Task.Phase.Runs(), b.Task.Phase.Runs()) })
+	for _, at := range unwritten {
+		there := place{at.Copy.ID.Holder, at.Copy.PoolName}
+		if hasTask[there] {
+			surplus = append(surplus, at)
+		}
+		hasTask[there] = true
+	}
+	return surplus
 }
 
 // recoveredSettings completes settings that came from another appliance. An unknown retention keeps everything.

@@ -49,6 +49,7 @@ const (
 	OtherVault    // the lost appliance also wrote to the vault Pool
 	DiskAway      // Pool of Appliance was not searched, because it is unplugged
 	RelayOfMember // the copy on Appliance is of the member Lost
+	SecondReplica // Last gets no task, because another one sends Share to its place
 	NoTask
 	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
 

@@ -21,8 +21,9 @@ func (nt *newTask) orphanedKey(all []state.Task) (orphaned string) {
 		writesIt := func(t state.Task) bool {
 			return t.Target == c.ID.Holder && t.TargetPool == c.PoolName && t.Replica() == key
 		}
+		isOwn := c.Share == nt.Task.ShareUUID && !c.Inherited && c.State != inventory.Promoted
 		switch {
-		case c.Share != nt.Task.ShareUUID || c.Inherited || c.State == inventory.Promoted:
+		case !isOwn && !nt.inherits(c):
 		case key == nt.Task.Share:
 			return ""
 		case !slices.ContainsFunc(all, writesIt):

@@ -25,7 +25,7 @@ import (
 func (svc *Service) nameTask(tx *state.Tx, all []state.Task, nt *newTask) error {
 	taken := map[string]bool{}
 	for _, r := range nt.replicas {
-		taken[string(r.ID.Key)] = r.Share != nt.Task.ShareUUID
+		taken[string(r.ID.Key)] = r.Share != nt.Task.ShareUUID && !nt.inherits(r)
 	}
 	predecessor, err := nt.predecessorAmong(tx, all)
 	if err != nil {

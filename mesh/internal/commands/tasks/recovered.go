@@ -69,17 +69,22 @@ func PassRelays(tx *state.Tx, r inventory.Replica, successor certs.ID) error {
 	return nil
 }
 
-// checkNoRecoveryPending keeps a policy from starting a second replica beside the one that a lost appliance made of the
-// same share. Only a recovery may continue that replica, because it can have newer work. all are the stored tasks.
+// inherits reports whether c is the replica that a lost appliance made of the share of the new task.
+func (nt *newTask) inherits(c inventory.Copy) bool {
+	return !nt.id.IsZero() && c.ShareID == nt.id && c.AwaitsRecovery()
+}
+
+// checkNoRecoveryPending makes a policy leave an inherited replica to the recovery, which restores the settings of its task
+// and fetches a parent for its first run. all are the stored tasks.
 func (nt *newTask) checkNoRecoveryPending(all []state.Task) error {
-	if nt.Task.Policy == "" || nt.id.IsZero() {
+	if nt.Task.Policy == "" {
 		return nil
 	}
 	for _, c := range nt.replicas {
 		writesIt := func(t state.Task) bool {
 			return t.Target == c.ID.Holder && t.TargetPool == c.PoolName && t.Replica() == string(c.ID.Key)
 		}
-		if c.ShareID == nt.id && c.AwaitsRecovery() && !slices.ContainsFunc(all, writesIt) {
+		if nt.inherits(c) && !slices.ContainsFunc(all, writesIt) {
 			return control.Errorf(control.CodeTaskExists, "%s:%s has its copy from before the recovery, which no task continues yet.",
 				nt.target.Name, c.PoolName).
 				Hint(step.Recover().String())
