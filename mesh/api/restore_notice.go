@@ -122,6 +122,8 @@ func describeNotice(n restore.Notice) string {
 	case restore.DiskOnlyRead:
 		return "the disk at " + n.Names[0] + " is only read, because it is read-only or not one of this appliance's pools. " +
 			"To continue its copies, make it the writable pool " + n.Pool + ", and repeat the command"
+	case restore.DiskOfStranger:
+		return "pool " + n.Pool + " has copies of " + n.Lost + ". " + step.RecoverFrom(n.Names[0]).Intro("If that appliance is lost").String()
 	case restore.NotAssembled:
 		return "the subvolumes were tested one by one, but not put together: " + n.Problem
 	case restore.ForeignSnapshots:

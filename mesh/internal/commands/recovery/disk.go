@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -157,6 +158,21 @@ func (svc *Service) InheritReplica(ctx context.Context, pool, key string) error 
 	for _, r := range seq.Filter(found.Items, func(r inventory.Replica) bool { return r.Route() == route && r.Pool.IsOpen() }) {
 		if err := svc.reassign(ctx, r, svc.Me); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
+		}
+	}
+	return nil
+}
+
+// noteUnclaimedDisks names the local pools with copies of an appliance that was never a member. That one may still run, so
+// the owner has to name the disk.
+func (svc *Service) noteUnclaimedDisks(ctx context.Context, p *recoveryPlan) error {
+	all, err := svc.Inventory.ListInPools(ctx)
+	if err != nil {
+		return fmt.Errorf("list replicas: %w", err)
+	}
+	for _, r := range all.Items {
+		if isStranger := r.From == r.ID.Source.Short(); isStranger && r.Promoted == nil {
+			p.note(restore.Notice{Kind: restore.DiskOfStranger, Pool: r.Pool.Name, Lost: r.SourceName, Names: []string{r.Pool.Path}})
 		}
 	}
 	return nil

@@ -213,6 +213,11 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if len(p.shares) == 0 && p.endVisit == nil {
+		if err := svc.noteUnclaimedDisks(ctx, p); err != nil {
+			return err
+		}
+	}
 	svc.noteGaps(ctx, p, known)
 	return p.arrange(table.Tasks)
 }

@@ -40,6 +40,7 @@ const (
 	Postponed              // the shares Names
 	NoRoom                 // for the shares Names
 	DiskOnlyRead           // the disk at Names[0] cannot become the pool Pool
+	DiskOfStranger         // Pool, at Names[0], has copies of the appliance Lost
 	NotAssembled           // by a test, because of Problem
 	PlannedAfterMassChange // Snapshot
 	StaysDisabled          // Task

@@ -38,6 +38,8 @@ type Copy struct {
 	Forks        model.Forks  `json:"forks,omitempty"`
 	Epochs       model.Epochs `json:"epochs,omitempty"`
 
+	SentBy string `json:"-"` // the name that its source had at the time; known only on the holder
+
 	TakenAt    time.Time `json:"taken_at,omitzero"`
 	AsOf       time.Time `json:"as_of,omitzero"` // when the sender last had nothing newer
 	VerifiedAt time.Time `json:"verified_at,omitzero"`

@@ -232,7 +232,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	taken := svc.takenAt(r.ID.Source, newest, at)
 	sender := newest.Received.Source
 	c := Copy{
-		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, ShareID: newest.ShareID(),
+		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, ShareID: newest.ShareID(), SentBy: r.SourceName,
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: r.Alarms, MassChange: r.MassChange, Repairable: r.Record.Repairable,

@@ -143,13 +143,24 @@ func (svc *Service) ShareCondition(p health.Protection) control.Condition {
 	}
 	source, name := svc.Peers.NameOf(p.Share.Appliance), p.Name
 	if p.Share.Appliance != svc.Me {
-		name += " on " + source
+		name += " on " + svc.SourceName(p)
 	}
 	code, subject := "share."+string(p.Status), source+":"+p.PoolName+":"+p.Name
 	if problem, hint := svc.goalProblem(p); problem != "" {
 		return Condition(code, subject, Level(p.Severity), []string{hint}, "%s: %s.", name, problem)
 	}
 	return Condition(code, subject, Level(p.Severity), step.Hints(svc.Adviser.Next(p)...), "%s %s.", name, svc.shareProblem(p))
+}
+
+// SourceName names the appliance of a share in a sentence. For one that was never a member, the copies tell the name.
+func (svc *Service) SourceName(p health.Protection) string {
+	name := svc.Peers.NameOf(p.Share.Appliance)
+	for _, c := range p.Copies {
+		if name == c.ID.Source.Short() && c.SentBy != "" {
+			return c.SentBy + " (" + name + ")" // commands take the ID
+		}
+	}
+	return name
 }
 
 // offlineCopy returns the best of the copies that cannot be confirmed. A disk that is away as planned is not the problem.

@@ -2,6 +2,7 @@ package warning
 
 import (
 	"slices"
+	"strings"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
@@ -10,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/plan"
 	"btrmesh/state"
 )
 
@@ -48,12 +50,28 @@ func (svc *Service) formerPlace(place state.FormerPlace, inv *inventory.Inventor
 	case place.Holder == svc.Me:
 		name = "the disk " + place.Pool
 	case !svc.Members.Has(place.Holder):
-		name = "the appliance of task " + place.Task
+		name = describeStranger(place, inv.TasksOf(svc.Me))
 	}
 	hints := step.Hints(svc.View.Adviser.ForFormerPlace(inv, place)...)
 	hints = append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeFormerPlace, subject))
 	return apiview.Condition(codeFormerPlace, subject, control.Degraded, hints,
 		"%s had copies before the recovery, and gets none now. It may have newer work.", name)
+}
+
+// describeStranger names a holder that this appliance has never met. Only the name of its task is recorded, which a policy
+// makes from those of the share and the holder. own are the local tasks.
+func describeStranger(place state.FormerPlace, own []inventory.Task) string {
+	holder := place.Task
+	for _, t := range own {
+		rest, isOfShare := strings.CutPrefix(place.Task, plan.TaskName(t.ShareName, "", func(string) bool { return false }))
+		if isOfShare && rest != "" && len(rest) < len(holder) {
+			holder = rest
+		}
+	}
+	if place.Policy == "" || holder == place.Task || holder == place.Pool {
+		return "the target of task " + place.Task
+	}
+	return holder + ", the target of task " + place.Task + ","
 }
 
 // recoveryTests returns the results of the places that still receive copies from this appliance, or on it.

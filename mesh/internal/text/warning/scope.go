@@ -200,7 +200,7 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	name := svc.Peers.NameOf(source)
 	scope := control.Scope{
 		Cause: control.CauseID{Code: "share." + string(p.Status), Subject: name}, Shares: []string{p.Name}, Appliances: []string{name},
-		Summary: "shares of " + name + " " + cmp.Or(shareSummaries[p.Status], "are not safe"),
+		Summary: "shares of " + svc.View.SourceName(p) + " " + cmp.Or(shareSummaries[p.Status], "are not safe"),
 	}
 	if advice.AwaitsRecovery(p) {
 		scope.Summary = "shares have not been recovered from their vault"
