@@ -277,7 +277,6 @@ func (d *drill) recoverBeforePairing() {
 	d.do(d.source, "appliance", "trust", d.target().name)
 	d.do(d.source, "sync") // its hint is the second recovery
 	d.pastePrintedRestores()
-	d.do(d.target(), "acknowledge", "--newer-work")
 }
 
 func (d *drill) installSuccessor() {

@@ -30,6 +30,34 @@ func (p *Pool) Restoration(share btrfs.Share) (model.Restoration, bool, error) {
 	return restoration, found, nil
 }
 
+// RestoredCopies returns the shares that were restored beside their originals. It maps their names to Restoration.Of.
+// It calls list only if the pool has ever had a restore.
+func (p *Pool) RestoredCopies(list func() map[string]btrfs.Share) (map[string]btrfs.UUID, error) {
+	stored, err := p.records()
+	if err != nil {
+		return nil, err
+	}
+	copies := map[string]btrfs.UUID{}
+	if !stored.hasRestoration() {
+		return copies, nil
+	}
+	for name, share := range list() {
+		if origin, isRestored := stored.restorationOf(share.UUID); isRestored && !origin.Promoted {
+			copies[name] = origin.Of
+		}
+	}
+	return copies, nil
+}
+
+func (all records) hasRestoration() bool {
+	for _, r := range all {
+		if r.Restoration != nil {
+			return true
+		}
+	}
+	return false
+}
+
 func (all records) restorationOf(share btrfs.UUID) (model.Restoration, bool) {
 	if r := all[restoredPrefix+share.String()]; r.Restoration != nil {
 		return *r.Restoration, true

@@ -32,7 +32,14 @@ type Report struct {
 	Skipped   []btrfs.UUID   `json:"skipped,omitempty"`  // see Intent
 	Paused    []btrfs.UUID   `json:"paused,omitempty"`   // shares whose tasks are all disabled
 
-	Findings []coverage.Finding `json:"-"` // known only on the appliance itself
+	Findings []coverage.Finding    `json:"-"` // known only on the appliance itself
+	Restored map[RestoredCopy]bool `json:"-"` // likewise
+}
+
+// RestoredCopy is a share that was restored beside its original.
+type RestoredCopy struct {
+	Name string
+	Of   btrfs.UUID // the subvolume that its snapshot was taken of
 }
 
 // Goal is the number of copies that the policies of the reporting appliance want of a share.

@@ -38,6 +38,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 		return byName
 	})
 
+	svc.addRestored(pool, list, report)
 	reversions, reversionsErr := svc.Catalog.In(pool).Reversions()
 	resolved := map[int]btrfs.Share{}
 	hasTask := map[btrfs.UUID]bool{}   // or needs none
@@ -306,4 +307,18 @@ func (svc *Service) InodeFlags(r Replica) (flags btrfs.InodeFlags) {
 		}
 	}
 	return flags
+}
+
+// addRestored adds the restored copies in one pool to a report.
+func (svc *Service) addRestored(pool *pools.Pool, list func() map[string]btrfs.Share, report *Report) {
+	copies, err := svc.Catalog.In(pool).RestoredCopies(list)
+	if err != nil { // status then suggests their restores again
+		svc.Log.Debug("restored shares not read", "pool", pool.Name, "err", err)
+	}
+	for name, of := range copies {
+		if report.Restored == nil {
+			report.Restored = map[RestoredCopy]bool{}
+		}
+		report.Restored[RestoredCopy{name, of}] = true
+	}
 }

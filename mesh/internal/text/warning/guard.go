@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
@@ -75,9 +76,11 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 	preferred := slices.Clone(places)
 	slices.Reverse(preferred) // local snapshots come first
 	outline := sharetree.Arrange(preferred, alarmPlace.locate)
+	own, _ := tree.Member(svc.Me)
 	for i := range places {
 		places[i].node = outline.At(places[i].locate())
 		places[i].others = places
+		places[i].restored = own.Restored
 	}
 	return append(list, svc.incidentConditions(slices.Clone(places))...)
 }
@@ -137,10 +140,14 @@ type alarmPlace struct {
 	unplugged       string       // the place, if its disk is away
 	others          []alarmPlace // all that have alarms
 	node            *sharetree.Node[alarmPlace]
+	key             string                          // begins the name of a restored snapshot
+	subvolumes      []btrfs.UUID                    // that its snapshots were taken of
+	restored        map[inventory.RestoredCopy]bool // all on this appliance
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
 	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.
 	rollBack, rollBackAll, acknowledgeAll, routine string
+	acknowledgeNewer                               string // ends all alarms about newer work; empty if the holder may lack that command
 }
 
 func (at alarmPlace) locate() (pool, name string) {
@@ -162,9 +169,7 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		case model.MassChange:
 			c = massChangeCondition(at, subject, a)
 		case model.AbandonedBranch:
-			c = apiview.Condition(codeAbandoned, subject, control.Degraded, []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)},
-				"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
-				a.Snapshot, at.name, at.place)
+			c = newerWorkCondition(at, subject, a)
 		}
 		c.Scope = svc.alarmScope(c.Code, at.source, at.share)
 		if a.Kind == model.MassChange {
@@ -176,9 +181,8 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		if a.NeedsOwnDecision() {
 			c.Scope.CommonHints = []string{step.RollBackAlarm().String(), at.acknowledge(a.Snapshot)}
 		}
-		if a.Kind == model.AbandonedBranch && at.holder == svc.Name() { // another may run an earlier release
-			acknowledgeAll := shell.Command("sudo btrmesh acknowledge --newer-work --from %s", svc.Peers.NameOf(at.source))
-			c.Scope.CommonHints = []string{at.restoreWhole(a), acknowledgeAll + "  # once you have restored it"}
+		if a.Kind == model.AbandonedBranch && at.acknowledgeNewer != "" {
+			c.Scope.CommonHints = at.newerWorkHints()
 			if at.unplugged != "" {
 				c.Scope.CommonHints = slices.Insert(c.Scope.CommonHints, 0, "first plug in "+at.unplugged)
 			}
@@ -198,17 +202,6 @@ func (at alarmPlace) awaitsRollback() bool {
 	return slices.ContainsFunc(at.others, func(other alarmPlace) bool {
 		return other.source == at.source && other.holder == at.holder && slices.ContainsFunc(other.alarms, isPending)
 	})
-}
-
-// restoreWhole returns the command that restores the snapshot of an alarm, with the shares around it that have that alarm too.
-func (at alarmPlace) restoreWhole(a model.Alarm) string {
-	isSame := func(b model.Alarm) bool { return b.Kind == a.Kind && b.Snapshot == a.Snapshot }
-	for _, other := range slices.Concat(at.node.Around(), at.node.Items) {
-		if slices.ContainsFunc(other.alarms, isSame) {
-			return other.restore(a.Snapshot)
-		}
-	}
-	return at.restore(a.Snapshot)
 }
 
 func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
@@ -252,6 +245,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
+		key: string(c.ID.Key), subvolumes: append([]btrfs.UUID{c.Share}, c.EarlierShares...),
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
@@ -270,6 +264,9 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 		at.unplugged = at.place
 		at.place += " (offline)"
 	}
+	if c.ID.Holder == svc.Me || len(c.Epochs) > 0 { // each release that reports epochs has the command
+		at.acknowledgeNewer = svc.View.On(c.ID.Holder, acknowledgeNewerWork(svc.Peers.NameOf(c.ID.Source)))
+	}
 	isBetweenNewReleases := c.ListsParts
 	if isBetweenNewReleases && (writer.Kind.OfShare() || writer.Kind == lifecycle.Relay) {
 		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
@@ -285,7 +282,8 @@ func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPl
 	at := alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
 		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
-		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()),
+		key: t.ShareName, subvolumes: append([]btrfs.UUID{t.Share.Subvolume}, t.Former...),
+		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()), acknowledgeNewer: acknowledgeNewerWork(svc.Name()),
 		restore: func(snapshot string) string {
 			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
 		},

@@ -1,0 +1,75 @@
+package warning
+
+import (
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/text/apiview"
+)
+
+// newerWorkCondition offers the restore of an abandoned snapshot until that is done, and then only the acknowledgement.
+func newerWorkCondition(at alarmPlace, subject string, a model.Alarm) control.Condition {
+	hints := []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)}
+	if name, isDone := at.restoredAs(a); isDone {
+		hints = []string{at.acknowledge(a.Snapshot) + shell.Command("  # once you have taken what you need from %s", name)}
+	}
+	return apiview.Condition(codeAbandoned, subject, control.Degraded, hints,
+		"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
+		a.Snapshot, at.name, at.place)
+}
+
+// newerWorkHints returns the hints for all newer work of the source of at. A restore comes first while any remains to be done.
+func (at alarmPlace) newerWorkHints() []string {
+	for _, other := range append([]alarmPlace{at}, at.others...) {
+		for _, a := range other.alarms {
+			if a.Kind != model.AbandonedBranch || other.source != at.source {
+				continue
+			}
+			if _, isDone := other.restoredAs(a); !isDone {
+				return []string{other.restoreWhole(a), at.acknowledgeNewer + "  # once you have restored it"}
+			}
+		}
+	}
+	return []string{at.acknowledgeNewer + "  # once you have taken what you need from the restored shares"}
+}
+
+// restoredAs returns the local share that a hint has made from the snapshot of an alarm, alone or as a part.
+func (at alarmPlace) restoredAs(a model.Alarm) (string, bool) {
+	names := []string{restoredName(at.key, a.Snapshot), restoredName(at.share, a.Snapshot)}
+	for outer := at.node.Parent(); outer != nil; outer = outer.Parent() {
+		for _, other := range outer.Items {
+			names = append(names, path.Join(restoredName(other.key, a.Snapshot), outer.PathTo(at.node)))
+		}
+	}
+	for _, name := range names {
+		if at.isRestoredFrom(at.subvolumes, name) {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// restoreWhole returns the command that restores the snapshot of an alarm, with the shares around it that have that alarm too.
+func (at alarmPlace) restoreWhole(a model.Alarm) string {
+	isSame := func(b model.Alarm) bool { return b.Kind == a.Kind && b.Snapshot == a.Snapshot }
+	for _, other := range slices.Concat(at.node.Around(), at.node.Items) {
+		isDone := at.isRestoredFrom(other.subvolumes, restoredName(other.key, a.Snapshot))
+		if slices.ContainsFunc(other.alarms, isSame) && !isDone {
+			return other.restore(a.Snapshot)
+		}
+	}
+	return at.restore(a.Snapshot)
+}
+
+func (at alarmPlace) isRestoredFrom(subvolumes []btrfs.UUID, name string) bool {
+	return slices.ContainsFunc(subvolumes, func(of btrfs.UUID) bool { return at.restored[inventory.RestoredCopy{Name: name, Of: of}] })
+}
+
+func acknowledgeNewerWork(source string) string {
+	return shell.Command("sudo btrmesh acknowledge --newer-work --from %s", source)
+}
