@@ -113,8 +113,7 @@ func (svc *Service) findVanished(ctx context.Context, pool *pools.Pool, t state.
 	return s, err
 }
 
-// isWantedBack reports whether a recovery restores a share that is gone. If not, it notes the reason. A share whose local
-// snapshots remain was deleted rather than lost with its disk, so the owner has to name it.
+// isWantedBack reports whether a recovery restores a share that is gone. If not, it notes the reason.
 func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Share) bool {
 	t := *s.task
 	f := p.ofTasks[t.Pool]
@@ -125,28 +124,60 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 			return false
 		}
 	}
-	hasCopy := len(f.HistoryOf(t.ShareUUID, siblings)) > 0
-	wasSent := slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() })
-	wasDeleted := len(f.TakenOf(t.ShareUUID)) > 0
-	isDeselected := t.Phase == task.Archived && t.Policy != ""
-	switch {
-	case shares.HasMoved(record.Role):
-	case slices.Contains(p.options.Shares, t.Share):
-		return true
-	case t.Enabled && !hasCopy && !wasSent:
-		p.note(restore.Notice{Kind: restore.LeftOutUncopied, Share: t.Share, Task: t.Name})
-	case t.Enabled && !wasDeleted:
-		return true
-	case t.Enabled:
-		p.note(restore.Notice{Kind: restore.LeftOutDeleted, Share: t.Share})
-	case !hasCopy || record.Role == shares.Deleted:
-	case !wasDeleted && !isDeselected && s.problem == nil:
-		s.notices = append(s.notices, restore.Notice{Kind: restore.StaysDisabled, Task: t.Name})
-		return true
-	default:
-		p.note(restore.Notice{Kind: restore.NoLongerCopied, Share: t.Share, Last: restore.LastCopy{Share: t.Share, Task: t.Name}})
+	gone := vanished{
+		role:         record.Role,
+		isNamed:      slices.Contains(p.options.Shares, t.Share),
+		isEnabled:    t.Enabled,
+		isDeselected: t.Phase == task.Archived && t.Policy != "",
+		isBlocked:    s.problem != nil,
+		hasCopy:      len(f.HistoryOf(t.ShareUUID, siblings)) > 0,
+		wasSent:      slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() }),
+		wasDeleted:   len(f.TakenOf(t.ShareUUID)) > 0,
 	}
-	return false
+	returns, kind := gone.fate()
+	notice := restore.Notice{Kind: kind, Share: t.Share, Task: t.Name, Last: restore.LastCopy{Share: t.Share, Task: t.Name}}
+	switch {
+	case kind == 0:
+	case returns:
+		s.notices = append(s.notices, notice)
+	default:
+		p.note(notice)
+	}
+	return returns
+}
+
+// vanished has the facts about a share that is gone, and whose tasks have survived.
+type vanished struct {
+	role         state.Role
+	isNamed      bool // by the owner
+	isEnabled    bool // one of its tasks is
+	isDeselected bool // its policy has archived its tasks
+	isBlocked    bool // a share with files has its name
+	hasCopy      bool // in a place that was searched
+	wasSent      bool
+	wasDeleted   bool // its local snapshots remain, so it was not lost with its disk
+}
+
+// fate reports whether a recovery restores the share. It also returns the kind of notice that the owner gets, or zero.
+func (v vanished) fate() (returns bool, notice restore.NoticeKind) {
+	switch {
+	case shares.HasMoved(v.role):
+		return false, 0
+	case v.isNamed:
+		return true, 0
+	case v.isEnabled && !v.hasCopy && !v.wasSent:
+		return false, restore.LeftOutUncopied
+	case v.isEnabled && v.wasDeleted:
+		return false, restore.LeftOutDeleted
+	case v.isEnabled:
+		return true, 0
+	case !v.hasCopy, v.role == shares.Deleted:
+		return false, 0
+	case v.wasDeleted, v.isDeselected, v.isBlocked:
+		return false, restore.NoLongerCopied
+	default:
+		return true, restore.StaysDisabled
+	}
 }
 
 // leftOutPromoted returns the notice for a share whose copy c has become live on another appliance.

@@ -1,12 +1,10 @@
 package rollback
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -189,63 +187,4 @@ func (r *rollingBack) noteEarlierStart(share string, bounds []restore.Bound) {
 			return
 		}
 	}
-}
-
-// laterCandidate names a snapshot after root that may precede the attack too: one that a guard has pinned for that
-// reason, or one that comes before all that the guards have seen. It returns "" if there is none.
-func laterCandidate(root model.Snapshot, history []model.Snapshot, bounds []restore.Bound) (name string) {
-	if i := slices.IndexFunc(bounds, func(b restore.Bound) bool { return b.Later != "" }); i >= 0 {
-		return bounds[i].Later
-	}
-	for _, b := range bounds {
-		s, found := unjudged(b, root, history)
-		if !found {
-			return ""
-		}
-		name = s.Name
-	}
-	return name
-}
-
-// lastGoodMoment returns the time up to which the parts of a share are presumed good, if root is its last good
-// snapshot. That ends with its next snapshot, with the raising of one of the alarms, or with the snapshot that the
-// guard has pinned for a part. nested is the subset of alarms that belongs to parts.
-func lastGoodMoment(root model.Snapshot, history []model.Snapshot, alarms, nested []restore.Bound) time.Time {
-	i := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == root.Origin })
-	if i+1 == len(history) {
-		return time.Time{}
-	}
-	limits := []time.Time{history[i+1].Taken.Add(-time.Nanosecond)}
-	for _, alarm := range alarms {
-		if raised := alarm.Raised(); raised.After(root.Taken) {
-			limits = append(limits, raised)
-		}
-	}
-	for _, alarm := range nested {
-		pinned, err := time.Parse(restore.SnapshotLayout, alarm.Snapshot)
-		if err != nil {
-			return time.Time{}
-		}
-		if !restore.IsNamedBefore(alarm.Snapshot, root.Name) { // an earlier one belongs to another incident
-			limits = append(limits, pinned)
-		}
-	}
-	return slices.MinFunc(limits, time.Time.Compare)
-}
-
-// lastIncident returns the snapshot that precedes the latest series of alarms. earlier names the snapshot of an
-// alarm before that series, if there is one.
-func lastIncident(alarms []restore.Bound) (first, earlier string) {
-	alarms = slices.Clone(alarms)
-	slices.SortFunc(alarms, func(a, b restore.Bound) int { return cmp.Compare(b.Until.Unix(), a.Until.Unix()) }) // last raised first
-	first = alarms[0].Snapshot
-	for i, alarm := range alarms[1:] {
-		if alarms[i].Until.Sub(alarm.Until) > revert.IncidentGap {
-			return first, alarm.Snapshot
-		}
-		if restore.IsNamedBefore(alarm.Snapshot, first) {
-			first = alarm.Snapshot
-		}
-	}
-	return first, ""
 }

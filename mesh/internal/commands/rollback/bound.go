@@ -9,7 +9,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"
@@ -17,42 +16,6 @@ import (
 
 // An alarm bounds the start of a mass change: it lies between the pinned snapshot and the next one in that place.
 // A place that gets few copies gives a loose bound. Other places and the local snapshots can tighten it.
-
-// unjudged returns the first state in the history of a share that lies within b. It may precede the change or not.
-func unjudged(b restore.Bound, pinned model.Snapshot, history []model.Snapshot) (model.Snapshot, bool) {
-	next, _ := b.Next()
-	for _, s := range history {
-		if slices.ContainsFunc(s.Pins, model.Pin.SavesState) { // the owner has rejected it
-			continue
-		}
-		sameShare := s.Share == pinned.Share && s.Share == next.Share
-		if at := s.Provenance.Sequence; sameShare && pinned.Provenance.Sequence < at && at < next.Provenance.Sequence {
-			return s, true
-		}
-	}
-	return model.Snapshot{}, false
-}
-
-// outOfReach returns the bound that would decide, if its place could be asked whether it tightens the others.
-func outOfReach(bounds []restore.Bound) (restore.Bound, bool) {
-	if len(bounds) == 0 {
-		return restore.Bound{}, false
-	}
-	first, _ := lastIncident(bounds)
-	loose := bounds[slices.IndexFunc(bounds, func(b restore.Bound) bool { return b.Snapshot == first })]
-	end := loose.Raised().UTC().Format(restore.SnapshotLayout)
-	if next, isKnown := loose.Next(); isKnown && next.Name != "" {
-		end = next.Name
-	}
-	incident := seq.Filter(bounds, func(b restore.Bound) bool { return !restore.IsNamedBefore(b.Snapshot, first) })
-	for _, b := range incident {
-		isWithin := b.Snapshot != first && restore.IsNamedBefore(b.Snapshot, end)
-		if b.IsOutOfReach() && isWithin && !b.FollowsAnother(incident) {
-			return b, true
-		}
-	}
-	return restore.Bound{}, false
-}
 
 // boundsOf returns the tightest bounds of the mass changes in one subvolume, which has the given tasks.
 func (in rollbackPool) boundsOf(ctx context.Context, inv *inventory.Inventory, tasks []inventory.Task) ([]restore.Bound, error) {

@@ -95,17 +95,7 @@ func (in rollbackPool) changeSinceReversal(
 		}}, nil
 	}
 	first := losses[0].snapshot
-	last := largest
-	var later string // see model.Alarm
-	for _, l := range losses {
-		switch {
-		case model.IsNearlyAll(l.lost, largest.lost):
-			last = l
-			later = ""
-		case model.DefaultThreshold.IsReached(l.lost, l.files):
-			later = l.snapshot.Name
-		}
-	}
+	last, later := lastBeforeLoss(losses, largest)
 	b := restore.Bound{Alarm: model.Alarm{
 		Kind: model.MassChange, Snapshot: last.snapshot.Name, Lost: last.lost, Files: last.files,
 		Until: now.Add(model.GuardPinDuration), Later: later,
@@ -123,6 +113,21 @@ func (in rollbackPool) changeSinceReversal(
 	}
 	start := alteration{snapshot: first.Name, isListed: true, files: between.Modified + between.Deleted, at: first.Taken}
 	return []restore.Bound{start.extend(b)}, nil, nil
+}
+
+// lastBeforeLoss returns the last snapshot that still had nearly all files of the largest loss. later is as in model.Alarm.
+func lastBeforeLoss(losses []localLoss, largest localLoss) (last localLoss, later string) {
+	last = largest
+	for _, l := range losses {
+		switch {
+		case model.IsNearlyAll(l.lost, largest.lost):
+			last = l
+			later = ""
+		case model.DefaultThreshold.IsReached(l.lost, l.files):
+			later = l.snapshot.Name
+		}
+	}
+	return last, later
 }
 
 // lossesSinceReversal compares a subvolume with its local snapshots since it was last restored, oldest first. It fails

@@ -1,0 +1,34 @@
+package restore
+
+import (
+	"slices"
+	"testing"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/state"
+)
+
+func TestFindingsOfEmpty(t *testing.T) {
+	excluded := nesting.Part{Path: "raw", Share: btrfs.UUID{1}, State: nesting.Excluded}
+	for name, c := range map[string]struct {
+		part  nesting.Part
+		tasks []state.Task
+		want  []NoticeKind
+		task  string
+	}{
+		"missing":                 {want: []NoticeKind{PartLeftEmpty}},
+		"never copied":            {part: nesting.Part{State: nesting.Excluded}},
+		"copied only elsewhere":   {part: nesting.Part{State: nesting.Excluded, Elsewhere: true}, want: []NoticeKind{PartLeftEmpty}},
+		"old copy, on its holder": {part: excluded, want: []NoticeKind{NoLongerCopied}},
+		"old copy, on its source": {excluded, []state.Task{{Name: "raw", ShareUUID: excluded.Share}}, []NoticeKind{NoLongerCopied}, "raw"},
+		"copied again":            {part: excluded, tasks: []state.Task{{ShareUUID: excluded.Share, Enabled: true}}},
+	} {
+		f := finderOf(hourly(1))
+		f.tasks = c.tasks
+		got := f.findingsOfEmpty(Choice{}, c.part)
+		if !slices.EqualFunc(got, c.want, func(n Notice, kind NoticeKind) bool { return n.Kind == kind && n.Last.Task == c.task }) {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
