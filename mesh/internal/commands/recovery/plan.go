@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/shares"
@@ -253,11 +254,7 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 }
 
 func (p *recoveryPlan) note(n restore.Notice) {
-	isSame := func(other restore.Notice) bool {
-		isPartOfSurvey := n.Kind == restore.NoLongerCopied && n.Part != "" && other.Kind == n.Kind && other.Share == n.Last.Share
-		return isPartOfSurvey || reflect.DeepEqual(other, n)
-	}
-	if !slices.ContainsFunc(p.notices, isSame) {
+	if !slices.ContainsFunc(p.notices, func(other restore.Notice) bool { return reflect.DeepEqual(other, n) }) {
 		p.notices = append(p.notices, n)
 	}
 }
@@ -292,14 +289,22 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 	if err != nil {
 		return err
 	}
-	for _, notice := range s.planned.Notices {
-		notice.Share = s.name
+	for _, notice := range s.ownNotices(s.planned) {
 		if notice.Kind == restore.AfterMassChange {
 			notice.Kind = restore.PlannedAfterMassChange
 		}
 		s.notices = append(s.notices, notice)
 	}
 	return nil
+}
+
+// ownNotices returns the notices of the order of s. The recovery decides separately about each part that is no longer copied.
+func (s *lostShare) ownNotices(p restore.Planned) []restore.Notice {
+	notices := seq.Filter(p.Notices, func(n restore.Notice) bool { return n.Kind != restore.NoLongerCopied })
+	for i := range notices {
+		notices[i].Share = s.name
+	}
+	return notices
 }
 
 // orderOf returns the order that brings s into its pool.

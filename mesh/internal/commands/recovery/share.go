@@ -79,10 +79,7 @@ func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*l
 		}
 	}
 	r.notices = append(r.notices, restore.RenamedNotices(s.name, s.localName())...)
-	for _, notice := range result.Notices {
-		notice.Share = s.name
-		r.notices = append(r.notices, notice)
-	}
+	r.notices = append(r.notices, s.ownNotices(result.Planned)...)
 	s.planned = result.Planned
 	r.skipped.Add(result.Skipped.Below(s.name))
 	return nil
