@@ -1,4 +1,7 @@
 // Package failover moves shares between appliances: handover, promotion, failover, failback and their undoing.
+//
+// Failover and failback are one operation. It works in place if the appliance had the share before. The subvolume's UUID then
+// stays the same, so its offers name the promotion that they end.
 package failover
 
 import (

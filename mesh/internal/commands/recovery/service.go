@@ -1,4 +1,8 @@
 // Package recovery rebuilds an appliance from its copies, rehearses that, and passes on the replicas of a lost one.
+// It also deletes replicas that are no longer needed.
+//
+// A recovery keeps no record of its own. It derives the remaining work from the places, the pools and the tasks that it has
+// stored, disabled. Those tasks also keep a policy from copying another share under a lost name.
 package recovery
 
 import (

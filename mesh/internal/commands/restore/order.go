@@ -12,13 +12,6 @@ import (
 	"btrmesh/state/task"
 )
 
-// Every command that gets a share back states an order, and the order does the rest:
-//
-//	choose    selects the snapshots of the share and its parts
-//	plan      checks that choice, and describes it as a Plan for dry runs, prompts, pages and results
-//	obtain    brings one snapshot into the pool, from the best copy that works
-//	assemble  creates a new share, or package revert changes the live one
-
 // Request describes the share that a restore creates.
 type Request struct {
 	Snapshot Selector

@@ -1,4 +1,17 @@
 // Package restore finds, chooses and fetches the snapshots of a share, and creates new shares from them.
+// It never modifies a received snapshot.
+//
+// Every restore of a share is an Order. It chooses the snapshots and describes them as a Plan, and Fetcher.Obtain tries their
+// copies. Commands differ only in the history that they choose from and in the last step: publish, revert or discard. A new
+// rule belongs in findings.go, and its condition in TestPlan_EveryCommandWithEveryCondition.
+//
+// The API calls Service.Restore, Service.RestoreTask and the tests of a replica. The other commands use the steps:
+//
+//	Finder          knows the copies, with one Shelf for each replica
+//	Order.Choose    selects the snapshots of the share and its parts
+//	Order.Prepare   also checks that Choice, and describes it for dry runs, prompts, pages and results
+//	Fetcher.Obtain  brings one snapshot into the pool, from the best copy that works
+//	Order.Assemble  creates a new share; package revert changes a live one instead
 package restore
 
 import (

@@ -23,14 +23,6 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-// A share is reverted in place in three stages:
-//
-//	plan   matches the chosen snapshots with the live subvolumes
-//	stage  brings the snapshots into the pool and checks that the change can succeed
-//	apply  pins the present state, records a model.Reversion, and carries that out
-//
-// Nothing changes before the record exists. From then on, ResumeReversions finishes the work after a crash.
-
 // Plan is a reversion that has not been recorded yet.
 type Plan struct {
 	restore.Fetcher

@@ -1,4 +1,8 @@
 // Package rollback decides to which snapshots a rollback or its undo returns some shares.
+// Package revert then changes them.
+//
+// An alarm bounds the start of a mass change between its pin and the next snapshot in that place. The tightest bound decides.
+// No guard sees the files that change during a rollback, so the rollback counts them and stops on a mass change.
 package rollback
 
 import (
