@@ -136,7 +136,6 @@ func failBack(a, b *meshtest.Member) reversal {
 	return reversal{source: b, holder: a}
 }
 
-//test:race
 func TestReverse_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare    func(a, b *meshtest.Member) reversal

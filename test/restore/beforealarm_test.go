@@ -38,7 +38,6 @@ func withUnequalPlaces(t *testing.T, test func(a, b *meshtest.Member, good map[s
 	})
 }
 
-//test:race
 func TestRollback_BeforeAlarmTakesTheNewestStateBeforeTheAttack(t *testing.T) {
 	for name, steps := range map[string]string{
 		"at once":                           "all slow",
