@@ -3,6 +3,12 @@
 //
 // The pools are the authority on which replicas exist. Losing the store loses history and settings,
 // never a replica.
+//
+// No run waits for the mirror. A change of settings is in the mirror before it is acknowledged, and a policy or apply writes
+// it once for all its tasks. The facts that runs find follow within 10 seconds.
+//
+// One lookup decides access, Tx.GrantFor. The members that a grant for all leaves out are listed in that grant, because an
+// earlier release would read a record of their own as a permission.
 package state
 
 import (

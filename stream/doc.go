@@ -37,4 +37,6 @@
 // The target acknowledges it after reading it:
 //
 //	Inbound.report → Outbound.acknowledged → transfer.Source.Acknowledge
+//
+// A punched address is never dialled again. A packet that reaches a router too early makes it change the port; see punch.go.
 package stream

@@ -7,4 +7,7 @@
 // submits it. Slow actions continue as jobs. Open pages receive updates from live.go.
 //
 // Each area, such as tasks, has one file for its views and one for its forms.
+//
+// An open share page asks other appliances only after a change. Its state comes from the last reports. A live update lists
+// restore points and files again only if a run has ended, or a local snapshot or the state of a copy has changed.
 package web

@@ -1,6 +1,14 @@
 // Package browse lists, compares and restores the files of a share across all copies of its
 // snapshots. It needs no daemon: a [Browser] works on any set of [Store] values, such as those of
 // a [Disk].
+//
+// A file restore keeps no checkpoint. A large file is written in order under a hash of its path and metadata, so its size is
+// the position. A checksum from the holder then proves the result.
+//
+// A search walks one snapshot. For each further one it reads the tree leaves written since the fork from its neighbour, and
+// the daemon remembers the result. A complete walk yields the inode numbers of the searched directories, so only their
+// leaves are read. An inode that is identical in both snapshots dates the fork after retention has broken the chain of
+// parents.
 package browse
 
 import (

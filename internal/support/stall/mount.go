@@ -8,6 +8,13 @@
 //	                      cancelled callers give up
 //
 // A request that may not need every place starts in a hurry; see [Attempt].
+//
+// A probe decides that a mount hangs, never the duration of a call. While a mount is in use, btrfs.AwaitResponse runs every
+// second. It blocks only for a silent server, a freeze, or a disk that completes no request, so a long listing on a busy
+// disk is never given up.
+//
+// A request hurries first. Under Hurry, a slow place becomes a gap after 2 seconds. If that gap could change the answer, the
+// request asks again patiently: Attempt repeats a page or a file request, and Finder.AwaitLate completes a plan.
 package stall
 
 import (

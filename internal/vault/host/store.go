@@ -7,6 +7,9 @@
 //	    incoming/                     uploads in progress
 //
 // All times come from the host's clock, so nothing that a guest does changes an earlier state of the vault.
+//
+// A guest's history is in its file names. A deleted file's name says when it was current, so no database can disagree with
+// the directory.
 package host
 
 import (

@@ -1,5 +1,7 @@
 // Package policy stores the policies of an appliance and keeps its tasks in line with them. Package
 // placement makes the decisions.
+//
+// Policies only manage tasks. Each source runs placement.Reconcile on its own shares, so there is no leader.
 package policy
 
 import (

@@ -1,4 +1,7 @@
 // Package space explains what uses the space of pools, plans how to free it, and removes all of btrmesh's data.
+//
+// Space is sampled, not walked. LOGICAL_INO gives the subvolumes that refer to an address, so one pass of bounded length
+// tells what any set of deletions frees, including data that shares, replicas and other tools have in common.
 package space
 
 import (

@@ -1,4 +1,6 @@
 // Package tasks adds, edits, starts, stops and hands over tasks.
+//
+// A relay maintains the tasks of its parts. planRelay finds them by UUID in the record of the newest received snapshot.
 package tasks
 
 import (

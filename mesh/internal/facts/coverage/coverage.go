@@ -1,5 +1,7 @@
 // Package coverage finds the places where clients see other files than those in the snapshots of a share.
 // Its functions are pure.
+//
+// Mounts are compared, not recorded. Every scan calls Compare. Only the owner's acceptance is stored, as a dismissal.
 package coverage
 
 import (

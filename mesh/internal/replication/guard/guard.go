@@ -3,6 +3,9 @@
 // It compares each received snapshot with the previous one and with a few baselines from the last day,
 // which it keeps from retention. It relies only on the target's own disks and clock. A source applies the
 // same rules to its own snapshots, so that the alarm does not depend on a place being there.
+//
+// The guard compares snapshots, not streams. A comparison can be repeated after a crash and needs nothing from the source.
+// Retention runs only on the listing that Review returns.
 package guard
 
 import (

@@ -3,6 +3,17 @@
 //
 // A share is a tree of parts. It is snapshotted once for all places, and an unchanged share gets no new
 // restore point; see snapshotTree.
+//
+// A share is snapshotted once for all places. Runs, backlogs and local tasks all call snapshotTree. It takes new snapshots
+// only if the existing ones differ from the tree, misdescribe its parts, or cannot follow those on the target.
+//
+// A first copy builds on a related share. The offer names snapshots of shares with a common ancestor, and the target accepts
+// those in undamaged replicas of the same source. The kernel's stream is silently wrong if two siblings have inodes that
+// look alike, so btrfs.Pool.CanBeParent decides between parent and clone source. The task never holds the relative. The same
+// check applies when the only common snapshot is of a subvolume that the share has replaced.
+//
+// A run outlives its connection only if a gateway can provide another. It then makes its offer again, and resumes at the
+// checkpoint.
 package source
 
 import (

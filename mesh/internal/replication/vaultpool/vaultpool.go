@@ -10,6 +10,17 @@
 //	    snapshots/UUID      one snapshot, as it was committed
 //	    records/NAME        the catalog's pins and settings
 //	    cache/              disposable
+//
+// Only the storage's answer is evidence. Every session ends in Vault.noteOutcome. An outage counts until a probe succeeds,
+// and a sign of damage or a new location until a check has finished. The probe that ends an outage also looks for lost
+// packs. A DirStamp reveals a copy in the place of a directory, which counts as a new location. For replicas in pools,
+// verify.Service.NoteUnreadable records what any command fails to read.
+//
+// A vault has one writer. Its manifest names that appliance with an epoch, which a takeover raises. The manifest also
+// carries the tasks, policies and pins for a recovery.
+//
+// Reading needs no ownership. A Visit keeps in memory what a takeover would store. It takes no lock, so it reads the index
+// again when a prune has moved a blob.
 package vaultpool
 
 import (

@@ -1,5 +1,11 @@
 // Package warning turns the state of an appliance and the assessment of its mesh
 // into conditions. Status, exit codes, alerts, metrics and doctor all read those.
+//
+// One cause gives one alert. Each condition carries a typed control.Scope, by which Group combines it with others. Alerts
+// are stored under the identity of the cause, which has the IDs of members instead of their names. Each source reports
+// whether its first copies progress.
+//
+// Only a success ends a failure. Warnings come from Task.FailedRun, not from the state of the task or its count of retries.
 package warning
 
 import (
