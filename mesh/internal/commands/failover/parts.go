@@ -11,30 +11,34 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state"
 )
 
 // handedOverIn returns every subvolume that the source has handed over inside the share of r. The last
 // snapshot of the share may not list them all, for example if an earlier release took it.
 func (svc *Service) handedOverIn(r inventory.Replica) []model.Part {
-	outer, _ := svc.Inventory.Current().Writer(r.Route())
-	if !outer.Phase.InHandover() {
+	tree := sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return id == r.ID.Source }))
+	writer, _ := tree.Writer(r.Route())
+	outer, isReported := tree.LinkOf(writer)
+	if !isReported || !outer.IsInHandover() {
 		return nil
 	}
 	var handedOver []model.Part
-	for _, t := range svc.Inventory.ReportOf(r.ID.Source).Tasks {
-		rel, isInside := restore.Inside(outer.ShareName, t.ShareName)
-		sameWay := t.Pool == outer.Pool && t.Target == outer.Target && t.TargetPool == outer.TargetPool
-		exists := t.Drift == "" || t.Drift == inventory.Diverged
-		if isInside && sameWay && exists && t.Phase.InHandover() {
-			handedOver = append(handedOver, model.Part{Path: rel, Share: t.Share.Subvolume})
+	for _, l := range seq.Filter(tree.LinksBetween(r.ID.Source, outer.Target), outer.Carries) {
+		rel, isValid := outer.From.PathOfPart(l.From)
+		exists := l.Drift == "" || l.Drift == inventory.Diverged
+		if isValid && exists && l.IsInHandover() {
+			handedOver = append(handedOver, model.Part{Path: rel, Share: l.From.Subvolume})
 		}
 	}
 	slices.SortFunc(handedOver, func(a, b model.Part) int { return cmp.Compare(a.Path, b.Path) })

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -32,8 +33,14 @@ func (svc *Service) CheckTakeBack(ctx context.Context, t state.Task) error {
 		return err
 	}
 	defer leave()
-	outermost, _, _ := strings.Cut(t.Share, "/")
-	share, exists, err := restore.FindSubvolume(ctx, pool, outermost)
+	around, err := shares.Enclosing(ctx, pool, t.Share)
+	if err != nil {
+		return err
+	}
+	if len(around) > 0 {
+		return svc.checkThaw(ctx, pool, around[0])
+	}
+	share, exists, err := restore.FindSubvolume(ctx, pool, t.Share)
 	if err != nil || !exists {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
@@ -88,12 +87,6 @@ func (f *Finder) pathInSet(outer model.Snapshot, s *Shelf) (string, bool) {
 		}
 	}
 	return "", false
-}
-
-// Inside returns the path of the share name within the share outer.
-func Inside(outer, name string) (string, bool) {
-	rel, isInside := strings.CutPrefix(name, outer+"/")
-	return rel, isInside && outer != "" && filepath.IsLocal(rel) && path.Clean(rel) == rel
 }
 
 // pathsIn maps the names that are parts of outer to their paths in it. It omits those that a restore must not create.

@@ -3,6 +3,7 @@ package sharetree
 import (
 	"cmp"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -73,4 +74,10 @@ func TasksCalled(all []state.Task, given string) []state.Task {
 		recorded := Share{PoolName: t.PoolName, Name: t.Share}
 		return recorded.IsCalled(given)
 	})
+}
+
+// PathOfPart returns the path of a part in s. It reports false for a path that a restore must not create, as a faulty peer may report.
+func (s *Share) PathOfPart(part *Share) (string, bool) {
+	rel, isInside := strings.CutPrefix(part.Name, s.Name+"/")
+	return rel, isInside && filepath.IsLocal(rel) && path.Clean(rel) == rel
 }
