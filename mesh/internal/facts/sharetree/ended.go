@@ -49,7 +49,8 @@ func mayBeTwin(t, other inventory.Task) bool {
 	if other.Share == t.Share || !other.Kind.OfShare() {
 		return false
 	}
-	return other.ID == t.ID || (other.Share.Appliance == t.Target && other.ShareName == t.ShareName)
+	isBesideReplica := other.Share.Appliance == t.Target && other.PoolName == t.TargetPool
+	return other.ID == t.ID || (isBesideReplica && other.ShareName == t.ShareName)
 }
 
 func isInUse(t inventory.Task) bool {

@@ -158,3 +158,17 @@ func TestShare_StandsInFor(t *testing.T) {
 		}
 	}
 }
+
+func TestTree_UndoneFailoverIsResumableDespiteANamesake(t *testing.T) {
+	p := treetest.New()
+	p.Send(nasB, "ssd:docs")
+	p.FailOver("docs")
+	if got := p.Tree().Resumable(nasA); len(got) != 0 {
+		t.Errorf("%d links resume during the failover", len(got))
+	}
+	p.SetRole(nasB, shares.Copy, "docs")
+	p.Copy(nasA, "docs").State = inventory.Intact
+	if got := p.Tree().Resumable(nasA); len(got) != 1 {
+		t.Errorf("%d links resume after the failover, want 1", len(got))
+	}
+}
