@@ -83,8 +83,9 @@ func (t *takingOver) isFromSource(r inventory.Replica) bool {
 // selectsUnnamed reports whether a request without names selects r.
 func (t *takingOver) selectsUnnamed(tree *sharetree.Tree, r inventory.Replica) bool {
 	writer, _ := t.Inventory.Current().Writer(r.Route()) // the tasks of a lost appliance no longer count
+	reported, _ := tree.Copy(r.Route())
 	switch {
-	case writer.IsGivenUp():
+	case writer.IsGivenUp(), reported.Archived:
 		return false
 	case !t.req.Back:
 		return writer.Drift != inventory.Deleted || writer.Phase.Runs()
