@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
@@ -101,6 +102,9 @@ func (t *takingOver) grantReturn(ctx context.Context, senders []sharetree.Link) 
 	granted := map[string][]string{} // by pool
 	for _, sender := range senders {
 		pool, exists := t.Pools.Named(sender.TargetPool)
+		if exists && pool.Obstacle() != "" { // the last changes could not arrive
+			return &pools.Error{View: pool}
+		}
 		if !exists || !t.wasSentFrom(sender, senders) {
 			continue
 		}
