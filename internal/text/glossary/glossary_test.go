@@ -8,7 +8,7 @@ import (
 	"btrmesh/internal/text/glossary"
 )
 
-func glossary(shares ...string) glossary.Glossary {
+func glossaryOf(shares ...string) glossary.Glossary {
 	return glossary.Glossary{
 		Self: "nas-a",
 		Appliances: map[string]glossary.Appliance{
@@ -28,7 +28,7 @@ func TestGlossary_Place(t *testing.T) {
 		"nas-b": "nas-b", "nas-b:tank": "nas-b", "nas-c:fast": "nas-c (fast)", "nas-d:tank": "nas-d (tank)", "nas-a:usb": "usb",
 		"nas-a:vault/cloud": "cloud", "nas-a-ADSJN9H:vault/cloud": "cloud of the former nas-a",
 	} {
-		if got := glossary().Place(address); got != want {
+		if got := glossaryOf().Place(address); got != want {
 			t.Errorf("%q became %q, want %q", address, got, want)
 		}
 	}
@@ -44,7 +44,7 @@ func TestGlossary_ForTerminal(t *testing.T) {
 
 		"for nas-a:vault/a: btrmesh x nas-a:vault/a\nnas-a:vault/b": "for a: btrmesh x nas-a:vault/a\nb",
 	} {
-		if got := glossary().ForTerminal(text); got != want {
+		if got := glossaryOf().ForTerminal(text); got != want {
 			t.Errorf("%q became %q, want %q", text, got, want)
 		}
 		if got := (glossary.Glossary{}).ForTerminal(text); got != text {
@@ -62,7 +62,7 @@ func TestGlossary_ForPage(t *testing.T) {
 		"pool nas-b:tank is full; use nas-c:fast":          "pool tank on nas-b is full; use nas-c (fast)",
 		"for photos@nas-b: sudo btrmesh show photos@nas-b": "for photos from nas-b: sudo btrmesh show photos@nas-b",
 	} {
-		if got := forPage(glossary(), text); got != want {
+		if got := forPage(glossaryOf(), text); got != want {
 			t.Errorf("%q became %q, want %q", text, got, want)
 		}
 	}
@@ -73,7 +73,7 @@ func TestGlossary_KeepsUnknownWords(t *testing.T) {
 		"mail to me@example.org, me@nas-b or me@nas-b.example.org", "Re:vault/notes", "nas-b:8485", "20261228T114705Z has no copy",
 		"photos-20261228T114705Z in 20261228T114705Z/a", "old-nas-a-ADSJN9H", "whirlpool vault/a", `an open "quotation\`, "...", "",
 	} {
-		wantUnchanged(t, glossary(), text)
+		wantUnchanged(t, glossaryOf(), text)
 	}
 }
 
@@ -84,7 +84,7 @@ var lookalikes = []string{
 
 func TestGlossary_KeepsUserTextAndCommands(t *testing.T) {
 	for _, lookalike := range lookalikes {
-		if forPage(glossary(), lookalike) == lookalike {
+		if forPage(glossaryOf(), lookalike) == lookalike {
 			t.Errorf("%q is not translated, so it tests nothing", lookalike)
 		}
 		for _, name := range []string{lookalike, "old " + lookalike, lookalike + " (2)", `a" ` + lookalike + " b"} {
@@ -92,12 +92,12 @@ func TestGlossary_KeepsUserTextAndCommands(t *testing.T) {
 				"cannot read /mnt/tank/%s.", "photos/%s is not a directory.", "my files/2026/%s was not found.", "there is no share %q.",
 				"No share matches “%s”.", "on nas-b: sudo btrmesh protect %s  # or not", "btrmesh status %s", "sudo mount %s",
 			} {
-				wantUnchanged(t, glossary(), fmt.Sprintf(format, name))
+				wantUnchanged(t, glossaryOf(), fmt.Sprintf(format, name))
 			}
-			wantUnchanged(t, glossary(name), "this affects "+name+" and photos.")
+			wantUnchanged(t, glossaryOf(name), "this affects "+name+" and photos.")
 		}
 	}
-	wantUnchanged(t, glossary("20261228T114705Z"), "cannot snapshot 20261228T114705Z")
+	wantUnchanged(t, glossaryOf("20261228T114705Z"), "cannot snapshot 20261228T114705Z")
 }
 
 func wantUnchanged(t *testing.T, g glossary.Glossary, text string) {
