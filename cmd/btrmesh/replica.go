@@ -200,18 +200,15 @@ func runReplicaPromote(s *session) error {
 	err := askConfirmed(s, control.RouteReplicaPromote, req, func(r control.RestoredShare) error {
 		return s.confirm("share", r.Share, append(s.Promotion(r, s.now), s.RestorePlanWithGaps(r.Restore)...)...)
 	}, func(r control.RestoredShare) []string {
-		live := "✓ " + say.Promoted(r)
-		reverse := shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, input.SecondsText(r.EverySeconds))
+		lines := []string{"✓ " + say.Promoted(r)}
 		switch {
 		case back != 0:
-		case r.SourceRemoved:
-			live += shell.Command(" To give it a copy: sudo btrmesh protect %s", r.Pool+":"+r.Share)
-		case r.SourceOnline:
-			live += fmt.Sprintf(" To replicate it back to %s: %s", r.Source, reverse)
+		case r.Warning != "": // it may end in a command, so nothing may follow on its line
+			lines = append(lines, "  "+afterPromotion(r))
 		default:
-			live += fmt.Sprintf(" When %s is back: %s", r.Source, reverse)
+			lines[0] += " " + afterPromotion(r)
 		}
-		return withNext([]string{live}, r.Next.Commands())
+		return withNext(lines, r.Next.Commands())
 	})
 	if back == 0 || s.dry.DryRun {
 		return err
@@ -330,4 +327,17 @@ func runReplicaRepair(s *session) error {
 		}
 	}
 	return s.block(lines...)
+}
+
+// afterPromotion says how a promoted share gets a copy.
+func afterPromotion(r control.RestoredShare) string {
+	reverse := shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, input.SecondsText(r.EverySeconds))
+	switch {
+	case r.SourceRemoved:
+		return shell.Command("To give it a copy: sudo btrmesh protect %s", r.Pool+":"+r.Share)
+	case r.SourceOnline:
+		return fmt.Sprintf("To replicate it back to %s: %s", r.Source, reverse)
+	default:
+		return fmt.Sprintf("When %s is back: %s", r.Source, reverse)
+	}
 }

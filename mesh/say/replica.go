@@ -2,6 +2,7 @@ package say
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"btrmesh/internal/text/shell"
@@ -75,6 +76,9 @@ func NestedReplicas(v control.Verification) string {
 func warning(r control.RestoredShare) string {
 	if r.Warning == "" {
 		return ""
+	}
+	if strings.Contains(r.Warning, "sudo btrmesh ") { // a full stop would be pasted with the command
+		return " Warning: " + r.Warning
 	}
 	return " Warning: " + r.Warning + "."
 }
