@@ -59,13 +59,11 @@ func TestRollback_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 func TestHolder_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 	for name, warningOf := range map[string]func(a, b *meshtest.Member) string{
 		"failover": func(a, b *meshtest.Member) string {
-
 			var warnings []string
 			for _, share := range b.Succeeds(b.TryFailover(a)).Shares {
 				warnings = append(warnings, share.Warnings...)
 			}
 			return strings.Join(warnings, "\n")
-
 		},
 		"replica restore": func(_, b *meshtest.Member) string {
 			done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "back"})

@@ -20,7 +20,7 @@ func Create(tb testing.TB, path string, size int64, label string) error {
 	if memory == "" {
 		return image.Create(path, size, label)
 	}
-	dir, err := os.MkdirTemp(memory, "")
+	dir, err := os.MkdirTemp(memory, "") //nolint:usetesting // TempDir is on the disk
 	if err != nil {
 		return err
 	}
