@@ -10,7 +10,7 @@ import (
 
 func TestAlternatives_NameEachArchivedTask(t *testing.T) {
 	for _, tasks := range [][]string{{"docs-nas-b"}, {"docs-nas-b", "docs-usb"}} {
-		e := control.Fail(control.CodeTaskNotFound, "task", "docs", "name", "docs", "archived", tasks)
+		e := control.Fail(control.CodeTaskNotFound, "task", "docs", "archived", tasks)
 		hints := withAlternatives(e, strings.Fields("btrmesh task disable docs --release")).Hints
 		for _, name := range tasks {
 			if want := "sudo btrmesh task disable " + name + " --release"; !slices.Contains(hints, want) {

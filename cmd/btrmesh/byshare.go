@@ -56,6 +56,7 @@ func withAlternatives(e *control.Error, line []string) *control.Error {
 	isList := slices.Contains([]string{"task", "replica"}, e.Args["kind"]) && strings.Contains(choices, "\n")
 	hasChoices := e.Code == control.CodeAmbiguous && isList
 	if archived := e.Args["archived"]; e.Code == control.CodeTaskNotFound && archived != "" {
+		given = e.Args["task"]
 		choices = archived
 		hasChoices = true
 	}

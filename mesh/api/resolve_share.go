@@ -1,10 +1,8 @@
 package api
 
 import (
-	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/support/seq"
@@ -30,10 +28,7 @@ func onlyArchivedTasks(given string, tasks []state.Task) *control.Error {
 	for _, t := range tasks {
 		names = append(names, t.Name)
 	}
-	e := control.Fail(control.CodeTaskNotFound, "task", given, "name", given, "archived", names)
-	e.Msg = fmt.Sprintf("%q has only archived tasks, which need their own names: %s.", given, strings.Join(names, ", "))
-	e.Hints = []string{"btrmesh task list --archived"}
-	return e
+	return control.Fail(control.CodeTaskNotFound, "task", given, "archived", names)
 }
 
 // severalTasks returns the error for a name that selects all of tasks. If they belong to one share, the

@@ -103,6 +103,8 @@ var table = []row{
 	{CodePoolNotFound, ExitNotFound, "there is no pool \"{pool}\". Did you mean {near}?"},
 	{CodePoolNotFound, ExitNotFound, "there is no pool \"{pool}\"."},
 	{CodePolicyNotFound, ExitNotFound, "there is no policy \"{policy}\".\nhint: btrmesh policy list"},
+	{CodeTaskNotFound, ExitNotFound, "\"{task}\" has only archived tasks, which need their own names: {archived}.\n" +
+		"hint: btrmesh task list --archived"},
 	{CodeTaskNotFound, ExitNotFound, "there is no task \"{task}\". Did you mean {near}?\nhint: btrmesh task list"},
 	{CodeTaskNotFound, ExitNotFound, "there is no task \"{task}\".\nhint: btrmesh task list"},
 	{CodeReplicaNotFound, ExitNotFound, "there is no replica \"{replica}\". Did you mean {near}?\n" +
