@@ -103,6 +103,13 @@ func TestAdviser_Next(t *testing.T) {
 			},
 			[]string{"on nas-b: handover photos --to nas-a", "failback photos --from nas-b"},
 		},
+		"one of two has not noticed the failover": {
+			func(p *pair) {
+				p.FailOver("docs", "photos")
+				p.SetRole(nasA, shares.Live, "photos")
+			},
+			[]string{"on nas-b: handover photos --to nas-a", "failback photos --from nas-b"},
+		},
 		"one of two has diverged": {
 			func(p *pair) {
 				p.FailOver("docs", "photos")

@@ -75,8 +75,8 @@ func isOnStandIn(l sharetree.Link) bool {
 	return heir.IsInUse() || (l.IsGone() && heir.IsHandedTo(l.From.Appliance) && heir.PromotedFrom != nil)
 }
 
-// fromStandIn returns the way home if the share of one of the links is on a stand-in, or nil. The steps include the other
-// shares that have met the same fate, so that the owner moves them together.
+// fromStandIn returns the way home if the share of one of the links is on a stand-in, or nil. If it is gone from its home,
+// the steps include the others that are, so that the owner moves them together.
 func (a Adviser) fromStandIn(links []sharetree.Link) []step.Step {
 	i := slices.IndexFunc(links, isOnStandIn)
 	if i < 0 {
@@ -84,7 +84,8 @@ func (a Adviser) fromStandIn(links []sharetree.Link) []step.Step {
 	}
 	l := links[i]
 	alike := seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
-		return (other.IsGone() == l.IsGone() || other.From.Contains(l.From)) && !other.From.IsArchived() && isOnStandIn(other)
+		isConcerned := other.From.Contains(l.From) || (other.IsGone() && l.IsGone())
+		return isConcerned && !other.From.IsArchived() && isOnStandIn(other)
 	})
 	return a.WayHome(heirsOf(alike), l.From.Appliance, true)
 }
