@@ -85,7 +85,7 @@ func (t *takingOver) checkHandedOver() error {
 	if !t.req.Back {
 		next := t.adviser().HandOver(inUse, t.Me, false).Intro("To lose none, first run")
 		if !t.dry { // it is too late for a handover
-			next = step.Command("btrmesh status").On(source).Intro("Keep clients away from it, and see")
+			next = step.Command("sudo btrmesh status").On(source).Intro("Keep clients away from it, and see")
 		}
 		t.result.Notices = append(t.result.Notices, restore.Notice{
 			Kind: restore.NotHandedOver, Appliance: source, Names: namesOf(inUse), Next: next,
