@@ -75,19 +75,25 @@ func isOnStandIn(l sharetree.Link) bool {
 	return heir.IsInUse() || (l.IsGone() && heir.IsHandedTo(l.From.Appliance) && heir.PromotedFrom != nil)
 }
 
-// fromStandIn returns the way home if the share of one of the links is on a stand-in, or nil. If it is gone from its home,
-// the steps include the others that are, so that the owner moves them together.
+// fromStandIn returns the way home if the share of one of the links is on a stand-in, or nil. The steps include the other
+// shares that have the same warning, so that the owner moves them together.
 func (a Adviser) fromStandIn(links []sharetree.Link) []step.Step {
 	i := slices.IndexFunc(links, isOnStandIn)
 	if i < 0 {
 		return nil
 	}
 	l := links[i]
-	alike := seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
-		isConcerned := other.From.Contains(l.From) || (other.IsGone() && l.IsGone())
-		return isConcerned && !other.From.IsArchived() && isOnStandIn(other)
+	away := seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
+		return !other.From.IsArchived() && isOnStandIn(other)
 	})
-	return a.WayHome(heirsOf(alike), l.From.Appliance, true)
+	isConcerned := map[*sharetree.Share]bool{} // by whole share
+	for _, other := range away {
+		if other.IsGone() == l.IsGone() && other.Phase.Runs() == l.Phase.Runs() {
+			isConcerned[other.From.Root()] = true
+		}
+	}
+	concerned := seq.Filter(away, func(other sharetree.Link) bool { return isConcerned[other.From.Root()] })
+	return a.WayHome(heirsOf(concerned), l.From.Appliance, true)
 }
 
 // insteadOfRestore returns the way home for a share that is gone from its home and in use on a stand-in, or nil. A restore
