@@ -70,7 +70,7 @@ func (t *takingOver) errNothing(what string) *control.Error {
 	if len(t.req.Shares) > 0 {
 		unsent = sharetree.Select(unsent, t.req.Shares...)
 	}
-	e.Hints = step.Hints(t.adviser().WayHome(unsent, t.Me, false)...)
+	e.Hints = step.Hints(t.adviser().Failback(unsent, t.Me, false)...)
 	return e.Hint("btrmesh replica list")
 }
 

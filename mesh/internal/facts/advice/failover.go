@@ -11,9 +11,9 @@ import (
 	"btrmesh/mesh/internal/facts/sharetree"
 )
 
-// WayHome returns the remaining steps of a failback for shares of one appliance that stand in for home, or nil if it
+// Failback returns the remaining steps of a failback for shares of one appliance that stand in for home, or nil if it
 // cannot hand them over. With preferAll, it names them only if it has to.
-func (a Adviser) WayHome(heirs []*sharetree.Share, home certs.ID, preferAll bool) (steps []step.Step) {
+func (a Adviser) Failback(heirs []*sharetree.Share, home certs.ID, preferAll bool) (steps []step.Step) {
 	heirs = seq.Filter(heirs, func(s *sharetree.Share) bool { return s.CanBeHandedTo(home) })
 	if len(heirs) == 0 {
 		return nil
@@ -44,7 +44,7 @@ func (a Adviser) waysToEnd(links []sharetree.Link) []step.Step {
 	home := links[0].From.Appliance
 	standIn := links[0].Target
 	heirs := heirsOf(links)
-	steps := a.WayHome(heirs, home, false)
+	steps := a.Failback(heirs, home, false)
 	switch {
 	case len(steps) == 0: // the stand-in has not reported, or has a problem of its own
 		return a.runAll(standIn, "btrmesh status")
@@ -75,7 +75,7 @@ func isOnStandIn(l sharetree.Link) bool {
 	return heir.IsInUse() || (l.IsGone() && heir.IsHandedTo(l.From.Appliance) && heir.PromotedFrom != nil)
 }
 
-// fromStandIn returns the way home if the share of one of the links is on a stand-in, or nil. The steps include the other
+// fromStandIn returns the steps of a failback if the share of one of the links is on a stand-in, or nil. The steps include the other
 // shares that have the same warning, so that the owner moves them together.
 func (a Adviser) fromStandIn(links []sharetree.Link) []step.Step {
 	i := slices.IndexFunc(links, isOnStandIn)
@@ -93,10 +93,10 @@ func (a Adviser) fromStandIn(links []sharetree.Link) []step.Step {
 		}
 	}
 	concerned := seq.Filter(away, func(other sharetree.Link) bool { return isConcerned[other.From.Root()] })
-	return a.WayHome(heirsOf(concerned), l.From.Appliance, true)
+	return a.Failback(heirsOf(concerned), l.From.Appliance, true)
 }
 
-// insteadOfRestore returns the way home for a share that is gone from its home and in use on a stand-in, or nil. A restore
+// insteadOfRestore returns the steps of a failback for a share that is gone from its home and in use on a stand-in, or nil. A restore
 // would lack the work done there.
 func (a Adviser) insteadOfRestore(links []sharetree.Link) []step.Step {
 	return a.fromStandIn(seq.Filter(links, func(l sharetree.Link) bool { return l.Drift == inventory.Deleted }))
@@ -163,7 +163,7 @@ func (a Adviser) ForPromoted(tree *sharetree.Tree, c inventory.Copy) step.Step {
 			heirs[i] = heirs[i].Parent
 		}
 	}
-	if steps := a.WayHome(heirs, a.Me, true); len(steps) > 0 {
+	if steps := a.Failback(heirs, a.Me, true); len(steps) > 0 {
 		return steps[0]
 	}
 	return a.run(c.ID.Holder, "btrmesh status")

@@ -86,7 +86,7 @@ func (l Link) handoverStage(parts []Link) Stage {
 // awaitsTakeover reports whether the target of l has or expects a replica of the share, and has not made it live.
 func (l Link) awaitsTakeover() bool {
 	replica, exists := l.Replica()
-	if !exists { // the failback grants the way home
+	if !exists { // the failback will give the grant for it
 		return l.IsSendingLast() && l.LeadsHome()
 	}
 	if replica.State == inventory.Promoted {
@@ -132,7 +132,8 @@ func (l Link) isLeftWritable() bool {
 		return false
 	}
 	heir := l.Heir()
-	return heir != nil && heir.IsInUse() && slices.ContainsFunc(heir.LinksTo(l.From.Appliance), func(back Link) bool { return back.Phase.Runs() })
+	sendsBack := func(back Link) bool { return back.Phase.Runs() }
+	return heir != nil && heir.IsInUse() && slices.ContainsFunc(heir.LinksTo(l.From.Appliance), sendsBack)
 }
 
 // TakenOverWith returns the link of the whole share around that of l, if it is in the stage TakenOver.

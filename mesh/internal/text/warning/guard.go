@@ -41,7 +41,8 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 			failed := apiview.Condition("guard.failed", c.Address, control.Degraded,
 				[]string{shell.Command("btrmesh snapshot list %s", c.Address)},
 				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err)
-			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(tree.Inventory, c), "are not pruned, because the mass-change guard failed")
+			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(tree.Inventory, c),
+				"are not pruned, because the mass-change guard failed")
 			list = append(list, failed)
 		}
 		if len(c.Alarms) > 0 && (c.ID.Source == svc.Me || c.ID.Holder == svc.Me) {
@@ -62,7 +63,8 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 		if err := svc.Guard.SourceFailure(t.Share.Subvolume); err != nil && t.Phase == task.Active && !checked[t.Share] {
 			checked[t.Share] = true
 			share := t.PoolName + ":" + t.ShareName
-			list = append(list, apiview.Condition("guard.failed", share, control.Degraded, []string{shell.Command("btrmesh snapshot list %s", share)},
+			list = append(list, apiview.Condition("guard.failed", share, control.Degraded,
+				[]string{shell.Command("btrmesh snapshot list %s", share)},
 				"the unsent snapshots of %s are not pruned, because the mass-change guard failed: %v.", t.ShareName, err))
 		}
 		t.Alarms = seq.Filter(t.Alarms, func(a model.Alarm) bool { return !reported[sourceAlarm{t.Share, a.Kind, a.Snapshot}] })
