@@ -100,8 +100,11 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	}
 	returned := a.returnedTasks()
 	for _, t := range slices.Concat(selected, retired) {
-		if !t.Enabled && t.Phase != task.Archived && !returned[t.Name] {
+		if !t.Enabled && t.Phase != task.Archived {
 			result.Disabled = append(result.Disabled, t.Name)
+			if returned[t.Name] {
+				result.Returned = append(result.Returned, t.Name)
+			}
 		}
 	}
 	sharetree.MarkParts(result.Copies, func(row *control.SyncCopy) (string, string, *string) { return row.Place, row.Share, &row.PartOf })

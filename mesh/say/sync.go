@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 )
@@ -49,8 +50,9 @@ func (s Style) Synced(result control.Sync) []string {
 	for _, place := range slices.Compact(away) {
 		lines = append(lines, place+" is away and catches up when it is back.")
 	}
-	if len(result.Disabled) > 0 {
-		lines = append(lines, "Disabled tasks were left out: "+firstNames(result.Disabled))
+	stopped := seq.Filter(result.Disabled, func(name string) bool { return !slices.Contains(result.Returned, name) })
+	if len(stopped) > 0 {
+		lines = append(lines, "Disabled tasks were left out: "+firstNames(stopped))
 	}
 	return lines
 }

@@ -36,7 +36,7 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 		}
 		result := outcome{Notice: "Everything was copied", Hints: slices.Concat(last.Warnings, last.Next)}
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
-		if len(last.Disabled) > 0 || slices.ContainsFunc(last.Copies, isAway) {
+		if len(last.Disabled) > len(last.Returned) || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"
 		} else if s.hasUrgentProblem() {
 			return result, nil // the details would push its card down

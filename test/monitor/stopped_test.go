@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,13 +52,13 @@ func TestStopped_TasksOfAFinishedFailback(t *testing.T) {
 		}
 
 		b.HandOverAll(a)
-		if left := b.WantSynced().Disabled; len(left) != 3 {
-			b.T.Errorf("before the failback, sync leaves out %q", left)
+		if synced := b.WantSynced(); len(synced.Disabled) != 3 || len(synced.Returned) > 0 {
+			b.T.Errorf("before the failback, %q are disabled and %q have returned", synced.Disabled, synced.Returned)
 		}
 		a.Succeeds(a.TryFailback(b))
 		time.Sleep(time.Minute)
-		if left := b.WantSynced().Disabled; len(left) > 0 {
-			b.T.Errorf("after the failback, sync still names %q", left)
+		if synced := b.WantSynced(); len(synced.Disabled) != 3 || !slices.Equal(synced.Returned, synced.Disabled) {
+			b.T.Errorf("of the disabled tasks %q, only %q have returned", synced.Disabled, synced.Returned)
 		}
 		browser := b.Browse()
 		if strings.Contains(browser.Get("/send").Body.String(), "docs-nas-a") {
