@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
+	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
 )
@@ -75,31 +76,48 @@ func isOnStandIn(l sharetree.Link) bool {
 	return heir.IsInUse() || (l.IsGone() && heir.IsHandedTo(l.From.Appliance) && heir.PromotedFrom != nil)
 }
 
-// fromStandIn returns the steps of a failback if the share of one of the links is on a stand-in, or nil. The steps include the other
-// shares that have the same warning, so that the owner moves them together.
-func (a Adviser) fromStandIn(links []sharetree.Link) []step.Step {
+// fromStandIn returns the steps of a failback if the share of one of the links is on a stand-in, or nil. The steps include those
+// of the other shares that are on the same one.
+func (a Adviser) fromStandIn(links []sharetree.Link, others []*sharetree.Share) []step.Step {
 	i := slices.IndexFunc(links, isOnStandIn)
 	if i < 0 {
 		return nil
 	}
 	l := links[i]
-	away := seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
-		return !other.From.IsArchived() && isOnStandIn(other)
-	})
-	isConcerned := map[*sharetree.Share]bool{} // by whole share
-	for _, other := range away {
-		if other.IsGone() == l.IsGone() && other.Phase.Runs() == l.Phase.Runs() {
-			isConcerned[other.From.Root()] = true
-		}
+	isConcerned := map[*sharetree.Share]bool{l.From.Root(): true} // by whole share
+	for _, other := range others {
+		isConcerned[other.Root()] = true
 	}
-	concerned := seq.Filter(away, func(other sharetree.Link) bool { return isConcerned[other.From.Root()] })
+	concerned := seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
+		return isConcerned[other.From.Root()] && !other.From.IsArchived() && isOnStandIn(other)
+	})
 	return a.Failback(heirsOf(concerned), l.From.Appliance, true)
 }
 
+// ForTakenOver returns the steps of a failback for a share that lacks a copy because a stand-in uses it, or nil. The steps
+// also move the shares in with, which have the same warning.
+func (a Adviser) ForTakenOver(p health.Protection, with ...*sharetree.Share) []step.Step {
+	if p.Status != health.NoCopy {
+		return nil
+	}
+	return a.fromStandIn(p.Node.Links(), with)
+}
+
 // insteadOfRestore returns the steps of a failback for a share that is gone from its home and in use on a stand-in, or nil. A restore
-// would lack the work done there.
+// would lack the work done there. The steps include the other shares in that state.
 func (a Adviser) insteadOfRestore(links []sharetree.Link) []step.Step {
-	return a.fromStandIn(seq.Filter(links, func(l sharetree.Link) bool { return l.Drift == inventory.Deleted }))
+	away := seq.Filter(links, func(l sharetree.Link) bool { return l.Drift == inventory.Deleted && isOnStandIn(l) })
+	if len(away) == 0 {
+		return nil
+	}
+	first := away[0]
+	var alike []*sharetree.Share
+	for _, other := range first.From.Tree().LinksBetween(first.From.Appliance, first.Target) {
+		if other.IsGone() && other.Phase.Runs() == first.Phase.Runs() && isOnStandIn(other) {
+			alike = append(alike, other.From)
+		}
+	}
+	return a.fromStandIn(away, alike)
 }
 
 // forDiverged returns the steps for a share that has changed since the target of l took it over.

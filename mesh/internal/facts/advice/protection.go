@@ -56,10 +56,8 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 	case health.Offline, health.SourceOffline:
 		return a.runAll(a.Me, "btrmesh pool list --all")
 	default:
-		if p.Status == health.NoCopy {
-			if steps := a.fromStandIn(p.Node.Links()); len(steps) > 0 {
-				return steps
-			}
+		if steps := a.ForTakenOver(p); len(steps) > 0 {
+			return steps
 		}
 		return a.runAll(source, shell.Command("btrmesh task show %s", t.Name))
 	}

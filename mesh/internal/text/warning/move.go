@@ -28,6 +28,23 @@ func (svc *Service) moveConditions(tree *sharetree.Tree) (list []control.Conditi
 	return list
 }
 
+// scopeTakenOver gives one cause and one failback to the shares of an appliance whose copies a stand-in has made live.
+func (svc *Service) scopeTakenOver(list []control.Condition, shares []unsafeShare) {
+	nodes := make([]*sharetree.Share, len(shares))
+	for i, share := range shares {
+		nodes[i] = share.Node
+	}
+	for _, share := range shares {
+		c := &list[share.condition]
+		home := svc.Peers.NameOf(share.Share.Appliance)
+		c.Hints = step.Hints(svc.View.Adviser.ForTakenOver(share.Protection, nodes...)...)
+		c.Scope = control.Scope{
+			Cause: control.CauseID{Code: c.Code, Subject: home + " after a failover"}, Shares: []string{share.Name}, Appliances: c.Scope.Appliances,
+			Summary: "shares of " + home + " have no copy, because another appliance has taken them over", Symptom: true,
+		}
+	}
+}
+
 // describeMove returns the condition of a move without its hints, and the summary for several such shares.
 func (svc *Service) describeMove(m sharetree.Move) (c control.Condition, summary string) {
 	const readOnly = "shares are read-only, because their handover has not ended in a failover or failback yet"
