@@ -73,7 +73,7 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 			return nil, err
 		}
 	}
-	return names, svc.Tasks.PassStandIns(ctx, lost.ID, successor)
+	return names, svc.Tasks.PassFailovers(ctx, lost.ID, successor)
 }
 
 // deleteIfEmpty makes way for an inherited replica, if the successor has only copied an empty share of that name.

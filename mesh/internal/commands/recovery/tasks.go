@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/commands/policy"
@@ -14,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -118,6 +120,15 @@ func recoveredSettings(s task.Settings) task.Settings {
 	return s
 }
 
+// home returns the appliance for which s stood in when it was lost, or zero.
+func (s *lostShare) home() certs.ID {
+	var reported []inventory.Task
+	for _, at := range s.shelves {
+		reported = append(append(reported, at.Task), at.Siblings...)
+	}
+	return sharetree.RecordedHome(reported)
+}
+
 // storeTasks stores the unfinished tasks of s, disabled.
 func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
@@ -140,7 +151,7 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 			t.NextRun = max(t.NextRun, 1)
 			t.Share = s.localName()
 			t.ShareUUID = cmp.Or(s.present, t.ShareUUID)
-			if err := tasks.StoreRecovered(tx, t, s.chosen.ShareID(), s.elsewhere); err != nil {
+			if err := tasks.StoreRecovered(tx, t, state.Share{ID: s.chosen.ShareID(), Elsewhere: s.elsewhere, Home: s.home()}); err != nil {
 				return fmt.Errorf("store task %s: %w", t.Name, err)
 			}
 		}

@@ -14,15 +14,20 @@ import (
 	"btrmesh/state"
 )
 
-// StoreRecovered stores a task that a recovery has planned, without starting it. id is that of its share,
-// and elsewhere is as in btrfs.Share.
-func StoreRecovered(tx *state.Tx, t *state.Task, id btrfs.UUID, elsewhere bool) error {
+// StoreRecovered stores a task that a recovery has planned, without starting it. former has the ID, Elsewhere and
+// Home of its share.
+func StoreRecovered(tx *state.Tx, t *state.Task, former state.Share) error {
 	all, err := tx.Tasks()
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}
-	if err := shares.Attach(tx, t, btrfs.Share{UUID: t.ShareUUID, Name: t.Share, Elsewhere: elsewhere}, id, all); err != nil {
+	if err := shares.Attach(tx, t, btrfs.Share{UUID: t.ShareUUID, Name: t.Share, Elsewhere: former.Elsewhere}, former.ID, all); err != nil {
 		return err
+	}
+	if !former.Home.IsZero() {
+		if err := shares.SetHome(tx, t, former.Home); err != nil {
+			return err
+		}
 	}
 	lifecycle.Propose(t, t.KeepTarget)
 	return tx.PutTask(*t)

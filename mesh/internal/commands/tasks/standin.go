@@ -100,14 +100,19 @@ func (svc *Service) StandDown(subvolume btrfs.UUID, heir certs.ID) error {
 	return err
 }
 
-// PassStandIns makes the shares that stand in for a lost appliance stand in for its successor, and sends them there.
-func (svc *Service) PassStandIns(ctx context.Context, lost certs.ID, successor state.Peer) error {
+// PassFailovers gives a successor the role of a lost appliance in the open failovers. The shares that stand in for it are sent
+// to the successor, and those for which it stood in are expected back from there.
+func (svc *Service) PassFailovers(ctx context.Context, lost certs.ID, successor state.Peer) error {
 	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
 		return err
 	}
-	homeward := seq.Filter(table.Tasks, func(t state.Task) bool { return t.Target == lost && table.Of(t).Home == lost })
-	if len(homeward) == 0 || successor.ID == svc.Me {
+	open := sharetree.Of(svc.Inventory.Current()).OpenFailovers(svc.Me, lost)
+	passed := seq.Filter(table.Tasks, func(t state.Task) bool {
+		hasLeft := slices.ContainsFunc(open, func(l sharetree.Link) bool { return l.Name == t.Name })
+		return t.Target == lost && (hasLeft || table.Of(t).Home == lost)
+	})
+	if len(passed) == 0 || successor.ID == svc.Me {
 		return nil
 	}
 	info, err := svc.Contact.InfoOf(ctx, successor)
@@ -115,13 +120,18 @@ func (svc *Service) PassStandIns(ctx context.Context, lost certs.ID, successor s
 		svc.Log.Warn("pools of the successor not listed", "peer", successor.Name, "err", err)
 	}
 	defer svc.WakeUp()
-	_, err = svc.changeAll(homeward, false, func(tx *state.Tx, all []state.Task) error {
+	_, err = svc.changeAll(passed, false, func(tx *state.Tx, all []state.Task) error {
 		for i := range all {
 			t := &all[i]
-			retarget(t, successor.ID)
+			t.Target = successor.ID
+			t.TargetDisk = btrfs.UUID{}
 			if len(info.Pools) == 1 {
 				t.TargetPool = info.Pools[0].Name
 			}
+			if table.Of(*t).Home != lost { // its base still shows which changes the stand-in never had
+				continue
+			}
+			forgetRuns(t)
 			if err := shares.SetHome(tx, t, successor.ID); err != nil {
 				return err
 			}
@@ -131,10 +141,8 @@ func (svc *Service) PassStandIns(ctx context.Context, lost certs.ID, successor s
 	return err
 }
 
-// retarget points t at an appliance that has none of its snapshots.
-func retarget(t *state.Task, target certs.ID) {
-	t.Target = target
-	t.TargetDisk = btrfs.UUID{}
+// forgetRuns prepares t for a target that has none of its snapshots.
+func forgetRuns(t *state.Task) {
 	t.Base = btrfs.UUID{}
 	t.LastCommitted = ""
 	t.CommittedAt = time.Time{}

@@ -86,11 +86,13 @@ func (l Link) Heir() *Share {
 	return twins[max(0, slices.IndexFunc(twins, (*Share).IsInUse))]
 }
 
-// IsTakenOver reports whether the target of l has made its replica live, and still uses that share.
+// IsTakenOver reports whether the target of l has made its replica live, and still uses that share or a restore of it.
 func (l Link) IsTakenOver() bool {
-	replica, _ := l.Replica()
-	heir := l.From.tree.PromotedFrom(replica)
-	return replica.State == inventory.Promoted && (heir == nil || heir.isLive())
+	heir := l.Heir()
+	if replica, _ := l.Replica(); replica.State == inventory.Promoted {
+		return heir == nil || heir.isLive()
+	}
+	return l.HasLeft() && heir != nil && heir.IsInUse()
 }
 
 // SupportsMoves reports whether both ends of l have the commands handover, failover and failback. Earlier releases

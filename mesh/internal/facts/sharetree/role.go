@@ -12,10 +12,8 @@ import (
 // findHome returns the appliance for which s stands in, or zero. A failover records it. A promotion by hand does not, and
 // shows only in the replica.
 func (s *Share) findHome() certs.ID {
-	for _, t := range s.Tasks {
-		if t.StandIn {
-			return t.Target
-		}
+	if s.HasRecordedHome() {
+		return RecordedHome(s.Tasks)
 	}
 	if s.PromotedFrom == nil || s.PromotedFrom.ID.Source == s.Appliance {
 		return certs.ID{}
@@ -33,8 +31,16 @@ func (s *Share) findHome() certs.ID {
 func (s *Share) StandsInFor(home certs.ID) bool { return !home.IsZero() && s.Home == home }
 
 // HasRecordedHome reports whether the appliance of s has stored its Home.
-func (s *Share) HasRecordedHome() bool {
-	return slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.StandIn })
+func (s *Share) HasRecordedHome() bool { return !RecordedHome(s.Tasks).IsZero() }
+
+// RecordedHome returns the appliance for which a share stands in according to its tasks, or zero.
+func RecordedHome(tasks []inventory.Task) certs.ID {
+	for _, t := range tasks {
+		if t.StandIn {
+			return t.Target
+		}
+	}
+	return certs.ID{}
 }
 
 // StandIns returns the shares and parts on one appliance that stand in, or stood in, for another.
