@@ -81,7 +81,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if err != nil || scope.Vault != nil {
 		return err
 	}
-	hasWork := len(a.Value.Shares) > 0 || scope.Disk != "" // a disk that was only read may be taken over now
+	hasWork := len(a.Value.Shares) > 0 || len(a.Value.Adopts) > 0 || scope.Disk != "" // a disk that was only read may be taken over now
 	if s.dry.DryRun || !hasWork {
 		return s.unsearched(a.Value.Gaps)
 	}
@@ -99,6 +99,9 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	})
 	if err != nil || s.json {
 		return err
+	}
+	if len(a.Value.Shares) == 0 && len(a.Value.Adopts) > 0 {
+		return s.say("✓ The new disk is ready for the failback. No share had to be restored.")
 	}
 	if len(a.Value.Shares) == 0 {
 		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)

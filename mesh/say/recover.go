@@ -17,7 +17,7 @@ import (
 func (s Style) Recovery(p control.RecoveryPlan) []string {
 	lines := []string{"Recovery plan:"}
 	switch {
-	case len(p.Shares) > 0:
+	case len(p.Shares) > 0, len(p.Adopts) > 0:
 	case len(p.Gaps) > 0:
 		lines = []string{"Nothing to recover was found in the places that could be searched."}
 	case len(p.Warnings) > 0:

@@ -121,8 +121,12 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 			return outcome{}, err
 		}
 		req.Scope.Adopt = r.PostFormValue(previewedParam) == adoptionsOf(p)
+		result := done("Recovered the shares. Replication resumes now.")
+		if len(p.Shares) == 0 && len(p.Adopts) > 0 {
+			result = done("The new disk is ready for the failback. No share had to be restored.")
+		}
 		return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, func(ctx context.Context, j *job) (outcome, error) {
-			return done("Recovered the shares. Replication resumes now."), s.API.Recover(ctx, req, j.follow)
+			return result, s.API.Recover(ctx, req, j.follow)
 		})
 	}
 	return f, err
@@ -193,7 +197,7 @@ func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*f
 func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
 	p, err := s.API.RecoveryPlan(ctx, req)
 	switch {
-	case err != nil || len(p.Shares) > 0 || req.Scope.Disk != "":
+	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || req.Scope.Disk != "":
 		return p, err
 	case len(p.Gaps) > 0:
 		return p, control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))

@@ -199,5 +199,6 @@ var (
 		{rockstor, plain, shareRetired},
 		{mutual, plain, promotedByHand},
 		{namesakes, plain, failback},
+		{quickStart, excluded, promotedByHand},
 	}
 )

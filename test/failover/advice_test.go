@@ -59,6 +59,41 @@ func TestHandover_AfterAPromotionByHandSparesTheOwnShares(t *testing.T) {
 	}
 }
 
+func TestRecover_AdoptsTheDiskForAFailback(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.SwapDisk()
+		b.Succeeds(b.TryFailover(a))
+		b.Write("photos/raw", map[string]string{"two": "away"})
+		b.HandOverAll(a)
+		meshtest.WantError(a.T, a.TryFailback(b).Error, control.CodePoolAbsent, "sudo btrmesh recover")
+		meshtest.WantError(a.T, a.TryRecover(control.RecoveryScope{}).Error, control.CodeRestoreIncomplete, "recover --yes")
+		a.MustRecover(control.RecoveryScope{Adopt: true})
+		a.WantNoShare("photos")
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("photos/raw", "two", "away")
+		wantProtected(a, b)
+	})
+}
+
+func TestStatus_FailsBackOnlyTheSharesOfItsWarning(t *testing.T) {
+	meshtest.WithTwoTargets(t, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
+		for _, share := range []string{"docs", "music", "videos"} {
+			a.NewShare(share, map[string]string{"one": "good"})
+			a.Add(share, b, 86400)
+		}
+		a.Add("videos", c, 86400)
+		a.WantSynced()
+		b.Succeeds(b.TryFailover(a))
+		time.Sleep(3 * time.Second)
+		causes := a.Overview().Causes
+		if !slices.ContainsFunc(causes, func(cause control.Cause) bool {
+			return slices.Equal(cause.Shares, []string{"docs", "music"}) && cause.Hints[0] == "on nas-b: sudo btrmesh handover docs music --to nas-a"
+		}) {
+			a.T.Errorf("no cause fails back docs and music: %+v", causes)
+		}
+	})
+}
+
 func TestFailback_TellsNamesakesApart(t *testing.T) {
 	for _, name := range []string{"tank:photos", "photos"} {
 		t.Run(name, func(t *testing.T) {

@@ -199,11 +199,12 @@ func (svc *Service) lookAt(ctx context.Context, v pools.View) (pool *pools.Pool,
 	return pool, func() { _ = pool.Close() }, nil // it was only read
 }
 
-// poolsToAdopt returns the pools of the planned shares that need their replacementOf.
+// poolsToAdopt returns the pools that need their replacementOf, for a planned share or for a failback.
 func (svc *Service) poolsToAdopt(ctx context.Context, p *recoveryPlan) []pools.View {
 	return seq.Filter(svc.Pools.List(), func(v pools.View) bool {
 		_, isReplaced := svc.replacementOf(ctx, v)
-		return isReplaced && slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.pool.Name == v.Name })
+		receivesShare := slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.pool.Name == v.Name })
+		return isReplaced && (receivesShare || slices.Contains(p.vacated, v.UUID))
 	})
 }
 

@@ -73,6 +73,7 @@ type recoveryPlan struct {
 	endVisit  func()                         // nil unless a vault or disk is only read
 	shares    []*lostShare                   // outer before nested
 	postponed []*lostShare                   // that the owner has not named
+	vacated   []btrfs.UUID                   // the pools whose shares are left out, because a failback brings them back
 	notices   []restore.Notice
 	gaps      []model.Gap
 	policies  []state.Policy // the stored ones

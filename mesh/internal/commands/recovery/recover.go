@@ -33,7 +33,9 @@ func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Ha
 		defer p.close()
 		defer svc.Inventory.Expire()
 		r := &recovering{Service: svc, plan: p, progress: restore.ProgressOf(o)}
-		err = r.run(ctx)
+		if err = r.run(ctx); err == nil {
+			err = r.checkAdopted(ctx)
+		}
 		return restore.Outcome{Plan: p.describe(), Notices: r.notices, Shares: r.live}, err
 	})
 }
@@ -183,6 +185,16 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 		return nil
 	}
 	return restore.WithGaps(e, r.plan.gaps).Hint(r.repetition(ctx, failed).Intro("to continue").String())
+}
+
+// checkAdopted fails if the owner has not consented to a new disk that a failback needs.
+func (r *recovering) checkAdopted(ctx context.Context) error {
+	left := r.poolsToAdopt(ctx, r.plan)
+	if len(left) == 0 {
+		return nil
+	}
+	return control.Errorf(control.CodeRestoreIncomplete, "the new disk of pool %s needs your consent before a failback.", left[0].Name).
+		Hint(r.repetition(ctx, nil).Intro("to use it").String())
 }
 
 // repetition returns the command that continues the recovery of the failed shares.

@@ -121,6 +121,7 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 	for _, at := range f.Shelves {
 		if at.Copy.State == inventory.Promoted && slices.ContainsFunc(siblings, at.IsWrittenBy) && t.Phase != task.Archived {
 			p.note(svc.leftOutPromoted(t.Share, at.Copy))
+			p.vacated = append(p.vacated, t.Pool)
 			return false
 		}
 	}
