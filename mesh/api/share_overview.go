@@ -56,8 +56,9 @@ func (a *API) ShareOverviews(ctx context.Context, _ control.None) ([]control.Sha
 	for _, gap := range a.Engine.Pools.Each(ctx, func(p *pools.Pool) error { return a.addPoolOverviews(ctx, all, p) }) {
 		control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
 	}
-	a.addProtections(all, health.Assess(inv, a.Now()))
-	a.addMoves(all, sharetree.Of(inv), replicas)
+	tree := sharetree.Of(inv)
+	a.addProtections(all, health.AssessTree(tree, a.Now()))
+	a.addMoves(all, tree, replicas)
 	return all.nested(), nil
 }
 

@@ -43,6 +43,10 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 		if t.req.Back {
 			namesakes = preferring(namesakes, isSelected)
 		}
+		namesakes = slices.DeleteFunc(namesakes, func(r inventory.Replica) bool { return isOutdated(tree, r) })
+		if len(namesakes) == 0 {
+			return nil, t.errNothing("only an outdated replica of " + name).Fact("the share has already come back, and was copied again since")
+		}
 		selected = append(selected, namesakes...)
 	}
 	slices.SortStableFunc(selected, func(a, b inventory.Replica) int {
@@ -74,6 +78,13 @@ func (t *takingOver) errNothing(what string) *control.Error {
 	return e.Hint("btrmesh replica list")
 }
 
+// isOutdated reports whether a takeover of r would repeat a failback, and so undo the work that has followed it.
+func isOutdated(tree *sharetree.Tree, r inventory.Replica) bool {
+	writer, _ := tree.Writer(r.Route())
+	l, isReported := tree.LinkOf(writer)
+	return isReported && r.Promoted == nil && l.IsOutdated()
+}
+
 // isFromSource reports whether r is the replica of one of the source's own shares.
 func (t *takingOver) isFromSource(r inventory.Replica) bool {
 	isFetched := strings.HasPrefix(r.Newest().Task, contact.RestoreTaskPrefix) && strings.HasSuffix(r.Share, "@"+t.Name())
@@ -85,7 +96,7 @@ func (t *takingOver) selectsUnnamed(tree *sharetree.Tree, r inventory.Replica) b
 	writer, _ := t.Inventory.Current().Writer(r.Route()) // the tasks of a lost appliance no longer count
 	reported, _ := tree.Copy(r.Route())
 	switch {
-	case writer.IsGivenUp(), reported.Archived:
+	case writer.IsGivenUp(), reported.Archived, isOutdated(tree, r):
 		return false
 	case !t.req.Back:
 		return writer.Drift != inventory.Deleted || writer.Phase.Runs()

@@ -86,13 +86,23 @@ func (l Link) Heir() *Share {
 	return twins[max(0, slices.IndexFunc(twins, (*Share).IsInUse))]
 }
 
-// IsTakenOver reports whether the target of l has made its replica live, and still uses that share or a restore of it.
+// IsTakenOver reports whether the target of l has made its replica live, and still uses that share.
+// It may have recovered the share since, after losing it together with the replica.
 func (l Link) IsTakenOver() bool {
 	heir := l.Heir()
-	if replica, _ := l.Replica(); replica.State == inventory.Promoted {
+	replica, exists := l.Replica()
+	if replica.State == inventory.Promoted {
 		return heir == nil || heir.isLive()
 	}
-	return l.HasLeft() && heir != nil && heir.IsInUse()
+	hasLostReplica := !exists && (l.HasLeft() || l.HasStoodDown())
+	if !hasLostReplica || heir == nil || !heir.IsInUse() {
+		return false
+	}
+	wasTakenBack := slices.ContainsFunc(heir.LinksTo(l.From.Appliance), func(back Link) bool {
+		returned, _ := back.Replica()
+		return returned.State == inventory.Promoted
+	})
+	return !wasTakenBack
 }
 
 // SupportsMoves reports whether both ends of l have the commands handover, failover and failback. Earlier releases

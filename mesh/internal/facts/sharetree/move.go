@@ -36,7 +36,7 @@ func (tree *Tree) Moves() (moves []Move) {
 	for _, t := range tree.Tasks() {
 		l, isShare := tree.LinkOf(t)
 		switch {
-		case !isShare:
+		case !isShare, l.IsOutdated():
 		case l.IsInHandover() && (l.awaitsTakeover() || l.FailoverHasEnded()):
 			handovers = append(handovers, l)
 		case l.isLeftWritable():

@@ -29,10 +29,10 @@ func (s *Share) Operand() string {
 }
 
 func (tree *Tree) markNamesakes() {
-	pools := make(map[location]int, len(tree.byName))
-	for at := range tree.byName {
-		if at.pool != "" {
-			pools[location{appliance: at.appliance, name: at.name}]++
+	pools := make(map[location]int, len(tree.shares))
+	for _, s := range tree.shares {
+		if isFirstInPool := s == s.node.Items[0]; isFirstInPool && s.PoolName != "" {
+			pools[location{appliance: s.Appliance, name: s.Name}]++
 		}
 	}
 	for _, s := range tree.shares {

@@ -11,8 +11,8 @@ import (
 	"btrmesh/state"
 )
 
-// Outline is the tree of a listing that no inventory has: the tasks in a transaction, the subvolumes that were just read
-// from a pool, or the rows of a plan. It knows only the nesting. It is immutable.
+// Outline is the nesting of a listing: the shares of a Tree, the tasks in a transaction, the subvolumes that were just read
+// from a pool, or the rows of a plan. It is immutable.
 type Outline[T any] struct {
 	pools  map[string]*Node[T]
 	ofItem []*Node[T]

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state/task"
 )
 
@@ -15,9 +17,8 @@ import (
 func (s *Share) Around() []*Share {
 	var around []*Share
 	for outer := s.Parent; outer != nil; outer = outer.Parent {
-		namesakes := s.tree.byName[location{outer.Appliance, outer.PoolName, outer.Name}]
 		around = append(around, outer)
-		around = append(around, seq.Filter(namesakes, func(other *Share) bool { return other != outer })...)
+		around = append(around, seq.Filter(outer.node.Items, func(other *Share) bool { return other != outer })...)
 	}
 	return around
 }
@@ -47,7 +48,23 @@ func (l Link) HasReturned() bool {
 	if l.Phase != task.HandedOver || !l.LeadsHome() {
 		return false
 	}
-	return slices.ContainsFunc(l.From.tree.On(l.Target), func(home *Share) bool {
+	return l.IsOutdated() || slices.ContainsFunc(l.From.tree.On(l.Target), func(home *Share) bool {
 		return home.Identity() == l.From.Identity() && home.IsInUse() && !home.IsArchived()
+	})
+}
+
+// IsOutdated reports whether the share of l was handed back, and its home has since sent a state that continues it. The history
+// proves that, whatever has become of the share at home.
+func (l Link) IsOutdated() bool {
+	if !l.HasSentLast() || !l.LeadsHome() {
+		return false
+	}
+	tree := l.From.tree
+	return slices.ContainsFunc(tree.TasksOf(l.Target), func(own inventory.Task) bool {
+		if own.ID != l.ID || own.Target != l.From.Appliance {
+			return false
+		}
+		sent, exists := tree.Copy(own.Route())
+		return exists && model.Compare(tree.Position(sent), l.BasePosition) == model.Newer
 	})
 }

@@ -30,7 +30,8 @@ type Share struct {
 	PromotedFrom *inventory.Copy  // the replica that it was made from, or nil
 
 	tree        *Tree
-	hasNamesake bool // in another pool of its appliance
+	node        *Node[*Share] // also has the other shares with its name in its pool
+	hasNamesake bool          // in another pool of its appliance
 }
 
 // Tree returns the tree that s belongs to.

@@ -10,7 +10,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
@@ -23,7 +22,6 @@ type Tree struct {
 	shares []*Share
 	left   []Link // along which a share has left
 	byKey  map[key]*Share
-	byName map[location][]*Share
 }
 
 // location is the name of a share in the mesh. Deleted shares keep theirs, so it is not unique.
@@ -48,7 +46,7 @@ func keyOf(id inventory.ShareID, pool, name string) key {
 // Of derives the tree. It has the shares with a task or a policy, those made by a promotion, and those that are known
 // only from a copy.
 func Of(inv *inventory.Inventory) *Tree {
-	tree := &Tree{Inventory: inv, byKey: map[key]*Share{}, byName: map[location][]*Share{}}
+	tree := &Tree{Inventory: inv, byKey: map[key]*Share{}}
 	for _, t := range inv.Tasks() {
 		if t.Kind.OfShare() {
 			s := tree.add(t.Share, t.PoolName, t.ShareName)
@@ -136,17 +134,12 @@ func (tree *Tree) addUnreported() {
 
 // nest gives each share its parent and parts.
 func (tree *Tree) nest() {
-	for _, s := range tree.shares {
-		at := location{s.Appliance, s.PoolName, s.Name}
-		tree.byName[at] = append(tree.byName[at], s)
-	}
-	for _, s := range tree.shares {
-		for _, dir := range slices.Backward(nesting.Parents(s.Name)) {
-			if candidates := tree.byName[location{s.Appliance, s.PoolName, dir}]; len(candidates) > 0 {
-				s.Parent = slices.MinFunc(candidates, s.compareParents)
-				s.Parent.Parts = append(s.Parent.Parts, s)
-				break
-			}
+	outline := Arrange(tree.shares, func(s *Share) (string, string) { return string(s.Appliance[:]) + s.PoolName, s.Name })
+	for i, s := range tree.shares {
+		s.node = outline.Of(i)
+		if outer := s.node.Parent(); outer != nil {
+			s.Parent = slices.MinFunc(outer.Items, s.compareParents)
+			s.Parent.Parts = append(s.Parent.Parts, s)
 		}
 	}
 }
