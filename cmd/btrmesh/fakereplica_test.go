@@ -62,6 +62,8 @@ func (f *fake) promote(_ context.Context, r control.PromoteReplica) (control.Res
 	done := sampleShare(r.Replica, "photos")
 	if r.DryRun {
 		done.Plan = &control.Plan{Would: "promote photos@nas-a"}
+	} else {
+		done.CopyHint = "sudo btrmesh failover photos --from nas-a"
 	}
 	return done, errorRow(r.Replica)
 }

@@ -202,11 +202,11 @@ func runReplicaPromote(s *session) error {
 	}, func(r control.RestoredShare) []string {
 		lines := []string{"✓ " + say.Promoted(r)}
 		switch {
-		case back != 0:
+		case back != 0, r.CopyHint == "":
 		case r.Warning != "": // it may end in a command, so nothing may follow on its line
-			lines = append(lines, "  "+afterPromotion(r))
+			lines = append(lines, "  To give it a copy: "+r.CopyHint)
 		default:
-			lines[0] += " " + afterPromotion(r)
+			lines[0] += " To give it a copy: " + r.CopyHint
 		}
 		return withNext(lines, r.Next.Commands())
 	})
@@ -327,17 +327,4 @@ func runReplicaRepair(s *session) error {
 		}
 	}
 	return s.block(lines...)
-}
-
-// afterPromotion says how a promoted share gets a copy.
-func afterPromotion(r control.RestoredShare) string {
-	reverse := shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, input.SecondsText(r.EverySeconds))
-	switch {
-	case r.SourceRemoved:
-		return shell.Command("To give it a copy: sudo btrmesh protect %s", r.Pool+":"+r.Share)
-	case r.SourceOnline:
-		return fmt.Sprintf("To replicate it back to %s: %s", r.Source, reverse)
-	default:
-		return fmt.Sprintf("When %s is back: %s", r.Source, reverse)
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/internal/text/apiview"
@@ -195,8 +196,27 @@ func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (c
 			{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "live, as of " + done.Snapshot},
 			{Do: control.ActionRefuse, Kind: "refused", Subject: "runs of " + done.Task + " on " + done.Source, Note: "from then on"},
 		}
+		return done, nil
 	}
+	done.CopyHint = a.copyHint(ctx, r)
 	return a.restoredWithMounts(ctx, done), nil
+}
+
+// copyHint returns the hint that status has for the share that was just made from r, or "" if that needs no task.
+func (a *API) copyHint(ctx context.Context, r inventory.Replica) string {
+	if _, err := a.svc.Inventory.Ask(ctx, a.Me); err != nil { // the promotion has succeeded, and status reports this
+		return "btrmesh status"
+	}
+	tree := sharetree.Of(a.svc.Inventory.Current())
+	promoted, _ := tree.Copy(r.Route())
+	share := tree.PromotedFrom(promoted)
+	if share == nil || len(share.Tasks) > 0 {
+		return ""
+	}
+	if steps := a.svc.View.Adviser.ForUnsent(share); len(steps) > 0 {
+		return steps[0].Remark("").String()
+	}
+	return ""
 }
 
 func (a *API) describeRestored(r inventory.Replica, as string, restored restore.Restored) control.RestoredShare {

@@ -112,12 +112,12 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	return send(result)
 }
 
-// returnedTasks returns the names of the local tasks whose work a failback has completed.
+// returnedTasks returns the names of the local tasks that the end of a failover has stopped.
 func (a *API) returnedTasks() map[string]bool {
 	returned := map[string]bool{}
 	for _, s := range sharetree.Of(a.svc.Inventory.Current()).On(a.Me) {
 		for _, l := range s.Links() {
-			returned[l.Name] = l.HasReturned()
+			returned[l.Name] = l.HasReturned() || l.HasStoodDown()
 		}
 	}
 	return returned

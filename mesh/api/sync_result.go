@@ -134,13 +134,16 @@ func (a *API) runError(one tasks.Syncing) *control.Error {
 	return e.Hint("the copy is retried automatically; to retry it now: sudo btrmesh sync")
 }
 
-// blockedError explains why t cannot run. If its local target pool is unusable, the hints of that pool come first.
+// blockedError explains why t cannot run. If one of its local pools is unusable, the hints of that pool come first.
 func (a *API) blockedError(t state.Task, reason string) *control.Error {
 	e := control.Errorf(control.CodeSyncIncomplete, "%s.", strings.TrimSuffix(reason, "."))
-	disk, isListed := a.Engine.Pools.Place(t.TargetPool)
-	if t.Target == a.Me && isListed && disk.Obstacle() != "" {
-		for _, hint := range disk.Hints {
-			e = e.Hint(hint)
+	local := []string{t.PoolName}
+	if t.Target == a.Me {
+		local = append(local, t.TargetPool)
+	}
+	for _, name := range slices.Compact(local) {
+		if disk, isListed := a.Engine.Pools.Place(name); isListed && disk.Obstacle() != "" {
+			e.Hints = append(e.Hints, disk.Hints...)
 		}
 	}
 	return e.Hint(shell.Command("btrmesh task show %s", t.Name))

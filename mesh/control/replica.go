@@ -155,8 +155,9 @@ type RestoredShare struct {
 	SourceRemoved bool `json:"source_removed,omitempty"` // the source is no longer a member
 	HandedOver    bool `json:"handed_over,omitempty"`    // the source has stopped writes and sent its last changes
 
-	Restore *RestorePlan `json:"restore_plan,omitempty"`
-	Next    *Next        `json:"next,omitempty"`
+	Restore  *RestorePlan `json:"restore_plan,omitempty"`
+	Next     *Next        `json:"next,omitempty"`
+	CopyHint string       `json:"copy_hint,omitempty"` // the command that gives a promoted share its first task
 }
 
 // Conflicts lists the files of a share that changed since the newest common snapshot. Files may be truncated;

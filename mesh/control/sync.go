@@ -19,7 +19,7 @@ type Sync struct {
 	Done     bool       `json:"done"`
 	Copies   []SyncCopy `json:"copies,omitempty"`
 	Disabled []string   `json:"disabled,omitempty"` // the tasks that were left out
-	Returned []string   `json:"returned,omitempty"` // those of them that a failback has completed
+	Returned []string   `json:"returned,omitempty"` // those of them that the end of a failover has stopped
 	Error    *Error     `json:"error,omitempty"`    // nil if everything was copied
 
 	Warnings []string `json:"warnings,omitempty"` // about mounts that do not show the copied shares

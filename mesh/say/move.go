@@ -12,6 +12,9 @@ import (
 func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 	var lines []string
 	for _, c := range o.Shares {
+		if slices.ContainsFunc(o.Shares, func(other control.ShareChange) bool { return other.Share == c.Share && other.Pool != c.Pool }) {
+			c.Share = c.Pool + ":" + c.Share
+		}
 		lines = append(lines, s.shareChange(o, c, dry))
 		for _, warning := range c.Warnings {
 			lines = append(lines, "  warning: "+warning)

@@ -97,7 +97,11 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 				req.As = "" // the original name need not follow the rules for new names
 			}
 			made, err := s.API.PromoteReplica(ctx, req)
-			return outcome{Notice: s.plain(say.Promoted(made)), Hints: made.Next.Commands()}, err
+			hints := made.Next.Commands()
+			if made.CopyHint != "" {
+				hints = append(hints, "to give it a copy: "+made.CopyHint)
+			}
+			return outcome{Notice: s.plain(say.Promoted(made)), Hints: hints}, err
 		},
 	}
 	would, err := s.API.PromoteReplica(r.Context(), control.PromoteReplica{Replica: replica.Address, Dry: dryRun})

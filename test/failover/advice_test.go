@@ -94,6 +94,30 @@ func TestStatus_FailsBackOnlyTheSharesOfItsWarning(t *testing.T) {
 	})
 }
 
+func TestSync_OnANewDiskLeadsToTheRecovery(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.SwapDisk()
+		time.Sleep(settling)
+		var last control.Sync
+		a.Check(a.Sync(a.Ctx(), control.SyncShares{}, func(progress control.Sync) error {
+			last = progress
+			return nil
+		}))
+		meshtest.WantError(a.T, last.Error, control.CodeSyncIncomplete, "sudo btrmesh recover")
+		b.WantMention("on nas-a: btrmesh status")
+	})
+}
+
+func TestPromote_GivesTheSameHintAsStatus(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, _, b *meshtest.Member) {
+		const want = "sudo btrmesh failover photos --from nas-a"
+		if got := b.Promote("photos@nas-a").CopyHint; got != want {
+			b.T.Errorf("the promotion advises %q, want %q", got, want)
+		}
+		b.WantMention(want)
+	})
+}
+
 func TestFailback_TellsNamesakesApart(t *testing.T) {
 	for _, name := range []string{"tank:photos", "photos"} {
 		t.Run(name, func(t *testing.T) {

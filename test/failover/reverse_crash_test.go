@@ -136,6 +136,23 @@ func failBack(a, b *meshtest.Member) reversal {
 	return reversal{source: b, holder: a}
 }
 
+func TestHandover_AddsTheTasksThatAKillHasLeftOut(t *testing.T) {
+	for added := 1; added < len(meshtest.TreeShares); added++ {
+		t.Run(fmt.Sprintf("after %d tasks", added), func(t *testing.T) {
+			meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
+				failOver(a, b).interrupt(b, added)
+				b.Start()
+				b.WriteTree("2")
+				time.Sleep(time.Minute)
+				handOver(b, a, "photos")
+				a.Succeeds(a.TryFailback(b))
+				a.WantTree("photos", "2")
+				wantProtected(a, b)
+			})
+		})
+	}
+}
+
 func TestReverse_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare    func(a, b *meshtest.Member) reversal

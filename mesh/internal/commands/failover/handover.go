@@ -75,10 +75,14 @@ func (h *handingOver) run(ctx context.Context) error {
 	}
 	// The target of a failover has no grant on its source. The failback gives it, and the changes follow then.
 	unsent := make([]bool, len(roots))
+	var ungranted []string // pools
 	for i, t := range roots {
 		unsent[i] = lifecycle.PhaseOf(t) != task.HandedOver && !allows(info.Pools, t)
 		if unsent[i] && !links[i].LeadsHome() {
 			return fail.NotGranted(h.req.Target.Name, h.Name(), t.TargetPool)
+		}
+		if unsent[i] && !slices.Contains(ungranted, t.TargetPool) {
+			ungranted = append(ungranted, t.TargetPool)
 		}
 	}
 	begun := make([]tasks.Handover, len(roots))
@@ -97,8 +101,8 @@ func (h *handingOver) run(ctx context.Context) error {
 			change.Err = h.await(ctx, begun[i], unsent[i], change)
 		}
 	}
-	if i := slices.Index(unsent, true); i >= 0 {
-		notice := restore.Notice{Kind: restore.HandoverUnsent, Appliance: h.req.Target.Name, Pool: roots[i].TargetPool, Successor: h.Name()}
+	for _, pool := range ungranted {
+		notice := restore.Notice{Kind: restore.HandoverUnsent, Appliance: h.req.Target.Name, Pool: pool, Successor: h.Name()}
 		h.result.Notices = append(h.result.Notices, notice)
 	}
 	h.result.Next = h.adviser().AfterHandover(links, len(h.req.Shares) == 0)

@@ -205,6 +205,7 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 		return fmt.Errorf("read policies: %w", err)
 	}
 	svc.dropTakenNames(p)
+	svc.askStandIns(ctx, p)
 	known, err := svc.planInherited(ctx, p, slices.Clone(table.Tasks))
 	if err != nil {
 		return err

@@ -181,6 +181,21 @@ func (v vanished) fate() (returns bool, notice restore.NoticeKind) {
 	}
 }
 
+// askStandIns renews the reports of the members with a promoted replica, so that leftOutPromoted can name the failback.
+func (svc *Service) askStandIns(ctx context.Context, p *recoveryPlan) {
+	isAsked := map[certs.ID]bool{}
+	for _, at := range p.finder.Shelves {
+		holder := at.Copy.ID.Holder
+		if at.Copy.State != inventory.Promoted || isAsked[holder] {
+			continue
+		}
+		isAsked[holder] = true
+		if _, err := svc.Inventory.Ask(ctx, holder); err != nil { // the hint then leads to its status
+			svc.Log.Warn("stand-in not asked", "peer", svc.Peers.NameOf(holder), "err", err)
+		}
+	}
+}
+
 // leftOutPromoted returns the notice for a share whose copy c has become live on another appliance.
 func (svc *Service) leftOutPromoted(share string, c inventory.Copy) restore.Notice {
 	tree := sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return id == c.ID.Holder }))

@@ -117,6 +117,14 @@ func TestAdviser_Next(t *testing.T) {
 			},
 			[]string{"task conflicts photos-task", "handover photos --to nas-b --for-good"},
 		},
+		"diverged, and handed back": {
+			func(p *pair) {
+				p.FailOver("docs", "photos")
+				p.Task(nasA, "photos").Drift = inventory.Diverged
+				p.SetRole(nasB, shares.HandedOver, "photos")
+			},
+			[]string{"task conflicts photos-task", "failback photos --from nas-b"},
+		},
 		"interrupted rollback": {
 			func(p *pair) { p.Task(nasA, "photos").Drift = inventory.Reverting },
 			[]string{"rollback tank:photos --resume"},

@@ -15,7 +15,9 @@ import (
 // Failback returns the remaining steps of a failback for shares of one appliance that stand in for home, or nil if it
 // cannot hand them over. With preferAll, it names them only if it has to.
 func (a Adviser) Failback(heirs []*sharetree.Share, home certs.ID, preferAll bool) (steps []step.Step) {
-	heirs = seq.Filter(heirs, func(s *sharetree.Share) bool { return s.CanBeHandedTo(home) })
+	heirs = seq.Filter(heirs, func(s *sharetree.Share) bool {
+		return s.CanBeHandedTo(home) && !slices.ContainsFunc(s.LinksTo(home), sharetree.Link.IsOutdated)
+	})
 	if len(heirs) == 0 {
 		return nil
 	}
@@ -38,6 +40,14 @@ func heirsOf(links []sharetree.Link) (heirs []*sharetree.Share) {
 		}
 	}
 	return heirs
+}
+
+// wholeStandIn returns the outermost share around s that stands in for the same appliance, which may be s itself.
+func wholeStandIn(s *sharetree.Share) *sharetree.Share {
+	for s.Parent != nil && s.Parent.StandsInFor(s.Home) {
+		s = s.Parent
+	}
+	return s
 }
 
 // waysToEnd returns the three ends of a failover for shares that one appliance has taken over without a handover.
@@ -73,7 +83,14 @@ func isOnStandIn(l sharetree.Link) bool {
 	if heir == nil || !heir.StandsInFor(l.From.Appliance) || heir.IsGone() {
 		return false
 	}
-	return heir.IsInUse() || (l.IsGone() && heir.IsHandedTo(l.From.Appliance) && heir.PromotedFrom != nil)
+	return heir.IsInUse() || (l.IsGone() && isHandedBack(heir) && heir.PromotedFrom != nil)
+}
+
+// isHandedBack reports whether a stand-in waits for its failback. s may be nil.
+func isHandedBack(s *sharetree.Share) bool {
+	return s != nil && slices.ContainsFunc(s.LinksTo(s.Home), func(back sharetree.Link) bool {
+		return back.IsInHandover() && !back.IsTakenOver() && !back.IsOutdated()
+	})
 }
 
 // fromStandIn returns the steps of a failback if the share of one of the links is on a stand-in, or nil. The steps include those
@@ -128,6 +145,8 @@ func (a Adviser) forDiverged(l sharetree.Link) []step.Step {
 	switch _, isMember := tree.Member(l.Target); {
 	case l.AwaitsDecision() && !isMember:
 		end = step.FailBack(a.NameOf(l.Target)).Remark("pins these changes first")
+	case l.AwaitsDecision() && isHandedBack(l.Heir()):
+		end = step.FailBack(a.NameOf(l.Target), wholeStandIn(l.Heir()).Operand()).Remark("pins these changes first")
 	case l.AwaitsDecision() && l.IsTakenOver():
 		all := sharetree.SharesOf(seq.Filter(tree.LinksBetween(home, l.Target), sharetree.Link.IsTakenOver))
 		whole := seq.Filter(all, func(s *sharetree.Share) bool { return s.Contains(l.From) })
@@ -177,9 +196,7 @@ func (a Adviser) ForPromoted(tree *sharetree.Tree, c inventory.Copy) step.Step {
 		return s == tree.PromotedFrom(c) || (s.ID == c.ShareID && !s.ID.IsZero())
 	})
 	for i := range heirs {
-		for heirs[i].Parent != nil && heirs[i].Parent.StandsInFor(a.Me) {
-			heirs[i] = heirs[i].Parent
-		}
+		heirs[i] = wholeStandIn(heirs[i])
 	}
 	if steps := a.Failback(heirs, a.Me, true); len(steps) > 0 {
 		return steps[0]

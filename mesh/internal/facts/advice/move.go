@@ -2,6 +2,7 @@ package advice
 
 import (
 	"slices"
+	"strings"
 
 	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
@@ -55,8 +56,13 @@ func (a Adviser) endHandover(m sharetree.Move, names []string) []step.Step {
 	}
 }
 
-func (a Adviser) takeBack(l sharetree.Link) step.Step {
-	return a.run(l.From.Appliance, shell.Command("sudo btrmesh task takeback %s", l.Name))
+// takeBack returns the step that undoes the handovers of whole shares of one appliance.
+func (a Adviser) takeBack(links ...sharetree.Link) step.Step {
+	commands := make([]string, len(links))
+	for i, l := range links {
+		commands[i] = shell.Command("sudo btrmesh task takeback %s", l.Name)
+	}
+	return a.run(links[0].From.Appliance, strings.Join(commands, " && "))
 }
 
 // takeOver returns the step that makes shares live on the target of l.
@@ -84,7 +90,7 @@ func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps []step
 		}
 		steps = append(steps, a.takeOver(first, names).Intro("next,"))
 	}
-	return append(steps, a.takeBack(links[0]).Intro("to undo it, for each share"))
+	return append(steps, a.takeBack(links...).Intro("to undo it"))
 }
 
 // HandOver returns the step that hands shares of one appliance to another. With preferAll, it names them only if it has to.

@@ -32,7 +32,7 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 	case p.Status == health.Split:
 		return a.runAll(a.Me, "btrmesh share list --all")
 	case len(p.Tasks) == 0:
-		return a.forUnsent(p.Node)
+		return a.ForUnsent(p.Node)
 	}
 	t := p.MainTask()
 	switch p.Status {
@@ -54,6 +54,9 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
 		return []step.Step{a.restore(p), a.run(verified.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", verified.Address))}
 	case health.Offline, health.SourceOffline:
+		if p.Status == health.SourceOffline && source != a.Me { // only the source knows what is mounted instead
+			return a.runAll(source, "btrmesh status")
+		}
 		return a.runAll(a.Me, "btrmesh pool list --all")
 	default:
 		if steps := a.ForTakenOver(p); len(steps) > 0 {
@@ -63,8 +66,8 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 	}
 }
 
-// forUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.
-func (a Adviser) forUnsent(s *sharetree.Share) []step.Step {
+// ForUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.
+func (a Adviser) ForUnsent(s *sharetree.Share) []step.Step {
 	replica := cmp.Or(s.PromotedFrom, &inventory.Copy{})
 	if _, isMember := s.Tree().Member(replica.ID.Source); !isMember {
 		return a.runAll(s.Appliance, shell.Command("sudo btrmesh protect %s", s.Address()))
