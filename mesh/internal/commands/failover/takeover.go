@@ -175,6 +175,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 	case hadShare:
 		return t.inPlace(ctx, o, c, shares, former)
 	}
+	o.As = cmp.Or(t.vacatedName(ctx, pool, r), o.As)
 	name, renamed, err := t.standInName(ctx, o)
 	if err != nil {
 		return revert.Change{}, err
@@ -211,6 +212,20 @@ func (t *takingOver) formerShare(shares map[string]revert.BoundShare, r inventor
 		}
 	}
 	return revert.BoundShare{}, false
+}
+
+// vacatedName returns the name that the share of a replica had here, or "" if it had none or that name is taken. Its tasks and
+// its clients expect it there, whatever the stand-in calls it.
+func (t *takingOver) vacatedName(ctx context.Context, pool *pools.Pool, r inventory.Replica) string {
+	for _, own := range t.table.Tasks {
+		if own.Phase == task.Archived || !t.continues(r, own) {
+			continue
+		}
+		if restore.IsUnused(ctx, pool, own.Share) && restore.CheckParent(pool, own.Share) == nil {
+			return own.Share
+		}
+	}
+	return ""
 }
 
 // continues reports whether the share of a replica was promoted from the replica of a local task.

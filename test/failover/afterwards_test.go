@@ -1,0 +1,86 @@
+package failover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// moveAndReturn takes the quick start's shares to b and back, and then saves the file "later" in docs.
+func moveAndReturn(a, b *meshtest.Member) {
+	a.Grant(b)
+	a.HandOverAll(b)
+	b.Succeeds(b.TryFailover(a))
+	b.HandOverAll(a)
+	a.Succeeds(a.TryFailback(b))
+	a.Write("docs", map[string]string{"later": "work"})
+	a.WantSynced()
+}
+
+func TestFailback_StaysCompleteAfterTheShareIsDeleted(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		moveAndReturn(a, b)
+		newest := b.NewestName(a, "docs")
+		a.DeleteShares("docs")
+		time.Sleep(settling)
+		a.WantCondition("share.handed_over", false)
+		b.WantCondition("share.handed_over", false)
+		meshtest.WantError(a.T, tryFailback(a, b, "docs").Error, control.CodeReplicaNotFound, "outdated")
+		a.Succeeds(a.TryFailback(b))
+		a.WantNoShare("docs")
+
+		a.RollBack("docs", newest)
+		a.WantSynced()
+		handOver(a, b, "docs")
+		meshtest.WantError(a.T, tryFailback(a, b, "docs").Error, control.CodeReplicaNotFound, "outdated")
+		a.WantFile("docs", "later", "work")
+		b.Succeeds(b.TryFailover(a))
+		b.WantFile("docs", "later", "work")
+		b.HandOverAll(a)
+		a.WantCondition("share.handed_over", true)
+		a.Succeeds(a.TryFailback(b))
+		wantProtected(a, b)
+	})
+}
+
+func TestFailback_GivesAShareItsNameOnANewDisk(t *testing.T) {
+	for name, prepare := range map[string]func(a, b *meshtest.Member){
+		"first failover":   func(_, _ *meshtest.Member) {},
+		"after a failback": moveAndReturn,
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+				prepare(a, b)
+				a.ReplaceDisk()
+				_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", As: "pictures"})
+				b.Check(err)
+				b.Write("pictures/raw", map[string]string{"two": "away"})
+				plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
+				a.Check(err)
+				if want := "on nas-b: sudo btrmesh handover pictures --to nas-a"; !strings.Contains(strings.Join(plan.Warnings, "\n"), want) {
+					a.T.Errorf("the recovery warns %q, want %q", plan.Warnings, want)
+				}
+				a.MustRecover(control.RecoveryScope{})
+				handOver(b, a, "pictures")
+				a.Succeeds(tryFailback(a, b, "pictures"))
+				a.WantFile("photos/raw", "two", "away")
+				a.WantNoShare("pictures")
+				wantProtected(a, b)
+				a.WantTasks("docs-nas-b photos-nas-b photos-raw-nas-b")
+			})
+		})
+	}
+}
+
+func TestHandover_HintUndoesAllShares(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		const want = "to undo it: sudo btrmesh task takeback docs-nas-b && sudo btrmesh task takeback photos-nas-b"
+		if next := handOver(a, b, "docs", "photos").Next; !slices.Contains(next, want) {
+			a.T.Errorf("the handover advises %q, want %q", next, want)
+		}
+	})
+}
