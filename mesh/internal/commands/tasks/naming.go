@@ -148,14 +148,14 @@ func (nt *newTask) isFailbackOf(old state.Task) bool {
 // predecessorAmong returns the name of the task that the new one takes over, or "". That is the task whose
 // share a failback has replaced, or else a stopped one under whose replica's name a copy has appeared.
 func (nt *newTask) predecessorAmong(tx *state.Tx, all []state.Task) (string, error) {
-	if nt.parent.IsZero() {
-		return "", nil
-	}
 	namesake := ""
 	for _, old := range all {
 		phase := lifecycle.PhaseOf(old)
 		sameRoute := old.Pool == nt.Task.Pool && old.Target == nt.Task.Target && old.TargetPool == nt.Task.TargetPool
 		if !sameRoute || phase == task.Archived || lifecycle.KindOf(old) != lifecycle.Replicate {
+			continue
+		}
+		if nt.parent.IsZero() && !nt.followsCleanUpOf(old) {
 			continue
 		}
 		record, err := shares.Of(tx, old)
@@ -176,6 +176,14 @@ func (nt *newTask) predecessorAmong(tx *state.Tx, all []state.Task) (string, err
 		}
 	}
 	return namesake, nil
+}
+
+// followsCleanUpOf reports whether old has handed its share back, and the target is known to have that replica no longer.
+// A new subvolume, such as the placeholder of an excluded part, can then reuse its name and the grant for it.
+func (nt *newTask) followsCleanUpOf(old state.Task) bool {
+	wasAsked := nt.remote.Name != ""
+	hasReplica := slices.ContainsFunc(nt.replicas, func(c inventory.Copy) bool { return string(c.ID.Key) == old.Replica() })
+	return old.StandIn && lifecycle.PhaseOf(old) == task.HandedOver && wasAsked && !hasReplica
 }
 
 // mayMeetReplicaOf reports whether the disk of a new task is away, and may have the replica of an unrelated, archived task.
