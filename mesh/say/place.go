@@ -46,9 +46,12 @@ func Places(st control.Status) []Place {
 	}
 	for _, t := range st.Send {
 		of := subvolume{st.Node.Appliance, t.Pool, t.Share}
-		if _, isAssessed := rows[of]; !isAssessed {
-			rows[of] = control.Protection{Appliance: of.appliance, Pool: t.Pool, Share: t.Share, PartOf: t.PartOf}
+		row, isAssessed := rows[of]
+		if !isAssessed {
+			row = control.Protection{Appliance: of.appliance, Pool: t.Pool, Share: t.Share}
 		}
+		row.PartOf = cmp.Or(row.PartOf, t.PartOf) // after a failover, a part may be assessed without its share
+		rows[of] = row
 		known := states[Destination(t)][of]
 		// The copy of a relay is listed under the original share.
 		switch {

@@ -68,6 +68,9 @@ func Assessed(rows []control.Protection) (shares [][]control.Protection) {
 	for _, version := range Group(rows, OfProtection) {
 		id := version[0].ShareID
 		if i, isListed := index[id]; isListed && !id.IsZero() {
+			if len(version) > len(shares[i]) { // the other may be a lone part
+				shares[i], version = version, shares[i]
+			}
 			shares[i] = append(shares[i], version...)
 			continue
 		}
