@@ -115,7 +115,13 @@ func TestAdviser_Next(t *testing.T) {
 				p.FailOver("docs", "photos")
 				p.Task(nasA, "photos").Drift = inventory.Diverged
 			},
-			[]string{"task conflicts photos-task", "handover photos --to nas-b --for-good"},
+			[]string{
+				"task conflicts photos-task",
+				"to fail back, first on nas-b: handover photos --to nas-a",
+				"then: failback photos --from nas-b",
+				"or, to keep using the shares here, on nas-b: failover photos --from nas-a --undo",
+				"or, to leave them there: handover photos --to nas-b --for-good",
+			},
 		},
 		"diverged, and handed back": {
 			func(p *pair) {

@@ -66,10 +66,15 @@ func (a Adviser) waysToEnd(links []sharetree.Link) []step.Step {
 	if slices.ContainsFunc(links, func(l sharetree.Link) bool { return !l.HeirHasCopy() }) {
 		leave = leave.Remark("once they have a copy")
 	}
+	where := "here"
+	if home != a.Me {
+		where = "on " + a.NameOf(home)
+		leave = leave.Intro("or, to leave them on " + a.NameOf(standIn) + ",")
+	}
 	return []step.Step{
 		steps[0].Intro("to fail back, first"),
 		steps[1].Intro("then,"),
-		a.on(standIn, step.UndoFailover(a.NameOf(home), operands(heirs...)...)).Intro("or, to keep using the shares here,"),
+		a.on(standIn, step.UndoFailover(a.NameOf(home), operands(heirs...)...)).Intro("or, to keep using the shares " + where + ","),
 		leave,
 	}
 }
@@ -93,6 +98,17 @@ func isHandedBack(s *sharetree.Share) bool {
 	})
 }
 
+// linksAlong returns the links with the same ends as l that send its whole share, or the whole of one of the others.
+func linksAlong(l sharetree.Link, others []*sharetree.Share) []sharetree.Link {
+	isConcerned := map[*sharetree.Share]bool{l.From.Root(): true}
+	for _, other := range others {
+		isConcerned[other.Root()] = true
+	}
+	return seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
+		return isConcerned[other.From.Root()] && !other.From.IsArchived()
+	})
+}
+
 // fromStandIn returns the steps of a failback if the share of one of the links is on a stand-in, or nil. The steps include those
 // of the other shares that are on the same one.
 func (a Adviser) fromStandIn(links []sharetree.Link, others []*sharetree.Share) []step.Step {
@@ -100,15 +116,8 @@ func (a Adviser) fromStandIn(links []sharetree.Link, others []*sharetree.Share) 
 	if i < 0 {
 		return nil
 	}
-	l := links[i]
-	isConcerned := map[*sharetree.Share]bool{l.From.Root(): true} // by whole share
-	for _, other := range others {
-		isConcerned[other.Root()] = true
-	}
-	concerned := seq.Filter(l.From.Tree().LinksBetween(l.From.Appliance, l.Target), func(other sharetree.Link) bool {
-		return isConcerned[other.From.Root()] && !other.From.IsArchived() && isOnStandIn(other)
-	})
-	return a.Failback(heirsOf(concerned), l.From.Appliance, true)
+	concerned := seq.Filter(linksAlong(links[i], others), isOnStandIn)
+	return a.Failback(heirsOf(concerned), links[i].From.Appliance, true)
 }
 
 // ForTakenOver returns the steps of a failback for a share that lacks a copy because a stand-in uses it, or nil. The steps
@@ -137,22 +146,25 @@ func (a Adviser) insteadOfRestore(links []sharetree.Link) []step.Step {
 	return a.fromStandIn(away, alike)
 }
 
-// forDiverged returns the steps for a share that has changed since the target of l took it over.
-func (a Adviser) forDiverged(l sharetree.Link) []step.Step {
-	tree := l.From.Tree()
-	home := l.From.Appliance
-	end := step.Command(shell.Command("sudo btrmesh task disable %s --release", l.Name)).Remark("once you have saved the changes")
-	switch _, isMember := tree.Member(l.Target); {
-	case l.AwaitsDecision() && !isMember:
-		end = step.FailBack(a.NameOf(l.Target)).Remark("pins these changes first")
-	case l.AwaitsDecision() && isHandedBack(l.Heir()):
-		end = step.FailBack(a.NameOf(l.Target), wholeStandIn(l.Heir()).Operand()).Remark("pins these changes first")
-	case l.AwaitsDecision() && l.IsTakenOver():
-		all := sharetree.SharesOf(seq.Filter(tree.LinksBetween(home, l.Target), sharetree.Link.IsTakenOver))
-		whole := seq.Filter(all, func(s *sharetree.Share) bool { return s.Contains(l.From) })
-		end = step.Leave(a.NameOf(l.Target), selection(whole, all)...).Remark("unless you fail back or undo")
+// forDiverged returns the steps for a share that has changed since its target took it over.
+func (a Adviser) forDiverged(p health.Protection) []step.Step {
+	list := shell.Command("sudo btrmesh task conflicts %s", p.MainTask().Name)
+	return append(a.runAll(p.Share.Appliance, list), a.EndDivergence(p)...)
+}
+
+// EndDivergence returns the steps that follow a look at the changes of a diverged share. Those commands that take several
+// shares also move the shares in with, which have the same warning.
+func (a Adviser) EndDivergence(p health.Protection, with ...*sharetree.Share) []step.Step {
+	l := sharetree.Link{Task: p.MainTask(), From: p.Node}
+	home := p.Share.Appliance
+	if _, isMember := p.Node.Tree().Member(l.Target); l.AwaitsDecision() && !isMember {
+		return []step.Step{a.on(home, step.FailBack(a.NameOf(l.Target)).Remark("pins these changes first"))}
 	}
-	return []step.Step{a.run(home, shell.Command("sudo btrmesh task conflicts %s", l.Name)), a.on(home, end)}
+	isOpen := func(l sharetree.Link) bool { return l.AwaitsDecision() && (l.IsTakenOver() || isHandedBack(l.Heir())) }
+	if isOpen(l) {
+		return a.waysToEnd(seq.Filter(linksAlong(l, with), isOpen))
+	}
+	return []step.Step{a.run(home, shell.Command("sudo btrmesh task disable %s --release", l.Name)).Remark("once you have saved the changes")}
 }
 
 // undoDeleted returns the step that ends a failover if s is a deleted stand-in whose home is online, or nil. For a part, the

@@ -45,7 +45,7 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 	case health.Displaced:
 		return a.runAll(source, a.addTaskLike(t, p.DisplacedBy()))
 	case health.Diverged:
-		return a.forDiverged(sharetree.Link{Task: t, From: p.Node})
+		return a.forDiverged(p)
 	case health.Undecided:
 		return a.runAll(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:

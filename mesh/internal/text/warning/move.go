@@ -28,12 +28,26 @@ func (svc *Service) moveConditions(tree *sharetree.Tree) (list []control.Conditi
 	return list
 }
 
-// scopeTakenOver gives one cause and one failback to the shares of an appliance whose copies a stand-in has made live.
-func (svc *Service) scopeTakenOver(list []control.Condition, shares []unsafeShare) {
+func nodesOf(shares []unsafeShare) []*sharetree.Share {
 	nodes := make([]*sharetree.Share, len(shares))
 	for i, share := range shares {
 		nodes[i] = share.Node
 	}
+	return nodes
+}
+
+// scopeDiverged gives diverged shares the hints that end their failover together.
+func (svc *Service) scopeDiverged(list []control.Condition, shares []unsafeShare) {
+	nodes := nodesOf(shares)
+	for _, share := range shares {
+		end := step.Hints(svc.View.Adviser.EndDivergence(share.Protection, nodes...)...)
+		list[share.condition].Scope.CommonHints = append([]string{"btrmesh status --check  # shows how to list the changed files"}, end...)
+	}
+}
+
+// scopeTakenOver gives one cause and one failback to the shares of an appliance whose copies a stand-in has made live.
+func (svc *Service) scopeTakenOver(list []control.Condition, shares []unsafeShare) {
+	nodes := nodesOf(shares)
 	for _, share := range shares {
 		c := &list[share.condition]
 		home := svc.Peers.NameOf(share.Share.Appliance)

@@ -115,7 +115,7 @@ func (svc *Service) copySubject(c inventory.Copy) string {
 // that one offline appliance does not raise an alert for every share.
 func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventory, shares []health.Protection) []control.Condition {
 	causes := len(list)
-	var unsafe, takenOver []unsafeShare
+	var unsafe, diverged, takenOver []unsafeShare
 	for _, p := range shares {
 		if p.Goal.Surplus != "" && p.CurrentCopies() > p.Goal.Wanted {
 			surplus := apiview.Condition("policy.surplus", p.Goal.Surplus, control.Note,
@@ -133,7 +133,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 			c.CanWait = p.Severity != health.Critical
 			c.Scope = svc.shareScope(list[:causes], inv, p)
 			if p.Status == health.Diverged {
-				c.Scope.CommonHints = append([]string{"btrmesh status --check  # shows how to list the changed files"}, c.Hints[1:]...)
+				diverged = append(diverged, unsafeShare{p, len(list)})
 			}
 			if !c.Scope.Effect && len(svc.View.Adviser.ForTakenOver(p)) > 0 {
 				takenOver = append(takenOver, unsafeShare{p, len(list)})
@@ -153,6 +153,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 			list = append(list, c)
 		}
 	}
+	svc.scopeDiverged(list, diverged)
 	svc.scopeTakenOver(list, takenOver)
 	svc.scopeConsequences(list, unsafe)
 	return list
