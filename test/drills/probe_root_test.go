@@ -4,6 +4,8 @@ package drills
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -123,7 +125,13 @@ func (d *drill) checkSyntax(h hint, reason string) error {
 	d.note("audit: syntax of %s, because %s", h, reason)
 	idle := &appliance{lab: d.lab, name: h.appliance}
 	idle.config.Dir = d.newDir("idle")
-	if r := idle.execute(h.args...); r.exit != exitNoDaemon {
+	args := h.args
+	if h.is("recover --from LOCATION") { // it asks for a key before it connects, and a set-up may have none
+		key := filepath.Join(idle.config.Dir, "key")
+		d.must(os.WriteFile(key, []byte("unused\n"), 0o600))
+		args = slices.Concat(args, []string{"--key-file", key})
+	}
+	if r := idle.execute(args...); r.exit != exitNoDaemon {
 		return fmt.Errorf("a hint does not parse: %s", r)
 	}
 	return nil
