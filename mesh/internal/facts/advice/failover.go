@@ -66,17 +66,12 @@ func (a Adviser) waysToEnd(links []sharetree.Link) []step.Step {
 	if slices.ContainsFunc(links, func(l sharetree.Link) bool { return !l.HeirHasCopy() }) {
 		leave = leave.Remark("once they have a copy")
 	}
-	where := "here"
+	undo := a.on(standIn, step.UndoFailover(a.NameOf(home), operands(heirs...)...)).Intro("or, to keep using the shares here,")
 	if home != a.Me {
-		where = "on " + a.NameOf(home)
-		leave = leave.Intro("or, to leave them on " + a.NameOf(standIn) + ",")
+		undo = undo.Intro("or, to undo the failover,")
+		leave = leave.Intro("or, to make it permanent,")
 	}
-	return []step.Step{
-		steps[0].Intro("to fail back, first"),
-		steps[1].Intro("then,"),
-		a.on(standIn, step.UndoFailover(a.NameOf(home), operands(heirs...)...)).Intro("or, to keep using the shares " + where + ","),
-		leave,
-	}
+	return []step.Step{steps[0].Intro("to fail back, first"), steps[1].Intro("then,"), undo, leave}
 }
 
 // isOnStandIn reports whether the newest work on the share of l is on its target, and has yet to come back.
