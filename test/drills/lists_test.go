@@ -200,5 +200,7 @@ var (
 		{mutual, plain, promotedByHand},
 		{namesakes, plain, failback},
 		{quickStart, excluded, promotedByHand},
+		{quickStart, deleted, targetReinstalled},
+		{rockstor, excluded, secondFailover},
 	}
 )

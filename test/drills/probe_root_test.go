@@ -26,7 +26,7 @@ const (
 var readOnlyCommands = []string{
 	"status", "doctor", "ping", "space", "history", "appliance list", "appliance show", "pool list", "share list", "policy list",
 	"policy show", "task list", "task show", "task history", "task conflicts", "replica list", "replica snapshots", "snapshot list",
-	"snapshot diff", "vault list", "file versions", "file ls", "file find",
+	"snapshot diff", "vault list", "file versions", "file ls", "file find", "receive list", "receive history",
 }
 
 // lookups has the commands that change something and lack --dry-run. Each maps to a read-only command
