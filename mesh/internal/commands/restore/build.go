@@ -39,6 +39,9 @@ var errChooseAgain = errors.New("a chosen snapshot is damaged")
 
 // PrepareNew is like plan for a share that does not exist yet.
 func (o *Order) PrepareNew(ctx context.Context) (Planned, error) {
+	if o.IsInPlannedShare {
+		return o.Prepare(ctx)
+	}
 	if err := o.underName(ctx, func() error { return CheckParent(o.Pool, o.As) }); err != nil {
 		return Planned{}, err
 	}

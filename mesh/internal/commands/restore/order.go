@@ -48,6 +48,8 @@ type Order struct {
 
 	HandedOver []model.Part          // parts that the chosen snapshot may not list
 	Keepers    map[btrfs.UUID]string // with shelves: by origin, the task that holds a fetched snapshot as its parent
+
+	IsInPlannedShare bool // in a dry run, the share around it would exist by then
 }
 
 // OrderOfTask orders the share of a task.
