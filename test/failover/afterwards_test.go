@@ -76,6 +76,14 @@ func TestFailback_GivesAShareItsNameOnANewDisk(t *testing.T) {
 	}
 }
 
+func TestPromote_LeadsToTheFailoverIfAnOldStandInHasTheName(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		moveAndReturn(a, b)
+		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "docs@nas-a"})
+		meshtest.WantError(b.T, err, control.CodeShareExists, "sudo btrmesh failover docs --from nas-a")
+	})
+}
+
 func TestHandover_HintUndoesAllShares(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		const want = "to undo it: sudo btrmesh task takeback docs-nas-b && sudo btrmesh task takeback photos-nas-b"

@@ -12,9 +12,11 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/peers"
 )
@@ -40,7 +42,13 @@ func (svc *Service) Promote(
 		return restore.Restored{}, err
 	}
 	o.HandedOver = svc.handedOverIn(r)
-	return svc.promote(ctx, o, dryRun)
+	done, err := svc.promote(ctx, o, dryRun)
+	if e, isKnown := errors.AsType[*control.Error](err); isKnown && e.Code == control.CodeShareExists {
+		tree := sharetree.Of(svc.Inventory.Current())
+		replica, _ := tree.Copy(r.Route())
+		e.Hints = append(step.Hints(svc.adviser().InsteadOfPromotion(tree, replica, as)...), e.Hints...)
+	}
+	return done, err
 }
 
 // promote makes the share of a replica the live one.

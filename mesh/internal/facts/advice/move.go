@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
 )
 
@@ -72,6 +73,20 @@ func (a Adviser) takeOver(l sharetree.Link, names []string) step.Step {
 		return a.on(l.Target, step.FailBack(source, names...))
 	}
 	return a.on(l.Target, step.FailOver(source, names...))
+}
+
+// InsteadOfPromotion returns the takeover that updates an earlier version of the share of a local copy in place, or nil
+// if that version does not have the name that a promotion wants.
+func (a Adviser) InsteadOfPromotion(tree *sharetree.Tree, c inventory.Copy, name string) []step.Step {
+	writer, _ := tree.Writer(c.Route())
+	l, isReported := tree.LinkOf(writer)
+	isInTheWay := func(s *sharetree.Share) bool {
+		return s.Pool == c.ID.Pool && s.Name == name && s.ID == c.ShareID && s.HasMoved()
+	}
+	if !isReported || !l.SupportsMoves() || !slices.ContainsFunc(tree.StandIns(a.Me, c.ID.Source), isInTheWay) {
+		return nil
+	}
+	return []step.Step{a.takeOver(l, operands(l.From)).Remark("updates the share from the last failover")}
 }
 
 // AfterHandover returns the steps that follow the handover of whole shares along links with the same ends. isAll tells
