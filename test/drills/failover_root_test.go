@@ -2,6 +2,8 @@
 
 package drills
 
+import "strings"
+
 // The scripts in this file follow docs/recovery.md and docs/reference/recovery.md.
 
 func (d *drill) failBackAndCleanUp() {
@@ -128,13 +130,27 @@ func (d *drill) failBackToSuccessor() {
 func (d *drill) recoverAfterPromotion() {
 	const share = "photos"
 	d.replaceDisk(d.source, d.source.tank)
-	if !d.do(d.target(), "replica", "promote", share+"@"+d.source.name) {
+	if !d.promote(share) {
 		return
 	}
 	d.live = d.target()
 	d.must(d.save(d.subvolume(share)))
 	d.do(d.source, "recover")
 	d.handBack(share)
+}
+
+// promote makes one share live on the target. If an earlier failover has left it there, the first hint must do that instead.
+func (d *drill) promote(share string) bool {
+	command := []string{"replica", "promote", share + "@" + d.source.name}
+	if _, exists := d.subvolume(share).nameOn(d.target()); !exists {
+		return d.do(d.target(), command...)
+	}
+	refused := d.try(d.target(), command...)
+	if pasted, found := d.pasteFirst(d.target(), strings.Split(refused.stderr, "\n")); !found || !pasted.ok() {
+		d.fail(hintsLeadHome, "no hint gets past %s", refused)
+		return false
+	}
+	return true
 }
 
 func (d *drill) moveAndReturn() {

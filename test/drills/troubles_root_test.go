@@ -71,6 +71,7 @@ func (d *drill) loseFolder() {
 	d.must(os.WriteFile(folder+"/page", []byte(contentOf("page")), 0o644))
 	d.sync()
 	before := time.Now().Format(time.RFC3339Nano)
+	time.Sleep(time.Second) // the time of a snapshot may be rounded down to the second
 	d.must(os.RemoveAll(folder))
 	d.work()
 	if d.do(d.live, "rollback", folder, "--to", before) && d.readTree(folder)["page"] != contentOf("page") {
