@@ -63,6 +63,34 @@ func TestFailback_TakesTheCopiesThatASuccessorHasInherited(t *testing.T) {
 	})
 }
 
+func TestReplace_StandInIsLostSecondsAfterTheFailover(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		for _, share := range []string{"docs", "photos", "photos/raw"} {
+			a.NewShare(share, map[string]string{"one": "good"})
+		}
+		a.ProtectAll()
+		moveAndReturn(a, b)
+		time.Sleep(time.Minute)
+		b.Succeeds(b.TryFailover(a))
+		b.Write("photos/raw", map[string]string{"work": "done"})
+		b.WantSynced()
+		time.Sleep(3 * time.Second)
+		b.Crash()
+		time.Sleep(time.Minute)
+		meshtest.PairNodes(a, successor)
+		a.Replace(b.Name, successor)
+		successor.Check(successor.RecoverAll())
+		time.Sleep(time.Minute)
+		a.WantMention("to fail back, first on nas-c: sudo btrmesh handover photos --to nas-a")
+		successor.HandOverAll(a)
+		a.Succeeds(a.TryFailback(successor))
+		a.WantFile("photos/raw", "work", "done")
+		wantProtected(a, successor)
+	})
+}
+
 func TestReplace_SuccessorTakesOverAPlannedMove(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]

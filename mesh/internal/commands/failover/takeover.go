@@ -108,10 +108,21 @@ func (t *takingOver) run(ctx context.Context) error {
 		return err
 	}
 	t.protectAll(ctx, taken) // afterwards, so that no share stays unavailable meanwhile
+	t.announce(ctx)
 	if err := t.result.Failure(); err != nil {
 		return err
 	}
 	return t.adviseReturn(ctx)
+}
+
+// announce tells the members of the takeover at once. If this appliance is lost, their last report of it is all that its successor gets.
+func (t *takingOver) announce(ctx context.Context) {
+	if t.dry {
+		return
+	}
+	if err := t.Inventory.Announce(ctx); err != nil { // the next background check repeats it
+		t.Log.Warn("takeover not announced", "err", err)
+	}
 }
 
 // adviseReturn adds to the result of a failover the step that starts the way back.

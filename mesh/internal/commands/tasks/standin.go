@@ -107,6 +107,9 @@ func (svc *Service) PassFailovers(ctx context.Context, lost certs.ID, successor 
 	if err != nil {
 		return err
 	}
+	if _, err := svc.Inventory.Ask(ctx, svc.Me); err != nil { // for the copies that the stand-in has sent back
+		return err
+	}
 	open := sharetree.Of(svc.Inventory.Current()).OpenFailovers(svc.Me, lost)
 	passed := seq.Filter(table.Tasks, func(t state.Task) bool {
 		hasLeft := slices.ContainsFunc(open, func(l sharetree.Link) bool { return l.Name == t.Name })

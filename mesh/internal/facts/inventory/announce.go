@@ -128,7 +128,7 @@ func (svc *Service) AnswerWatch(ctx context.Context, peer certs.ID, body []byte)
 }
 
 // Announce reads the local pools and tells the members whose report of this appliance is outdated.
-// Call it every 30 seconds, and not in reaction to Changed, which could make two members wake each other forever.
+// Call it at least every 30 seconds, and not in reaction to Changed, which could make two members wake each other forever.
 func (svc *Service) Announce(ctx context.Context) error {
 	scan, err := svc.newScan(ctx)
 	if err != nil {
