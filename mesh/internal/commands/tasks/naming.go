@@ -169,6 +169,7 @@ func (nt *newTask) predecessorAmong(tx *state.Tx, all []state.Task) (string, err
 		replaces := slices.Contains([]string{old.Replica(), record.Name, record.Renamed.From}, nt.Task.Share)
 		switch {
 		case old.ShareUUID == nt.share.UUID && !isUnsent:
+		case nt.parent.IsZero() && record.Home != old.Target:
 		case replaces && nt.isFailbackOf(old): // after a quick failback, it may not have noticed the promotion yet
 			return old.Name, nil
 		case hasStopped && old.Replica() == nt.Task.Share:
@@ -178,12 +179,13 @@ func (nt *newTask) predecessorAmong(tx *state.Tx, all []state.Task) (string, err
 	return namesake, nil
 }
 
-// followsCleanUpOf reports whether old has handed its share back, and the target is known to have that replica no longer.
-// A new subvolume, such as the placeholder of an excluded part, can then reuse its name and the grant for it.
+// followsCleanUpOf reports whether old has handed its share over, and the target is known to have that replica no longer.
+// If old belongs to a stand-in, the next placeholder of an excluded part can then reuse its name and the grant for it.
 func (nt *newTask) followsCleanUpOf(old state.Task) bool {
-	wasAsked := nt.remote.Name != ""
-	hasReplica := slices.ContainsFunc(nt.replicas, func(c inventory.Copy) bool { return string(c.ID.Key) == old.Replica() })
-	return old.StandIn && lifecycle.PhaseOf(old) == task.HandedOver && wasAsked && !hasReplica
+	if wasAsked := nt.remote.Name != ""; !wasAsked || lifecycle.PhaseOf(old) != task.HandedOver {
+		return false
+	}
+	return !slices.ContainsFunc(nt.replicas, func(c inventory.Copy) bool { return string(c.ID.Key) == old.Replica() })
 }
 
 // mayMeetReplicaOf reports whether the disk of a new task is away, and may have the replica of an unrelated, archived task.
