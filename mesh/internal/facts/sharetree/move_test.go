@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/facts/sharetree/treetest"
@@ -123,6 +124,13 @@ func TestShare_StandsInFor(t *testing.T) {
 		"failover": {
 			func(p *pair) { p.FailOver("docs") },
 			true,
+		},
+		"promotion of a relayed copy": {
+			func(p *pair) {
+				p.Promote("docs")
+				p.Task(nasA, "docs").Kind = lifecycle.Relay
+			},
+			false,
 		},
 		"promotion by hand": {
 			func(p *pair) { p.Promote("docs") },

@@ -6,6 +6,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 )
 
@@ -19,6 +20,9 @@ func (s *Share) findHome() certs.ID {
 		return certs.ID{}
 	}
 	original, isReported := s.tree.Writer(s.PromotedFrom.Route())
+	if original.Kind == lifecycle.Relay { // it never had the share
+		return certs.ID{}
+	}
 	hasComeHome := original.StandIn || slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return !t.TookOver.IsZero() })
 	isExpectedBack := (isReported && !original.IsGivenUp()) || s.PromotedFrom.Inherited
 	if hasComeHome || (len(s.Tasks) > 0 && !isExpectedBack) {
