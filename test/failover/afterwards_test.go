@@ -84,6 +84,17 @@ func TestPromote_LeadsToTheFailoverIfAnOldStandInHasTheName(t *testing.T) {
 	})
 }
 
+func TestTakeBack_NeedsNoGrant(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		b.Succeeds(b.TryFailover(a))
+		handOver(b, a, "photos")
+		b.WantWritable(false, "photos", "photos/raw")
+		_, err := b.TakeBack(b.Ctx(), control.TaskRequest{Task: "photos-nas-a"})
+		b.Check(err)
+		b.WantWritable(true, "photos", "photos/raw")
+	})
+}
+
 func TestHandover_HintUndoesAllShares(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		const want = "to undo it: sudo btrmesh task takeback docs-nas-b && sudo btrmesh task takeback photos-nas-b"

@@ -10,11 +10,14 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // TakeBack undoes the whole handover that t is part of. It asks the target first, because two writable
@@ -89,9 +92,30 @@ func (svc *Service) checkTakeBack(ctx context.Context, members []state.Task) err
 		if removed || !lifecycle.PhaseOf(t).InHandover() {
 			continue
 		}
-		if err := svc.MayTakeBack(ctx, t); err != nil {
+		err := svc.MayTakeBack(ctx, t)
+		if err != nil && control.AsError(err).Code == control.CodeNotGranted {
+			err = svc.checkUngranted(ctx, t, err)
+		}
+		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkUngranted returns refusal unless the report of the target shows that it has not taken the share over. A stand-in
+// hands its shares back before it has a grant.
+func (svc *Service) checkUngranted(ctx context.Context, t state.Task, refusal error) error {
+	report, err := svc.Inventory.Ask(ctx, t.Target)
+	if err != nil {
+		return svc.Contact.Explainer(t.Target, t).Explain(err)
+	}
+	route := svc.Inventory.Task(t).Route()
+	isPromoted := slices.ContainsFunc(report.Copies, func(c inventory.Copy) bool {
+		return c.Route() == route && c.State == inventory.Promoted
+	})
+	if isPromoted || !report.Covers(t.TargetPool) || lifecycle.PhaseOf(t) != task.HandingOver {
+		return refusal
 	}
 	return nil
 }
