@@ -131,6 +131,14 @@ func TestAdviser_Next(t *testing.T) {
 			},
 			[]string{"task conflicts photos-task", "failback photos --from nas-b"},
 		},
+		"diverged, and archived": {
+			func(p *pair) {
+				p.FailOver("photos")
+				p.Task(nasA, "photos").Drift = inventory.Diverged
+				p.Task(nasA, "photos").Phase = task.Archived
+			},
+			[]string{"task conflicts photos-task", "task disable photos-task --release"},
+		},
 		"interrupted rollback": {
 			func(p *pair) { p.Task(nasA, "photos").Drift = inventory.Reverting },
 			[]string{"rollback tank:photos --resume"},

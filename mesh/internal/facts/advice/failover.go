@@ -156,7 +156,7 @@ func (a Adviser) EndDivergence(p health.Protection, with ...*sharetree.Share) []
 		return []step.Step{a.on(home, step.FailBack(a.NameOf(l.Target)).Remark("pins these changes first"))}
 	}
 	isOpen := func(l sharetree.Link) bool { return l.AwaitsDecision() && (l.IsTakenOver() || isHandedBack(l.Heir())) }
-	if isOpen(l) {
+	if isOpen(l) && !p.Node.IsArchived() {
 		return a.waysToEnd(seq.Filter(linksAlong(l, with), isOpen))
 	}
 	return []step.Step{a.run(home, shell.Command("sudo btrmesh task disable %s --release", l.Name)).Remark("once you have saved the changes")}
