@@ -83,8 +83,11 @@ func TestStatus_FailsBackOnlyTheSharesOfItsWarning(t *testing.T) {
 		}
 		a.Add("videos", c, 86400)
 		a.WantSynced()
+		a.Crash()
+		time.Sleep(time.Minute)
 		b.Succeeds(b.TryFailover(a))
-		time.Sleep(3 * time.Second)
+		a.Start()
+		time.Sleep(3 * time.Second) // before its next run
 		causes := a.Overview().Causes
 		if !slices.ContainsFunc(causes, func(cause control.Cause) bool {
 			return slices.Equal(cause.Shares, []string{"docs", "music"}) && cause.Hints[0] == "on nas-b: sudo btrmesh handover docs music --to nas-a"
