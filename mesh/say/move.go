@@ -12,7 +12,8 @@ import (
 func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 	var lines []string
 	for _, c := range o.Shares {
-		if slices.ContainsFunc(o.Shares, func(other control.ShareChange) bool { return other.Share == c.Share && other.Pool != c.Pool }) {
+		isNamesake := func(other control.ShareChange) bool { return other.Share == c.Share && other.Pool != c.Pool }
+		if s.Owner != "" && slices.ContainsFunc(o.Shares, isNamesake) {
 			c.Share = c.Pool + ":" + c.Share
 		}
 		lines = append(lines, s.shareChange(o, c, dry))

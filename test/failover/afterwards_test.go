@@ -76,6 +76,18 @@ func TestFailback_GivesAShareItsNameOnANewDisk(t *testing.T) {
 	}
 }
 
+func TestFailover_UsesTheNewNameAfterACleanUp(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		moveAndReturn(a, b)
+		b.DeleteShares("docs")
+		a.Move("docs", "letters")
+		a.Write("letters", map[string]string{"renamed": "yes"})
+		time.Sleep(settling)
+		b.Succeeds(b.TryFailover(a))
+		b.WantFile("letters", "renamed", "yes")
+	})
+}
+
 func TestPromote_LeadsToTheFailoverIfAnOldStandInHasTheName(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		moveAndReturn(a, b)

@@ -187,7 +187,9 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 	case hadShare:
 		return t.inPlace(ctx, o, c, shares, former)
 	}
-	o.As = cmp.Or(t.vacatedName(ctx, pool, r), o.As)
+	if t.req.Back {
+		o.As = cmp.Or(t.vacatedName(ctx, pool, r), o.As)
+	}
 	name, renamed, err := t.standInName(ctx, o)
 	if err != nil {
 		return revert.Change{}, err
