@@ -67,8 +67,9 @@ type drill struct {
 	relayed []string // the shares for which the owner has added a relay task
 
 	subvolumes []*subvolume
-	bystander  *bystander // nil in most set-ups
-	saved      int        // the number of files so far, which makes their names unique
+	bystander  *bystander          // nil in most set-ups
+	saved      int                 // the number of files so far, which makes their names unique
+	survivors  map[string][]string // the paths of each file on the btrfs disks after the last damage
 
 	absent  *place      // away or hanging until the owner needs it
 	disturb disturbance // nil if commands run undisturbed

@@ -11,6 +11,7 @@ import (
 // writeOffLosses forgets the files that no surviving disk has. A trouble calls it right after its damage,
 // so that it never excuses a file that btrmesh loses afterwards.
 func (d *drill) writeOffLosses() {
+	d.survivors = map[string][]string{}
 	var lost []string
 	for _, s := range d.subvolumes {
 		lost = append(lost, s.files...)
@@ -18,7 +19,14 @@ func (d *drill) writeOffLosses() {
 	for _, k := range d.disks {
 		isVault := slices.ContainsFunc(d.placesOf(usbVault), func(p *place) bool { return p.disk == k })
 		if !isVault {
-			k.read(func(dir string) { lost = without(lost, d.readTree(dir).goodFiles()) })
+			k.read(func(dir string) {
+				files := d.readTree(dir)
+				lost = without(lost, files.goodFiles())
+				for path := range files {
+					name := filepath.Base(path)
+					d.survivors[name] = append(d.survivors[name], filepath.Join(dir, path))
+				}
+			})
 		}
 	}
 	for _, p := range d.placesOf(usbVault) {

@@ -4,6 +4,7 @@ package drills
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,10 +26,29 @@ func (d *drill) checkNothingVanished() {
 		}
 		if len(missing) > 0 {
 			losses = append(losses, fmt.Sprintf("%s lacks %d of %d files, such as %s", s.name(), len(missing), len(s.files), missing[0]))
+			d.noteWhereabouts(missing[0])
 		}
 	}
 	if len(losses) > 0 {
 		d.fail(nothingVanishes, "%s; no output leads to them", strings.Join(losses, "; "))
+	}
+}
+
+// noteWhereabouts adds to the transcript the copies of a file and the records of all replicas. The disks are gone after the drill.
+func (d *drill) noteWhereabouts(file string) {
+	d.note("after the damage, %s was at %v", file, d.survivors[file])
+	for _, k := range d.disks {
+		if k.dir == "" {
+			continue
+		}
+		files := d.readTree(k.dir)
+		for _, path := range slices.Sorted(maps.Keys(files)) {
+			if filepath.Base(path) == file {
+				d.note("%s has %d bytes in %s", k.label, len(files[path]), path)
+			} else if filepath.Base(path) == "snapshot.json" {
+				d.note("%s has %s: %s", k.label, path, strings.Join(strings.Fields(files[path]), " "))
+			}
+		}
 	}
 }
 
