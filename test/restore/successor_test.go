@@ -149,3 +149,31 @@ func TestSuccessor_TellsAnArchivedShareFromItsNamesake(t *testing.T) {
 		c.WantFile("docs", "letter", "new")
 	})
 }
+
+// A power failure that kills the source often stops its target too.
+func TestRecover_UsesThePresentNamesAfterTheHolderCrashed(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		a.NewShare("docs", map[string]string{"one": "good"})
+		a.NewShare("photos", map[string]string{"two": "good"})
+		a.NewShare("photos/raw", map[string]string{"three": "good"})
+		a.MustProtect(meshtest.HourlyTo("nas-b"))
+		time.Sleep(2 * time.Minute)
+		a.Check(a.Fake.RenameShare("docs", "papers"))
+		a.Check(a.Fake.RenameShare("photos/raw", "photos/originals"))
+		a.WantSynced()
+		time.Sleep(10 * time.Minute)
+		a.Crash()
+		b.Crash()
+
+		b.Start()
+		b.Admit(c)
+		b.Replace("nas-a", c)
+		c.MustRecover(everything)
+		c.WantFile("papers", "one", "good")
+		c.WantFile("photos/originals", "three", "good")
+		c.WantNoShare("docs")
+		c.WantNoShare("photos/raw")
+	})
+}

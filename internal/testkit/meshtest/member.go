@@ -49,7 +49,7 @@ func (m *Member) Restart() {
 }
 
 // Crash simulates kill -9 or a power failure. The node sends no more packets, and its pools keep
-// committed snapshots and partial receives. Changes to tasks and runs during shutdown are rolled back.
+// committed snapshots and partial receives. Changes to tasks, runs and reports during shutdown are rolled back.
 func (m *Member) Crash() {
 	m.T.Helper()
 	synctest.Wait()
@@ -80,11 +80,12 @@ func (m *Member) Disks() []*btrfstest.Fake {
 	return []*btrfstest.Fake{m.Fake, m.USB.Fake}
 }
 
-// Record is a copy of a node's stored tasks, share records and open runs.
+// Record is a copy of a node's stored tasks, share records, open runs and reports.
 type Record struct {
-	Tasks  []state.Task
-	Shares []state.Share
-	open   []state.Run
+	Tasks   []state.Task
+	Shares  []state.Share
+	open    []state.Run
+	reports []state.Report
 }
 
 func (m *Member) Recorded() Record {
@@ -97,6 +98,9 @@ func (m *Member) Recorded() Record {
 		if r.Shares, err = tx.Shares(); err != nil {
 			return err
 		}
+		if r.reports, err = tx.Reports(); err != nil {
+			return err
+		}
 		r.open, err = tx.OpenRuns()
 		return err
 	})
@@ -105,6 +109,9 @@ func (m *Member) Recorded() Record {
 
 func (m *Member) put(r Record) {
 	m.T.Helper()
+	for _, report := range r.reports {
+		m.Check(m.Store.SaveReport(report))
+	}
 	m.Update(func(tx *state.Tx) error {
 		for _, t := range r.Tasks {
 			if err := tx.PutTask(t); err != nil {
