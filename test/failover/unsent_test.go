@@ -2,6 +2,9 @@ package failover
 
 import (
 	"fmt"
+	"slices"
+	"testing"
+	"time"
 
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
@@ -19,4 +22,39 @@ func giveUpUnsentWork(m *meshtest.Member) {
 	m.Check(err)
 	_, err = m.UnpinSnapshot(m.Ctx(), req)
 	m.Check(err)
+}
+
+func TestUnpin_ReleasesTheSavedStateOfAllParts(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Grant(b)
+		a.Write("photos/raw", map[string]string{"unsent": "work"})
+		a.Crash()
+		b.Succeeds(b.TryFailover(a))
+		a.Start()
+		time.Sleep(settling)
+		b.HandOverAll(a)
+		a.Succeeds(a.TryFailback(b))
+		if !hasPin(a, "photos") || !hasPin(a, "photos/raw") {
+			a.T.Fatal("the failback did not pin the share and its part")
+		}
+
+		giveUpUnsentWork(a)
+		if hasPin(a, "photos") || hasPin(a, "photos/raw") {
+			a.T.Error("a pin is left, which keeps the whole state")
+		}
+		if !hasPin(a, "docs") {
+			a.T.Error("the saved state of another share has lost its pin")
+		}
+	})
+}
+
+// hasPin reports whether a local snapshot of a share has a manual pin.
+func hasPin(m *meshtest.Member, share string) bool {
+	m.T.Helper()
+	snapshots, err := m.Snapshots(m.Ctx(), control.ListSnapshots{Share: share})
+	m.Check(err)
+	isPinnedHere := func(c control.SnapshotCopy) bool {
+		return c.Replica == "" && slices.ContainsFunc(c.Pins, func(pin control.Pin) bool { return pin.Kind == "manual" })
+	}
+	return slices.ContainsFunc(snapshots, func(s control.Snapshot) bool { return slices.ContainsFunc(s.Copies, isPinnedHere) })
 }

@@ -146,7 +146,7 @@ func (svc *Service) Pin(ctx context.Context, s Subject, snapshot string, kind mo
 	})
 }
 
-// Unpin removes all pins from the local copy of a snapshot.
+// Unpin removes all pins from the local copy of a snapshot, and those that saved its parts together with it.
 func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
 		item, err := svc.find(ctx, s, list, snapshot, "unpin")
@@ -159,6 +159,11 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 		}
 		if err := svc.noteAcknowledged(pool, s, []catalog.Item{item}); err != nil {
 			return Change{}, err
+		}
+		if s.Replica == nil { // first, so that a repeated command still finds the pin of the share
+			if err := svc.Catalog.In(pool).UnpinSavedParts(ctx, item.Entry); err != nil {
+				return Change{}, err
+			}
 		}
 		return change, svc.Catalog.In(pool).Unpin(item.Local)
 	})

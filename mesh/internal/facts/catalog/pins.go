@@ -101,6 +101,45 @@ func (p *Pool) Unpin(snapshot btrfs.UUID) error {
 	return p.changePins(snapshot, func([]model.Pin) []model.Pin { return nil })
 }
 
+// UnpinSavedParts removes the pins that saved the parts of a source snapshot, at any depth, together with it. Any one
+// of them would keep the whole state. A pin that was set after that of outer stays.
+func (p *Pool) UnpinSavedParts(ctx context.Context, outer Entry) error {
+	outerPin, isPinned := outer.Pin(model.PinManual)
+	if !isPinned || len(outer.Provenance.Parts) == 0 {
+		return nil
+	}
+	all, err := p.SourceSnapshots(ctx)
+	if err != nil {
+		return fmt.Errorf("list the parts of %s: %w", outer.Name, err)
+	}
+	for _, part := range partsAmong(all, outer) {
+		pin, _ := part.Pin(model.PinManual)
+		if !pin.SavesState() || pin.CreatedAt.After(outerPin.CreatedAt) {
+			continue
+		}
+		if err := p.RemovePin(part.Local, model.PinManual); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// partsAmong returns those of the entries that outer lists as its parts, at any depth.
+func partsAmong(entries []Entry, outer Entry) (parts []Entry) {
+	unvisited := map[btrfs.UUID]Entry{}
+	for _, e := range entries {
+		unvisited[e.Origin] = e
+	}
+	for pending := slices.Clone(outer.Provenance.Parts); len(pending) > 0; pending = pending[1:] {
+		if part, found := unvisited[pending[0].Snapshot]; found {
+			delete(unvisited, part.Origin)
+			parts = append(parts, part)
+			pending = append(pending, part.Provenance.Parts...)
+		}
+	}
+	return parts
+}
+
 func (p *Pool) changePins(snapshot btrfs.UUID, change func([]model.Pin) []model.Pin) error {
 	clock := p.catalog.Clock()
 	defer p.takeTurn()()
