@@ -41,7 +41,7 @@ func jsonPayload[T any](value T) (payload, error) {
 	return payload{http.Header{"Content-Type": {"application/json"}}, body}, err
 }
 
-// encodeWebhook adds the complete text to m, in the fields that Discord and Gotify display. Slack
+// encodeWebhook adds the chat text to m, in the fields that Discord and Gotify display. Slack
 // displays only "text", where other receivers expect the bare condition, so it gets its own format.
 func encodeWebhook(u *url.URL, m Message) (payload, error) {
 	if strings.EqualFold(u.Hostname(), "hooks.slack.com") && strings.HasPrefix(u.Path, "/services/") {

@@ -52,7 +52,7 @@ func (svc *Service) Dismiss(current []control.Notice, req control.DismissNotice)
 		return n.Code == req.Code && (req.Subject == "" || n.Subject == req.Subject)
 	})
 	if len(selected) == 0 {
-		return nil, control.Usage("there is no such notice. Warnings cannot be dismissed.").Hint("btrmesh notice list")
+		return nil, control.Usage("there is no such notice. Most warnings cannot be dismissed.").Hint("btrmesh notice list")
 	}
 	defer svc.View.Inventory.Expire() // a dismissal can make a share safe
 	return selected, svc.Store.Update(func(tx *state.Tx) error {
