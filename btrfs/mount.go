@@ -7,9 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
+	"slices"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/machine/mounts"
 )
 
 const mountTable = "/proc/self/mountinfo"
@@ -57,25 +60,23 @@ func InspectMounts(inspect func(path string) Mount) ([]Mount, error) {
 	if err != nil {
 		return nil, fail("list mounts", mountTable, err)
 	}
-	var mounts []Mount
+	var inspected []Mount
 	for _, e := range table {
-		m := inspect(e.Mountpoint)
+		m := inspect(e.Path)
 		_, err := os.Stat(e.Source)
 		m.Gone = errors.Is(err, fs.ErrNotExist)
-		mounts = append(mounts, m)
+		inspected = append(inspected, m)
 	}
-	return mounts, nil
+	return inspected, nil
 }
 
 // btrfsMounts returns the btrfs entries of the mount table that are not hidden by another mount.
-func btrfsMounts() ([]*mountinfo.Info, error) {
-	return mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) {
-		if m.FSType != "btrfs" {
-			return true, false
-		}
-		st, err := mountOf(unix.AT_FDCWD, m.Mountpoint)
-		return errors.Is(err, unix.ENOENT) || err == nil && st.Mnt_id != uint64(m.ID), false
-	})
+func btrfsMounts() (mounts.Table, error) {
+	table, err := mounts.Read()
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(table, func(m mounts.Mount) bool { return m.Type != "btrfs" }), nil
 }
 
 // UnmountedError reports that a directory is not a mount point.

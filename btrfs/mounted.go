@@ -1,6 +1,8 @@
 package btrfs
 
 import (
+	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"slices"
@@ -8,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
+
+	"btrmesh/internal/machine/mounts"
 )
 
 // MountedSubvolumes returns the IDs of the pool's subvolumes that are mounted, whole or in part, in
@@ -26,6 +30,29 @@ func (p *Pool) MountedSubvolumes() (map[uint64]bool, error) {
 	return mounted, nil
 }
 
+// mounted returns the mount points of the file system's subvolumes by ID. It ignores bind mounts of ordinary
+// directories. It opens none of them, because that would make an unmount at the same time fail.
+func (p *Pool) mounted() (map[uint64]string, error) {
+	at := map[uint64]string{}
+	table, own, err := p.mountTable()
+	if errors.Is(err, errDetached) { // the table no longer tells which file system it is
+		return at, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range mounts.TableOf(table) {
+		isOfPool := m.Shows.Major == own.Major && m.Shows.Minor == own.Minor
+		if isOfPool && m.Folder == "." {
+			at[m.Subvolume] = m.Path
+		}
+	}
+	return at, nil
+}
+
+// errDetached means that a pool was unmounted lazily after it had been opened.
+var errDetached = fmt.Errorf("it is no longer mounted: %w", fs.ErrNotExist)
+
 // mountTable returns the mounts of this process, and the one that the pool was opened on.
 func (p *Pool) mountTable() (table []*mountinfo.Info, own *mountinfo.Info, err error) {
 	table, err = mountinfo.GetMounts(nil)
@@ -35,7 +62,7 @@ func (p *Pool) mountTable() (table []*mountinfo.Info, own *mountinfo.Info, err e
 	ownID := p.MountID()
 	i := slices.IndexFunc(table, func(m *mountinfo.Info) bool { return uint64(m.ID) == ownID })
 	if i < 0 {
-		return nil, nil, fail("find mount of", p.path, fs.ErrNotExist)
+		return nil, nil, fail("find mount of", p.path, errDetached)
 	}
 	return table, table[i], nil
 }

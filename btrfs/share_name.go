@@ -137,22 +137,6 @@ func (p *Pool) sharesElsewhere(
 	return shares, errors.Join(errs...)
 }
 
-// mounted returns the mount points of the file system's subvolumes by ID. It ignores bind mounts of
-// ordinary directories.
-func (p *Pool) mounted() (map[uint64]string, error) {
-	table, err := btrfsMounts()
-	if err != nil {
-		return nil, err
-	}
-	at := make(map[uint64]string)
-	for _, m := range table {
-		if id, ok := p.mountedAt(m.Mountpoint); ok {
-			at[id] = m.Mountpoint
-		}
-	}
-	return at, nil
-}
-
 // mountedAt returns the ID of the subvolume at path. It returns false if path is unreadable or is
 // not a subvolume of the pool's file system.
 func (p *Pool) mountedAt(path string) (uint64, bool) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moby/sys/mountinfo"
+	"btrmesh/internal/machine/mounts"
 )
 
 // systemDirs are the directories that installers and systemd make subvolumes of. Those meant for the data of users
@@ -33,23 +33,23 @@ func (p *Pool) markSystem(f forest, shares []Share) error {
 
 // systemPaths returns the paths, from the top level of the root file system, of the systemDirs and of the
 // directories that enclose the mounted root.
-func systemPaths(table []*mountinfo.Info) map[string]bool {
-	i := slices.IndexFunc(table, func(m *mountinfo.Info) bool { return m.Mountpoint == "/" })
+func systemPaths(table mounts.Table) map[string]bool {
+	i := slices.IndexFunc(table, func(m mounts.Mount) bool { return m.Path == "/" })
 	if i < 0 {
 		return nil
 	}
 	root := table[i]
 	paths := map[string]bool{}
-	for dir := root.Root; len(dir) > 1; dir = path.Dir(dir) {
+	for dir := root.Shows.Path; len(dir) > 1; dir = path.Dir(dir) {
 		paths[dir] = true
 	}
 	for _, m := range table {
-		if m.Major != root.Major || m.Minor != root.Minor {
+		if m.Shows.Top() != root.Shows.Top() {
 			continue
 		}
 		for _, dir := range systemDirs {
-			if rest, isInside := cutDir(dir+"/", strings.TrimSuffix(m.Mountpoint, "/")); isInside {
-				paths[path.Join(m.Root, rest)] = true
+			if rest, isInside := cutDir(dir+"/", strings.TrimSuffix(m.Path, "/")); isInside {
+				paths[path.Join(m.Shows.Path, rest)] = true
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func Read() (Table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the mount table: %w", err)
 	}
-	return tableOf(entries), nil
+	return TableOf(entries), nil
 }
 
 // Locate returns the location of an absolute path without symbolic links, or zero if no mount contains it.
@@ -99,7 +99,8 @@ type tree struct {
 	covered map[attachment]bool
 }
 
-func tableOf(entries []*mountinfo.Info) (table Table) {
+// TableOf is like Read, for entries that the caller has read.
+func TableOf(entries []*mountinfo.Info) (table Table) {
 	all := tree{byID: map[int]*mountinfo.Info{}, covered: map[attachment]bool{}}
 	for _, e := range entries {
 		all.byID[e.ID] = e

@@ -41,7 +41,7 @@ func TestTable_ListsVisibleMounts(t *testing.T) {
 		},
 		{Path: "/jazz", On: root.Join("jazz"), Shows: pool.Join("music/jazz"), Type: "btrfs", Source: "/dev/sdb", Subvolume: 258},
 	}
-	table := tableOf(entries)
+	table := TableOf(entries)
 	if !slices.Equal(table, want) {
 		t.Errorf("the table is\n%+v, want\n%+v", table, want)
 	}
