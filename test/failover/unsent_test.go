@@ -48,6 +48,30 @@ func TestUnpin_ReleasesTheSavedStateOfAllParts(t *testing.T) {
 	})
 }
 
+func TestUndoOfFailback_HintsOnlyASnapshotThatExists(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Grant(b)
+		a.Write("docs", map[string]string{"unsent": "work"})
+		a.Crash()
+		b.Succeeds(b.TryFailover(a))
+		a.Start()
+		time.Sleep(settling)
+		b.HandOverAll(a)
+		saved := a.Succeeds(a.TryFailback(b)).Shares[0].Saved
+		undo := control.Rollback{Shares: []string{"docs"}, Undo: true}
+		meshtest.WantError(a.T, a.TryRollback(undo).Error, control.CodeSnapshotNotFound, "btrmesh rollback docs --to "+saved)
+
+		a.WantSynced()
+		giveUpUnsentWork(a)
+		_, err := a.DeleteSnapshots(a.Ctx(), control.DeleteSnapshots{Share: "docs", Snapshot: saved})
+		a.Check(err)
+		refusal := a.TryRollback(undo).Error
+		if refusal == nil || !slices.Equal(refusal.Hints, []string{"btrmesh snapshot list docs"}) {
+			a.T.Errorf("the undo ended with %+v", refusal)
+		}
+	})
+}
+
 // hasPin reports whether a local snapshot of a share has a manual pin.
 func hasPin(m *meshtest.Member, share string) bool {
 	m.T.Helper()

@@ -28,8 +28,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 		return control.Errorf(control.CodeSnapshotNotFound, "%s has no rollback to undo.", subject).
 			Hint(shell.Command("btrmesh snapshot list %s", live.Name))
 	case last.Kind.IsTakeover():
-		return control.Errorf(control.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind).
-			Hint(step.RollBack(live.Name, last.Saved).Remark("returns to the state before it").String())
+		return in.refuseUndoOfTakeover(live, last)
 	case last.Kind == model.Undone && last.Finished:
 		r.addUnchanged(in, live, folder)
 		return nil
@@ -69,6 +68,16 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 	p.Chosen = described.Plan
 	r.plans = append(r.plans, p)
 	return p.CheckNoOtherReversion()
+}
+
+// refuseUndoOfTakeover returns the error for a share whose last reversion was a failover or failback.
+func (in rollbackPool) refuseUndoOfTakeover(live revert.BoundShare, last model.Reversion) error {
+	e := control.Errorf(control.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind)
+	if !in.finder.HasOwn(live.UUID, last.Saved) {
+		return e.Fact("the state before it, snapshot %s, is no longer in this pool", last.Saved).
+			Hint(shell.Command("btrmesh snapshot list %s", live.Name))
+	}
+	return e.Hint(step.RollBack(live.Name, last.Saved).Remark("returns to the state before it").String())
 }
 
 // toUndo returns the last reversion of a folder or, for "", the last one anywhere in the share.
