@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"slices"
 )
 
 // Changes counts the regular files that differ between two snapshots. A file with several names counts
@@ -22,6 +23,17 @@ type CountRequest struct {
 
 	// Incremental states that After was received on top of Before, in one or more steps.
 	Incremental bool
+
+	// Moved, if not nil, lists directories of Before whose files do not count as deleted.
+	Moved *Directories
+}
+
+// Directories lists paths in a subvolume.
+type Directories struct{ Paths []string }
+
+// Contains reports whether a path is one of d or lies below one. d may be nil.
+func (d *Directories) Contains(name string) bool {
+	return d != nil && slices.ContainsFunc(d.Paths, func(dir string) bool { return dir != "" && isWithin(name, dir) })
 }
 
 // CountChanges compares two snapshots. If r is incremental, or both were taken of one share, it reads
@@ -47,6 +59,9 @@ func (p *Pool) CountChanges(ctx context.Context, r CountRequest) (_ Changes, err
 	defer before.Close() //nolint:errcheck // opened for reading
 
 	c := counter{before: fileTree{before, beforeInfo.ID}, after: fileTree{after, afterInfo.ID}, seen: map[uint64]bool{}}
+	if err := c.passOver(ctx, r.Moved); err != nil {
+		return Changes{}, err
+	}
 	oldRoot, oldErr := c.before.inode(rootInode)
 	newRoot, newErr := c.after.inode(rootInode)
 	switch {
@@ -80,7 +95,34 @@ func countFiles(ctx context.Context, subvolume *os.File) (all Changes, err error
 type counter struct {
 	Changes
 	before, after fileTree
-	seen          map[uint64]bool // the hard-linked files of before that were visited
+	seen          map[uint64]bool // the hard-linked files of before that were visited, and those to pass over
+}
+
+// passOver marks the files in some directories of the old tree as visited.
+func (c *counter) passOver(ctx context.Context, dirs *Directories) error {
+	if dirs == nil {
+		return nil
+	}
+	var pending []folderEntry
+	for _, at := range dirs.Paths {
+		top, err := c.before.inodeAt(at)
+		if err != nil {
+			return err
+		}
+		pending = append(pending, folderEntry{fullInode: top})
+	}
+	for ; len(pending) > 0 && ctx.Err() == nil; pending = pending[1:] {
+		if !pending[0].isDir() {
+			c.seen[pending[0].number] = true
+			continue
+		}
+		inside, err := c.before.entriesOf(pending[0])
+		if err != nil {
+			return err
+		}
+		pending = append(pending, inside...)
+	}
+	return context.Cause(ctx)
 }
 
 // firstVisit reports whether old is a regular file that was not visited under another name.

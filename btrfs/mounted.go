@@ -82,18 +82,11 @@ func (p *Pool) mountPointsIn(subvolume uint64) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	prefix := "/"
-	if subvolume != treeTop {
-		f, err := readEnclosing(p.dir, subvolume)
-		if err != nil {
-			return nil, err
-		}
-		name, _, err := f.nameOf(location{tree: treeTop}, subvolume, findDir(p.dir))
-		if err != nil {
-			return nil, err
-		}
-		prefix = "/" + name + "/"
+	top, err := p.mountLocation(subvolume)
+	if err != nil {
+		return nil, err
 	}
+	prefix := strings.TrimSuffix(top.Path, "/") + "/"
 	ofPool := map[int]*mountinfo.Info{}
 	for _, m := range table {
 		if _, ok := mountedSubvolume(m, own); ok {

@@ -18,8 +18,11 @@ import (
 // which are writable.
 var snapshotStores = []string{".snapshots", "timeshift-btrfs"}
 
+// inSnapshotStore also covers the directory through which a conversion passes its subvolume.
 func inSnapshotStore(path string) bool {
-	return slices.ContainsFunc(strings.Split(path, "/"), func(name string) bool { return slices.Contains(snapshotStores, name) })
+	return slices.ContainsFunc(strings.Split(path, "/"), func(name string) bool {
+		return slices.Contains(snapshotStores, name) || strings.HasPrefix(name, asidePrefix)
+	})
 }
 
 // isStoredSnapshot reports whether s is in a snapshot store and does not stand in for a share, as openSUSE's root does.

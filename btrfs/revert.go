@@ -183,6 +183,7 @@ type revertTrees struct {
 	live, to         fileTree // live is share, or a snapshot of it while a plan is made
 	liveInfo, toInfo Subvolume
 	blockSize        uint64
+	toDir            uint64 // the directory of to that live is made equal to; zero for its top
 }
 
 func (p *Pool) openRevertTrees(r RevertRequest) (revertTrees, error) {

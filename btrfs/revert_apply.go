@@ -269,7 +269,7 @@ func (p *revertPlan) create(ctx context.Context, dir *os.File, name string, numb
 const unrepairedDirMode = 0
 
 // createInode creates and opens an inode of the same type as to. A regular file is open for writing.
-func (p *revertPlan) createInode(dir *os.File, name string, to fullInode) (*os.File, error) {
+func (t revertTrees) createInode(dir *os.File, name string, to fullInode) (*os.File, error) {
 	var err error
 	switch to.format() {
 	case unix.S_IFREG:
@@ -278,7 +278,7 @@ func (p *revertPlan) createInode(dir *os.File, name string, to fullInode) (*os.F
 		err = unix.Mkdirat(int(dir.Fd()), name, unrepairedDirMode)
 	case unix.S_IFLNK:
 		var target string
-		target, err = p.to.linkTarget(to.number)
+		target, err = t.to.linkTarget(to.number)
 		if err == nil {
 			err = unix.Symlinkat(target, int(dir.Fd()), name)
 		}

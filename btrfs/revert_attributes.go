@@ -16,6 +16,7 @@ import (
 const (
 	flagNoChecksums InodeFlags = 1 << 0
 	flagNoCOW       InodeFlags = 1 << 1
+	flagNoCompress  InodeFlags = 1 << 3
 	flagPrealloc    InodeFlags = 1 << 4
 	flagSync        InodeFlags = 1 << 5
 	flagImmutable   InodeFlags = 1 << 6
@@ -23,6 +24,7 @@ const (
 	flagNoDump      InodeFlags = 1 << 8
 	flagNoAtime     InodeFlags = 1 << 9
 	flagDirSync     InodeFlags = 1 << 10
+	flagCompress    InodeFlags = 1 << 11
 	flagVerity      InodeFlags = 1 << 32
 
 	lockFlags     = flagImmutable | flagAppend

@@ -3,7 +3,6 @@ package btrfs
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -121,16 +120,7 @@ func (p *Pool) CheckFolderIdle(ctx context.Context, share Share, folder string) 
 		return fail("open share", p.path+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	tree := fileTree{dir, share.ID}
-	name := share.Name + "/" + folder
-	number, err := tree.findOpenFileIn(ctx, folder)
-	if err != nil {
-		return fmt.Errorf("check %s for open files: %w", name, err)
-	}
-	if number != 0 {
-		return tree.inUse(name, number, writersOf(ctx, dir, number))
-	}
-	return nil
+	return fileTree{dir, share.ID}.checkIdle(ctx, share.Name+"/"+folder, folder)
 }
 
 // findOpenFileIn is like findOpenFile for the files below a directory.

@@ -85,7 +85,7 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 	if err != nil {
 		return nil, err
 	}
-	toRoot, err := t.to.needInode(rootInode)
+	toRoot, err := t.to.needInode(cmp.Or(t.toDir, rootInode))
 	if err != nil {
 		return nil, err
 	}
@@ -324,19 +324,19 @@ func (p *revertPlanner) compareFiles(ctx context.Context, live, to fullInode) (f
 }
 
 // sameContent compares the parts of two inodes that restoreAttributes cannot change.
-func (p *revertPlanner) sameContent(ctx context.Context, live, to fullInode) (bool, error) {
+func (t revertTrees) sameContent(ctx context.Context, live, to fullInode) (bool, error) {
 	switch to.format() {
 	case unix.S_IFREG:
-		if (live.flags^p.wantedFlags(live, to))&dataFlags != 0 {
+		if (live.flags^t.wantedFlags(live, to))&dataFlags != 0 {
 			return false, nil
 		}
-		return p.sameData(ctx, live, to)
+		return t.sameData(ctx, live, to)
 	case unix.S_IFLNK:
-		have, err := p.live.linkTarget(live.number)
+		have, err := t.live.linkTarget(live.number)
 		if err != nil {
 			return false, err
 		}
-		want, err := p.to.linkTarget(to.number)
+		want, err := t.to.linkTarget(to.number)
 		return have == want, err
 	}
 	return live.device == to.device, nil

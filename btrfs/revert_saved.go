@@ -97,13 +97,13 @@ func (r *reverter) isSaved(ctx context.Context, file leasedFile) (bool, error) {
 			return false, err
 		}
 	}
-	return both.hasDataOf(ctx, file.File, saved)
+	return both.hasDataOf(ctx, file.File, saved, saved)
 }
 
-// hasDataOf reports whether a live file has the data of the same inode in t.to. Unlike sameData, it does not open the
+// hasDataOf reports whether a live file has the data of an inode of its size in t.to. Unlike sameData, it does not open the
 // live file again, which would wait for the lease.
-func (t revertTrees) hasDataOf(ctx context.Context, file *os.File, to fullInode) (bool, error) {
-	have, err := t.live.dataExtents(to, t.blockSize)
+func (t revertTrees) hasDataOf(ctx context.Context, file *os.File, live, to fullInode) (bool, error) {
+	have, err := t.live.dataExtents(live, t.blockSize)
 	if err != nil {
 		return false, err
 	}

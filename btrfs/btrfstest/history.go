@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io/fs"
+	"maps"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -16,6 +17,8 @@ func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Ch
 	if err == nil && !r.Before.IsZero() {
 		before, err = f.FilesOf(r.Before)
 	}
+	before = maps.Clone(before)
+	maps.DeleteFunc(before, func(name, _ string) bool { return r.Moved.Contains(name) })
 	for name, content := range after {
 		switch old, existed := before[name]; {
 		case !existed:

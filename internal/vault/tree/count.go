@@ -17,7 +17,13 @@ const maxTracked = 1 << 19
 // Content is compared by its blobs. Once 524,288 changed entries have been found, further files are matched by
 // path only, so that a renamed one counts as deleted and added.
 func Count(ctx context.Context, before, after *Tree) (btrfs.Changes, error) {
+	return CountExcept(ctx, before, after, nil)
+}
+
+// CountExcept is like Count, but passes over some directories of before; see [btrfs.CountRequest.Moved].
+func CountExcept(ctx context.Context, before, after *Tree, moved *btrfs.Directories) (btrfs.Changes, error) {
 	c := counter{
+		moved:      moved,
 		comparison: comparison{before: before, after: after, skipsEqual: true},
 		bySubtree:  map[format.ID]*directoryAt{}, byInode: map[inodeID]*directoryAt{},
 		files: fileChanges{index: after.blobs},
@@ -75,6 +81,7 @@ type counter struct {
 	phase countPhase
 	room  int // how many more entries may be tracked
 	files fileChanges
+	moved *btrfs.Directories // may be nil
 
 	arrived, gone []*directoryAt
 	bySubtree     map[format.ID]*directoryAt // of gone
@@ -88,6 +95,9 @@ func (c *counter) reserve() bool {
 
 func (c *counter) compareDirs(ctx context.Context, at place, old, now *Node) error {
 	return c.eachPair(ctx, at, old, now, func(at place, old, now *Node) error {
+		if c.moved.Contains(at.path) {
+			return nil
+		}
 		c.compareFiles(only(old, (*Node).IsRegular), only(now, (*Node).IsRegular))
 		oldDir, newDir := only(old, (*Node).IsDir), only(now, (*Node).IsDir)
 		switch {
