@@ -64,6 +64,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(policy.Interval, "relays", n.services.Tasks.FollowParts),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Rollbacks.ResumeReversions),
+		n.atOnceAndPeriodic(time.Minute, "conversions", n.services.Conversions.Resume),
 		n.periodic(time.Minute, "successors", n.services.Recovery.AdmitSuccessors),
 		n.periodic(time.Minute, "setups", n.services.Recovery.SaveSetups),
 		n.periodic(hosting.ExpireInterval, "guests", n.services.Hosting.Expire),

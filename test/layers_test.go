@@ -160,6 +160,7 @@ var serviceOrder = slices.Concat(
 	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
 	inFolder("commands", "restore", "revert", "rollback", "recovery", "failover", "verify", "files", "space"),
+	inFolder("commands", "convert"),
 	inFolder("text", "apiview", "warning", "doctor", "samba"),
 	[]string{"services"},
 )

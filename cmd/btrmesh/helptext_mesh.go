@@ -127,7 +127,13 @@ var meshDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh pool adopt tank"},
 	},
 
-	"share": {summary: "Inspect shares, the writable subvolumes of pools"},
+	"share": {summary: "Manage shares, the writable subvolumes of pools"},
+	"share convert": {
+		summary: "Turn a folder into a share",
+		details: "The folder keeps its path and files, and needs no space for their data. Inside a share, it becomes a nested part. " +
+			"No file may be open for writing. If the command is interrupted, repeat it.",
+		examples: []string{"sudo btrmesh share convert /tank/music"},
+	},
 	"share list": {
 		summary:  "List shares and their targets",
 		examples: []string{"btrmesh share list --on nas-b"},

@@ -43,9 +43,10 @@ func poolCommand() *cli.Command {
 }
 
 func shareCommand() *cli.Command {
-	return group("share", leaf{
-		name: "list", flags: scopeFlags(), slow: true, run: runShareList,
-	})
+	return group("share",
+		leaf{name: "list", flags: scopeFlags(), slow: true, run: runShareList},
+		leaf{name: "convert", args: []string{"PATH"}, dry: true, long: true, run: runShareConvert},
+	)
 }
 
 // scopeFlags returns the flags that select the appliances to query.

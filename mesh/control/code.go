@@ -38,6 +38,7 @@ const (
 	CodeRunNotFound       = "run_not_found"       // the run does not exist
 
 	CodeNotASubvolume     = "not_a_subvolume"    // the path is not a btrfs subvolume
+	CodeNotConvertible    = "not_convertible"    // a folder has something that a subvolume cannot take over
 	CodeNotBtrfs          = "not_btrfs"          // the path is not on btrfs
 	CodePoolAbsent        = "pool_absent"        // the pool is not mounted or is unusable
 	CodeShareExists       = "share_exists"       // the pool already has a share of that name

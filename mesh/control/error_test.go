@@ -26,9 +26,7 @@ func TestFail_SelectsTemplate(t *testing.T) {
 		},
 		{control.Fail(control.CodeNotASubvolume, "path", "/mnt2/my music"), 6, "/mnt2/my music is a directory, " +
 			"not a btrfs subvolume, so it cannot be snapshotted.\n" +
-			"  to convert it: sudo btrfs subvolume create '/mnt2/my music'.new && sudo cp -a --reflink '/mnt2/my music'/. " +
-			"'/mnt2/my music'.new/\n" +
-			"  then: sudo mv -T '/mnt2/my music' '/mnt2/my music'.old && sudo mv -T '/mnt2/my music'.new '/mnt2/my music'"},
+			"hint: sudo btrmesh share convert '/mnt2/my music'"},
 		{
 			control.Fail(control.CodeApplianceNotFound, "appliance", "nas-d", "known", []string{"nas-a", "nas-b"}), 5,
 			"nas-d is not a known appliance.\n  known: nas-a, nas-b\nhint: sudo btrmesh pair invite",

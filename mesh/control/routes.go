@@ -71,6 +71,7 @@ var (
 	RouteGuestEnd   = Route[EndGuest, GuestChange]{"POST", "/v1/guests/{guest}/end", Change, "guest.end"}
 
 	RouteShareOverviews = Route[None, []ShareOverview]{"GET", "/v1/shares/overview", Read, "share.overview"}
+	RouteShareConvert   = Route[ConvertFolder, Conversion]{"POST", "/v1/shares/convert", Change, "share.convert"}
 
 	RouteSpace = Route[SpaceRequest, []PoolSpace]{"GET", "/v1/space", Read, "space"}
 	RoutePurge = Route[Purge, Purged]{"POST", "/v1/purge", Change, "purge"}

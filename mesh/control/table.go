@@ -123,8 +123,8 @@ var table = []row{
 
 	// Conflicts with the current state.
 	{CodeNotASubvolume, ExitConflict, "{path} is a directory, not a btrfs subvolume, so it cannot be snapshotted.\n" +
-		"to convert it: sudo btrfs subvolume create {'path'}.new && sudo cp -a --reflink {'path'}/. {'path'}.new/\n" +
-		"then: sudo mv -T {'path'} {'path'}.old && sudo mv -T {'path'}.new {'path'}"},
+		"hint: sudo btrmesh share convert {'path'}"},
+	{CodeNotConvertible, ExitConflict, "{text}"},
 	{CodeNotASubvolume, ExitConflict, "{part} is no longer a subvolume; the files now at its path belong to {outer}.\n" +
 		"hint: to accept that and keep its snapshots: sudo btrmesh task archive {address}\n" +
 		"hint: if files are missing: sudo btrmesh task restore {task} --as {beside}"},

@@ -35,6 +35,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 
 	"protect": (*Server).protectShare,
 	"sync":    (*Server).syncShares,
+	"convert": (*Server).convertFolder,
 
 	"add":          (*Server).addTask,
 	"add-local":    (*Server).addLocalTask,

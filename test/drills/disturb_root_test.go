@@ -43,7 +43,7 @@ func (d *drill) saveDuring(_ *appliance, command func() result) result {
 // killDuring kills the daemon when a command first changes the tank, or else when the command ends.
 // The owner restarts the daemon and repeats the command if it failed.
 func (d *drill) killDuring(a *appliance, command func() result) result {
-	r := a.killAtFirstChange(command)
+	r := a.killAt(a.watchTank(), command)
 	a.kill()
 	d.switchOn(a)
 	if r.ok() {
@@ -52,10 +52,10 @@ func (d *drill) killDuring(a *appliance, command func() result) result {
 	return command()
 }
 
-func (a *appliance) killAtFirstChange(command func() result) result {
+// killAt kills the daemon when changes becomes readable during a command, and closes it.
+func (a *appliance) killAt(changes *os.File, command func() result) result {
 	var killer sync.WaitGroup
 	defer killer.Wait()
-	changes := a.watchTank()
 	defer func() { _ = changes.Close() }() // opened for reading
 	killer.Go(func() {
 		if _, err := changes.Read(make([]byte, 4096)); err == nil {

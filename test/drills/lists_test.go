@@ -36,6 +36,7 @@ const (
 	killed          twist = "killed"
 	resticUsed      twist = "restic-used"
 	flattened       twist = "flattened"
+	converted       twist = "converted"
 )
 
 // A trouble is an incident from which the owner recovers.
@@ -83,7 +84,7 @@ var (
 	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes}
 	twists = []twist{
 		plain, added, renamed, excluded, deleted, remade, clientSaves, placeAway, placeHangs,
-		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed, flattened,
+		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed, flattened, converted,
 	}
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
@@ -191,6 +192,8 @@ var (
 		{vaultDisk, plain, machineImaged},
 		{vaultDisk, plain, vaultEdited},
 		{threeTwoOne, flattened, sourceDiskDead},
+		{threeTwoOne, converted, sourceDiskDead},
+		{rockstor, converted, filesDeleted},
 		{quickStart, excluded, standInAttacked},
 		{rockstor, plain, mountsDiffer},
 		{rotatingDisks, plain, placeFull},

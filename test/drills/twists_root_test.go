@@ -31,6 +31,7 @@ var twistScripts = map[twist]twistScript{
 	killed:          {during: func(d *drill) { d.disturb = d.killDuring }},
 	resticUsed:      {during: (*drill).useRestic},
 	flattened:       {before: (*drill).flattenPart},
+	converted:       {before: (*drill).convertFolders},
 }
 
 // twisted names the share and the nested part that a twist changes.

@@ -44,6 +44,9 @@ type Provenance struct {
 	// Edited means that restic has made the snapshot from one in a vault, so it may lack files of the share.
 	Edited bool `json:"edited,omitempty"`
 
+	// Converted lists the directories whose files "share convert" has moved into parts, at any time in the past.
+	Converted []string `json:"converted,omitempty"`
+
 	// Era changes when the source's clock jumps. Times of different eras are not comparable.
 	Era int64 `json:"era,omitempty"`
 	// UTCOffset is the source's time zone, in seconds east of UTC. Retention counts days in it.
@@ -99,6 +102,14 @@ func (p Provenance) RequiredParts() []Part {
 	return slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Excluded })
 }
 
+// Moved returns the value for [btrfs.CountRequest.Moved], or nil if no folder was converted.
+func (p Provenance) Moved() *btrfs.Directories {
+	if len(p.Converted) == 0 {
+		return nil
+	}
+	return &btrfs.Directories{Paths: p.Converted}
+}
+
 // Encode returns p as JSON of at most MaxProvenanceBytes. If the parts do not fit, it omits the excluded
 // ones, and then the whole list.
 func (p Provenance) Encode() (string, error) {
@@ -107,7 +118,9 @@ func (p Provenance) Encode() (string, error) {
 	withoutParts := p
 	withoutParts.Parts = nil
 	withoutParts.ListsParts = false
-	for _, candidate := range []Provenance{p, withoutExcluded, withoutParts} {
+	withoutLists := withoutParts
+	withoutLists.Converted = nil
+	for _, candidate := range []Provenance{p, withoutExcluded, withoutParts, withoutLists} {
 		text, err := json.Marshal(candidate)
 		if err != nil {
 			return "", fmt.Errorf("encode provenance: %w", err)
@@ -136,12 +149,20 @@ func ParseProvenance(text string) (Provenance, error) {
 		return Provenance{}, fmt.Errorf("parse provenance: version is %d, want %d", p.Version, ProvenanceVersion)
 	}
 	for _, part := range p.Parts {
-		isInside := filepath.IsLocal(part.Path) && path.Clean(part.Path) == part.Path && part.Path != "."
-		if !isInside {
+		if !isInsideShare(part.Path) {
 			return Provenance{}, fmt.Errorf("parse provenance: part %.80q is not inside its share", part.Path)
 		}
 	}
+	for _, folder := range p.Converted {
+		if !isInsideShare(folder) {
+			return Provenance{}, fmt.Errorf("parse provenance: folder %.80q is not inside its share", folder)
+		}
+	}
 	return p, nil
+}
+
+func isInsideShare(name string) bool {
+	return filepath.IsLocal(name) && path.Clean(name) == name && name != "."
 }
 
 // storedBytes returns the size of text as a string in snapshot.json.

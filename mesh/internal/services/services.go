@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/commands/convert"
 	"btrmesh/mesh/internal/commands/failover"
 	"btrmesh/mesh/internal/commands/files"
 	"btrmesh/mesh/internal/commands/gateways"
@@ -125,6 +126,8 @@ type Set struct {
 	Traffic    *traffic.Service
 	Gateways   *gateways.Service
 	Hosting    *hosting.Service
+
+	Conversions *convert.Service
 }
 
 // New builds the services, each after those that it depends on. It does no I/O.
@@ -212,11 +215,6 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Policies: s.Policies, Target: s.Target,
 	})
-	s.Warnings = warning.New(warning.Deps{
-		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
-		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
-		Gateways: a.Gateways, Hosting: s.Hosting, RequestRun: s.Source.RequestRun, Withheld: s.Policies.Withheld,
-	})
 	noteUnreadable := func(ctx context.Context, found catalog.Unreadable) { s.Verify.NoteUnreadable(ctx, found) } // it is built later
 	recreate := func(ctx context.Context, t state.Task, snapshot string, allowMissing bool) (int64, error) {
 		return s.Restores.Recreate(ctx, t, snapshot, allowMissing) // likewise
@@ -238,6 +236,15 @@ func New(a Appliance) *Set {
 	s.Reverts = revert.New(revert.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Contact: s.Contact, Log: a.Log, Now: a.Now,
 		Inventory: s.Inventory, Operations: s.Operations, Source: s.Source, Tasks: s.Tasks, Restores: s.Restores,
+	})
+	s.Conversions = convert.New(convert.Deps{
+		Store: a.Store, Pools: a.Pools, Log: a.Log, Inventory: s.Inventory, Operations: s.Operations, Policies: s.Policies, Restores: s.Restores,
+	})
+	s.Warnings = warning.New(warning.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
+		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
+		Gateways: a.Gateways, Hosting: s.Hosting, RequestRun: s.Source.RequestRun, Withheld: s.Policies.Withheld,
+		Conversions: s.Conversions,
 	})
 	s.Rollbacks = rollback.New(rollback.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Peers: a.Peers, Now: a.Now,

@@ -27,6 +27,7 @@ var unsimulated = map[string]string{
 	"RouteRecoveryPreview":  "only reads; it is a POST because it may carry a key",
 	"RouteVaultRekey":       "changes only the key files of a vault",
 	"RouteInviteRevoke":     "ends an invite that nobody has used",
+	"RouteShareConvert":     "the simulated pools have no plain folders, leases or open files; the drills and package btrfs test it",
 }
 
 func TestRoutes_AreSimulatedOrExcepted(t *testing.T) {

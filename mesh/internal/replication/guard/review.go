@@ -199,7 +199,11 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		if err != nil {
 			return err
 		}
-		if recovered {
+		converted, err := r.isConversion(ctx, entries[:position+1], baselines)
+		if err != nil {
+			return err
+		}
+		if recovered || converted {
 			pins = withoutAlarm(pins)
 		}
 	}

@@ -18,10 +18,7 @@ const maxGuardPins = 4 * model.MaxAlarms
 func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned []newPin) (bool, error) {
 	snap := entries[len(entries)-1]
 	earlier := entries[:len(entries)-1]
-	pinned := seq.Filter(earlier, func(e catalog.Entry) bool {
-		_, isPinned := e.Pin(model.PinGuard)
-		return isPinned && e.IsUnmodified()
-	})
+	pinned := seq.Filter(earlier, hasGuardPin)
 	if !declaresReturn(snap, earlier) || len(pinned) >= maxGuardPins {
 		return false, nil
 	}
@@ -46,6 +43,11 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 	return false, nil
 }
 
+func hasGuardPin(e catalog.Entry) bool {
+	_, isPinned := e.Pin(model.PinGuard)
+	return isPinned && e.IsUnmodified()
+}
+
 // declaresReturn reports whether snap is the first after a rollback in place, or the first of a restored share.
 func declaresReturn(snap catalog.Entry, earlier []catalog.Entry) bool {
 	rollback := snap.Provenance.Rollback
@@ -55,7 +57,7 @@ func declaresReturn(snap catalog.Entry, earlier []catalog.Entry) bool {
 	return (!rollback.To.IsZero() && !isKnownRollback) || (isRestored && !isKnownShare)
 }
 
-// withoutAlarm returns the pins for a recovery: only the state that it replaces is kept, in case the source lied.
+// withoutAlarm returns the pins for a recovery or a conversion: only the state that it replaces is kept, in case the source lied.
 func withoutAlarm(pins []newPin) []newPin {
 	newest := pins[len(pins)-1]
 	newest.Alarm = false

@@ -133,11 +133,13 @@ func keptBaselines(earlier []catalog.Entry, review model.Review, now time.Time) 
 // tripped returns the baselines since which snap has lost enough for an alarm, with their exact losses.
 func (svc *Service) tripped(ctx context.Context, pool *pools.Pool, baselines []baseline, snap catalog.Entry) ([]baseline, error) {
 	setting, _ := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, snap.Share)
+	moved := snap.Provenance.Moved()
 	for i, b := range baselines {
-		if b.since.IsZero() || !b.trips(setting) {
+		isExact := b.since.IsZero() && moved == nil
+		if isExact || !b.trips(setting) {
 			continue
 		}
-		exact, err := pool.CountChanges(ctx, btrfs.CountRequest{Before: b.snapshot, After: snap.Local})
+		exact, err := pool.CountChanges(ctx, btrfs.CountRequest{Before: b.snapshot, After: snap.Local, Moved: moved})
 		if err != nil {
 			return nil, err
 		}

@@ -61,6 +61,10 @@ func (svc *Service) provenanceOf(
 	if err != nil {
 		return model.Provenance{}, err
 	}
+	provenance.Converted, err = pool.ConvertedPaths(share)
+	if err != nil {
+		return model.Provenance{}, err
+	}
 	taken := originsByShare(together)
 	for _, part := range parts {
 		part.Snapshot = taken[part.Share]

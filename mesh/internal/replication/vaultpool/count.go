@@ -44,14 +44,14 @@ type countedTree struct {
 	files btrfs.Changes
 }
 
-func (v *Vault) countBetween(ctx context.Context, r *repo.Reader, before, after btrfs.UUID) (btrfs.Changes, error) {
-	old, err := v.openTree(ctx, r, before)
+func (v *Vault) countBetween(ctx context.Context, r *repo.Reader, req btrfs.CountRequest) (btrfs.Changes, error) {
+	old, err := v.openTree(ctx, r, req.Before)
 	if err != nil {
 		return btrfs.Changes{}, err
 	}
-	now, err := v.openTree(ctx, r, after)
+	now, err := v.openTree(ctx, r, req.After)
 	if err != nil {
 		return btrfs.Changes{}, err
 	}
-	return tree.Count(ctx, old, now)
+	return tree.CountExcept(ctx, old, now, req.Moved)
 }

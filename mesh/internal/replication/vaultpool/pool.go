@@ -146,7 +146,7 @@ func (d disk) CountChanges(ctx context.Context, r btrfs.CountRequest) (changes b
 		if r.Before.IsZero() {
 			changes, err = d.vault.countAll(ctx, reader, r.After)
 		} else {
-			changes, err = d.vault.countBetween(ctx, reader, r.Before, r.After)
+			changes, err = d.vault.countBetween(ctx, reader, r)
 		}
 		return err
 	})

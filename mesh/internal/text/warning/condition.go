@@ -36,7 +36,7 @@ func (svc *Service) conditions(ctx context.Context, appliances []control.Applian
 			"the replication service is off on %s.", svc.Name()))
 	}
 	disks, more := svc.poolConditions(ctx)
-	list = slices.Concat(list, disks, svc.vaultConditions(), svc.guestConditions(ctx))
+	list = slices.Concat(list, disks, svc.vaultConditions(), svc.guestConditions(ctx), svc.conversionConditions())
 	for _, d := range svc.View.Duplicates() {
 		list = append(list, d.Condition())
 	}

@@ -51,9 +51,7 @@ func Folders(pool, path string, vaults []string) []control.Condition {
 	if len(names) == 0 {
 		return nil
 	}
-	first := filepath.Join(path, names[0])
-	share := shell.Command("sudo mv -T %s %[1]s.old && sudo btrfs subvolume create %[1]s && "+
-		"sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
-	return []control.Condition{apiview.Condition(CodeFolders, pool, control.Note, []string{share},
+	convert := shell.Command("sudo btrmesh share convert %s", filepath.Join(path, names[0]))
+	return []control.Condition{apiview.Condition(CodeFolders, pool, control.Note, []string{convert},
 		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
 }

@@ -19,6 +19,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/convert"
 	"btrmesh/mesh/internal/commands/gateways"
 	"btrmesh/mesh/internal/commands/hosting"
 	"btrmesh/mesh/internal/commands/space"
@@ -79,6 +80,8 @@ type Deps struct {
 
 	Gateways *gateways.Service
 	Hosting  *hosting.Service
+
+	Conversions *convert.Service
 	// RequestRun requests a run of a task, unless one has committed since base.
 	RequestRun func(task string, base btrfs.UUID) error
 	VaultJobs  *vaultjobs.Service

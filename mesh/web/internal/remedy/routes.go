@@ -37,6 +37,7 @@ var routes = []route{
 	{"notice list", "See dismissed notices", "/doctor"},
 	{"version", "See the appliances", "/appliances"},
 	{"share list", "See the shares", "/shares"},
+	{"share convert", "Turn it into a share…", "/?do=convert&folder={1}"},
 	{"protect --policy", "Protect…", "/?do=protect&to={to}&every={every}&policy={policy}"},
 	{"protect --to", "Protect shares…", "/?do=protect&to={to}&every={every}"},
 	{"protect", "Protect…", "/?do=protect&share={*}"},

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+func runShareConvert(s *session) error {
+	req := control.ConvertFolder{Path: s.arg(0), Dry: s.dry}
+	if first, _, _ := strings.Cut(req.Path, "/"); first == "." || first == ".." {
+		absolute, err := filepath.Abs(req.Path)
+		if err != nil {
+			return fmt.Errorf("locate %s: %w", req.Path, err)
+		}
+		req.Path = absolute
+	}
+	return ask(s, control.RouteShareConvert, req, func(c control.Conversion) []string {
+		result, details := say.Converted(c)
+		if c.Unchanged {
+			return []string{result}
+		}
+		if !c.HasTask {
+			details = append(details, shell.Command("To protect it: sudo btrmesh protect %s", c.Path))
+		}
+		return append([]string{"✓ " + result}, details...)
+	})
+}

@@ -1,0 +1,29 @@
+package guard
+
+import (
+	"context"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/internal/facts/catalog"
+)
+
+// isConversion reports whether the last snapshot of entries is a mass change only by the files that its source has moved
+// into new parts. The source must declare those folders, and a comparison must confirm that the rest is no mass change.
+func (r review) isConversion(ctx context.Context, entries []catalog.Entry, baselines []baseline) (bool, error) {
+	snap := entries[len(entries)-1]
+	moved := snap.Provenance.Moved()
+	if moved == nil || len(seq.Filter(entries, hasGuardPin)) >= maxGuardPins {
+		return false, nil
+	}
+	for _, b := range baselines {
+		if !r.threshold.IsReached(b.lost, b.files) {
+			continue
+		}
+		rest, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: b.snapshot, After: snap.Local, Moved: moved})
+		if err != nil || r.threshold.IsReached(lost(rest), b.files) {
+			return false, err
+		}
+	}
+	return true, nil
+}

@@ -1,0 +1,43 @@
+package pools
+
+import (
+	"context"
+
+	"btrmesh/btrfs"
+)
+
+// Converter turns the folders of a pool into subvolumes.
+type Converter interface {
+	FindFolder(ctx context.Context, name string) (btrfs.Folder, error)
+	PlanConversion(ctx context.Context, folder btrfs.Folder) (btrfs.Conversion, error)
+	Convert(ctx context.Context, folder btrfs.Folder, report func(btrfs.ConvertStep)) (btrfs.Conversion, error)
+	PendingConversions() ([]btrfs.PendingConversion, error)
+	SettleConversion(ctx context.Context, pending btrfs.PendingConversion, report func(btrfs.ConvertStep)) (btrfs.Conversion, error)
+	ConvertedPaths(share btrfs.Share) ([]string, error)
+}
+
+var _ Converter = (*btrfs.Pool)(nil)
+
+// Converter returns false for a pool that has no folders, such as a vault.
+func (p *Pool) Converter() (Converter, bool) {
+	c, ok := p.direct().Shares.(Converter)
+	return c, ok
+}
+
+// ConvertedPaths calls [btrfs.Pool.ConvertedPaths].
+func (p *Pool) ConvertedPaths(share btrfs.Share) ([]string, error) {
+	c, ok := p.Converter()
+	if !ok {
+		return nil, nil
+	}
+	return Read(p, func() ([]string, error) { return c.ConvertedPaths(share) })
+}
+
+// PendingConversions calls [btrfs.Pool.PendingConversions].
+func (p *Pool) PendingConversions() ([]btrfs.PendingConversion, error) {
+	c, ok := p.Converter()
+	if !ok {
+		return nil, nil
+	}
+	return Read(p, c.PendingConversions)
+}

@@ -1,0 +1,58 @@
+//go:build root
+
+package drills
+
+import (
+	"bytes"
+	"os"
+	"path"
+	"strings"
+	"syscall"
+)
+
+// convertFolders follows docs/maintenance.md for a folder at the top of the tank, and for one that has most files of its
+// share. A client keeps saving, and the daemon is killed when each folder is swapped.
+func (d *drill) convertFolders() {
+	folders := []*subvolume{{names: []string{"vms"}}, {names: []string{"photos/scans"}}}
+	image := d.live.path("vms/disk.img")
+	content := bytes.Repeat([]byte("sector"), 100_000)
+	for _, s := range folders {
+		d.must(os.Mkdir(d.live.path(s.name()), 0o755))
+		d.system("chattr", "+C", d.live.path(s.name()))
+		for range 3 * initialFiles {
+			d.must(d.save(s))
+		}
+	}
+	d.must(os.WriteFile(image, content, 0o600))
+	d.syncEverywhere()
+
+	d.subvolumes = append(d.subvolumes, folders...)
+	for _, s := range folders {
+		convert := func() result { return d.live.run("share", "convert", d.live.path(s.name())) }
+		d.saveDuring(d.live, func() result { return d.live.killAt(d.live.watchSwapIn(path.Dir(s.name())), convert) })
+		d.live.kill()
+		d.switchOn(d.live)
+		d.do(d.live, "share", "convert", d.live.path(s.name()))
+	}
+	if have, err := os.ReadFile(image); err != nil || !bytes.Equal(have, content) {
+		d.fail(nothingVanishes, "the conversion has changed %s: %v", image, err)
+	}
+	d.must(os.Remove(image))
+	d.syncEverywhere()
+	d.work()
+	d.syncEverywhere() // a place reviews each snapshot before it accepts the next
+	for _, a := range d.running() {
+		if status := a.execute("status", "--json").stdout; strings.Contains(status, "mass_change") || strings.Contains(status, "pool.folders") {
+			d.fail(hintsLeadHome, "the conversions have left a warning on %s:\n%s", a.name, a.execute("status").output())
+		}
+	}
+}
+
+// watchSwapIn returns a file that becomes readable when an entry is moved into a directory of the tank.
+func (a *appliance) watchSwapIn(dir string) *os.File {
+	fd, err := syscall.InotifyInit1(syscall.IN_CLOEXEC | syscall.IN_NONBLOCK)
+	a.lab.must(err)
+	_, err = syscall.InotifyAddWatch(fd, a.path(dir), syscall.IN_MOVED_TO)
+	a.lab.must(err)
+	return os.NewFile(uintptr(fd), "inotify")
+}

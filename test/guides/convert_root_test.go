@@ -1,0 +1,36 @@
+//go:build root
+
+package guides
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+//test:full
+func TestManual_ConvertFolder(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	tank := r.A.Pool.Path()
+	photo := filepath.Join(tank, "photos/beach.jpg")
+	for _, folder := range []string{"music", "photos/scans"} {
+		lab.MustRun(t, "install", "-D", photo, filepath.Join(tank, folder, "beach.jpg"))
+	}
+	r.A.Must("sync")
+	if status := r.A.Must("status"); !strings.Contains(status, "btrmesh share convert "+tank+"/music") {
+		t.Errorf("status does not offer the conversion:\n%s", status)
+	}
+
+	r.Follow("maintenance.md", "Turn a folder into a share")
+	r.A.Must("share", "convert", "photos/scans")
+	lab.MustRun(t, "rm", filepath.Join(tank, "photos/scans/beach.jpg"))
+	r.A.Must("sync")
+	r.A.Must("status", "--check")
+	r.B.Must("replica", "restore", "music@nas-a", "--as", "music")
+	wantPhoto(r, r.B, "music", "first")
+	r.A.Must("restore", "photos/scans/beach.jpg") // only a snapshot from before the conversion has it
+	wantPhoto(r, r.A, "photos/scans", "first")
+}
