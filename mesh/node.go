@@ -150,6 +150,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		Noted: n.configConditions, Limitations: n.host.Limitations, StreamVersion: n.host.StreamVersion, Build: cfg.Version, Started: n.started,
 		Teller: n.alerts,
 	}, n.services)
+	n.alerts.Summarize = n.api.ReportSummary
 	n.api.Routes(n.control)
 	control.Handle(n.control, control.RouteAlertTest, n.testAlerts)
 	n.metrics = metrics.New(n.api.PassiveStatus)

@@ -39,6 +39,8 @@ type Appliance struct {
 	RecoveryTests []RecoveryTest `cbor:"42,keyasint,omitzero"` // one for each place
 
 	KeyPlaces []KeyPlace `cbor:"45,keyasint,omitzero"`
+
+	AlertReports []AlertReport `cbor:"60,keyasint,omitzero"`
 }
 
 // FormerPlace is a place to which a lost appliance sent the shares that this one has recovered.
@@ -82,6 +84,15 @@ type AlertTest struct {
 	Channel string    `cbor:"1,keyasint,omitzero"`
 	At      time.Time `cbor:"2,keyasint,omitzero"`
 	Digest  []byte    `cbor:"3,keyasint,omitzero"` // of the channel's settings, salted with At
+}
+
+// AlertReport records that a channel gets reports, and which it has got. A period is named by the date of its first day.
+type AlertReport struct {
+	Channel string   `cbor:"1,keyasint,omitzero"`
+	Period  string   `cbor:"2,keyasint,omitzero"` // "daily" or "weekly"
+	Sent    []string `cbor:"3,keyasint,omitzero"` // the latest periods that need no further report
+	Partial string   `cbor:"4,keyasint,omitzero"` // the period whose report only Reached have accepted
+	Reached []string `cbor:"5,keyasint,omitzero"` // recipients of a mail channel
 }
 
 // Alert is a problem that was reported to the operator and not yet reported as resolved.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/alert"
@@ -19,6 +20,8 @@ const (
 	flagAlertShare     textFlag = "share"
 	flagMailServer     textFlag = "server"
 	flagMailFrom       textFlag = "from"
+	flagReportPeriod   textFlag = "report"
+	flagReportNow      boolFlag = "report"
 )
 
 // maxSecretBytes limits the file that --file names.
@@ -33,6 +36,7 @@ func alertCommand() *cli.Command {
 				flagFile.define("read the URL or the mail password from `FILE`"),
 				flagMailServer.define("send mail through `URL`: smtp[s]://[USER@]HOST[:PORT]"),
 				flagMailFrom.define("send mail as `ADDRESS` (default: the first recipient)"),
+				flagReportPeriod.define("also send a summary of all places; `PERIOD` is daily or weekly"),
 			},
 		},
 		leaf{name: "list", run: runAlertList},
@@ -44,14 +48,22 @@ func alertCommand() *cli.Command {
 				flagAlertShare.define("only the alerts about `SHARE`"),
 			},
 		},
-		leaf{name: "test", slow: true, run: runAlertTest})
+		leaf{name: "report", args: []string{"NAME", "PERIOD"}, dry: true, run: runAlertReport},
+		leaf{
+			name: "test", slow: true, run: runAlertTest,
+			flags: []cli.Flag{flagReportNow.define("send a report instead, to the channels that get reports")},
+		})
 }
 
 func runAlertAdd(s *session) error {
 	req := control.AddAlertChannel{
 		Kind: parse.Normalize(s.arg(0)), Name: s.text(flagName), Server: s.text(flagMailServer), From: s.text(flagMailFrom), Dry: s.dry,
+		Report: parse.Normalize(s.text(flagReportPeriod)),
 	}
 	err := alert.CheckKind(req.Kind)
+	if err == nil && s.given(flagReportPeriod) { // before the secret is typed
+		err = alert.CheckReport(req.Kind, req.Report)
+	}
 	if err != nil {
 		return err
 	}
@@ -75,6 +87,9 @@ func runAlertAdd(s *session) error {
 	return ask(s, control.RouteAlertAdd, req, func(c control.AlertChannelChange) []string {
 		if c.Unchanged {
 			return []string{"✓ the channel " + c.Channel.Name + " already has these settings."}
+		}
+		if c.Channel.Report != "" {
+			return []string{"✓ " + reportLine(c.Channel) + " To see one now: sudo btrmesh alert test --report"}
 		}
 		return []string{"✓ added the channel " + c.Channel.Name + ". To try it: sudo btrmesh alert test"}
 	})
@@ -109,7 +124,25 @@ func runAlertList(s *session) error {
 		return row{false, []cell{textCell(c.Name), textCell(c.Kind), textCell(c.Origin), textCell(c.Problem)}}
 	})
 	const none = "No alert channel is set up. To add one: sudo btrmesh alert add ntfy"
-	return s.list(a.Head, a.Raw, channels, none, each(a.Value.Snoozes, s.snoozeLine)...)
+	reported := seq.Filter(a.Value.Channels, func(c control.AlertChannel) bool { return c.Report != "" })
+	return s.list(a.Head, a.Raw, channels, none, append(each(a.Value.Snoozes, s.snoozeLine), each(reported, reportLine)...)...)
+}
+
+func reportLine(c control.AlertChannel) string {
+	switch c.Report {
+	case control.ReportDaily:
+		return c.Name + " gets a report every day at 08:00."
+	case control.ReportWeekly:
+		return c.Name + " gets a report every Monday at 08:00."
+	}
+	return c.Name + " gets no reports."
+}
+
+func runAlertReport(s *session) error {
+	req := control.SetAlertReport{Name: s.arg(0), Report: parse.Normalize(s.arg(1)), Dry: s.dry}
+	return ask(s, control.RouteAlertReport, req, func(c control.AlertChannelChange) []string {
+		return []string{"✓ " + reportLine(c.Channel)}
+	})
 }
 
 func (s *session) snoozeLine(snooze control.Snooze) string {
@@ -149,6 +182,11 @@ func runAlertSnooze(s *session) error {
 }
 
 func runAlertTest(s *session) error {
+	if s.has(flagReportNow) {
+		return ask(s, control.RouteAlertTestReport, control.None{}, func(channels []string) []string {
+			return []string{"✓ a report was sent by " + strings.Join(channels, ", ") + "."}
+		})
+	}
 	return ask(s, control.RouteAlertTest, control.None{}, func(ways []string) []string {
 		if len(ways) == 0 { // only an older daemon treats this as a success
 			return []string{"No alerts are configured. " +

@@ -123,6 +123,12 @@ var daemonDocs = map[string]commandDoc{
 		details:  "A channel from the configuration file must be deleted there.",
 		examples: []string{"sudo btrmesh alert remove ntfy-1"},
 	},
+	"alert report": {
+		summary: "Send a daily or weekly summary to a channel",
+		details: "PERIOD is daily, weekly or off. A report lists the open problems and each place's copies, free space and last check. " +
+			"It is sent also when all is well.",
+		examples: []string{"sudo btrmesh alert report ntfy-1 weekly"},
+	},
 	"alert snooze": {
 		summary: "Silence alerts for a while",
 		details: "The status does not change, and problems that still last are sent when the snooze ends. " +
@@ -132,7 +138,7 @@ var daemonDocs = map[string]commandDoc{
 	"alert test": {
 		summary:  "Send a test alert through each configured channel",
 		details:  "Also requests the heartbeat. Fails if any channel fails or none is configured.",
-		examples: []string{"sudo btrmesh alert test"},
+		examples: []string{"sudo btrmesh alert test", "sudo btrmesh alert test --report"},
 	},
 
 	"metrics": {

@@ -26,9 +26,10 @@ type Message struct {
 	Text      string    `json:"text"`
 	Hints     []string  `json:"hints,omitempty"`
 	Time      time.Time `json:"time"`
-	Shares    []string  `json:"shares,omitempty"` // that the problem affects
-	Urgent    bool      `json:"urgent,omitempty"` // it has a high priority although it is not critical
-	Link      string    `json:"link,omitempty"`   // of the web UI, if other computers can open it
+	Shares    []string  `json:"shares,omitempty"`  // that the problem affects
+	Urgent    bool      `json:"urgent,omitempty"`  // it has a high priority although it is not critical
+	Link      string    `json:"link,omitempty"`    // of the web UI, if other computers can open it
+	Details   []string  `json:"details,omitempty"` // the lines of a report
 
 	id control.CauseID
 }
@@ -44,9 +45,9 @@ func (m Message) Title() string {
 	return m.Appliance + ": " + m.Text
 }
 
-// Body returns the title followed by the hints and the link.
+// Body returns the title followed by the details, the hints and the link.
 func (m Message) Body() string {
-	lines := []string{m.Title(), ""}
+	lines := append([]string{m.Title(), ""}, m.Details...)
 	for _, hint := range m.Hints {
 		lines = append(lines, "  "+hint)
 	}

@@ -15,16 +15,23 @@ func (m Message) chatText() string {
 	return m.fit(func(title string) string { return title }, func(hint string) string { return "  " + hint })
 }
 
-// fit formats the title, the hints and the link as valid UTF-8 of at most maxChatBytes. It omits the hints that
+// fit formats the title, details, hints and link as valid UTF-8 of at most maxChatBytes. It omits the lines that
 // do not fit, because a part of a command is not safe to paste.
 func (m Message) fit(formatTitle, formatHint func(string) string) string {
 	const omitted = "\n…"
 	valid := func(text string) string { return strings.ToValidUTF8(strings.TrimSpace(text), "\uFFFD") }
 	room := maxChatBytes - len(omitted) - len(m.linkText())
 	text := truncate(formatTitle(valid(m.withoutStaleAdvice().Title())), room)
-	separator := "\n\n"
+	var lines []string
+	for _, detail := range m.Details {
+		lines = append(lines, formatTitle(valid(detail)))
+	}
 	for _, hint := range m.Hints {
-		longer := text + separator + formatHint(valid(hint))
+		lines = append(lines, formatHint(valid(hint)))
+	}
+	separator := "\n\n"
+	for _, line := range lines {
+		longer := text + separator + line
 		if len(longer) > room {
 			return text + omitted + m.linkText()
 		}

@@ -61,10 +61,12 @@ func (t *Teller) Channels() ([]control.AlertChannel, error) {
 		list = append(list, describe(added.Name, added.Kind, control.ChannelAdded, failure))
 	}
 	tested, err := t.testTimes(all)
+	reports, reportsErr := t.reports()
 	for i := range list {
 		list[i].TestedAt = tested[list[i].Name]
+		list[i].Report = periodOf(reports, list[i].Name)
 	}
-	return list, cmp.Or(s.unread, err)
+	return list, cmp.Or(s.unread, err, reportsErr)
 }
 
 func describe(name, kind, origin string, failure error) control.AlertChannel {
@@ -86,8 +88,8 @@ func (t *Teller) Unheard() *control.Condition {
 	}
 }
 
-// Add stores a channel without contacting it. If one with the same settings exists, it returns that one and
-// false. Its errors quote no part of req, because a secret may have been typed in the wrong place.
+// Add stores a channel without contacting it. If one with the same settings exists, it returns that one, and
+// false unless its reports change. Its errors quote no part of req, because a secret may have been typed in the wrong place.
 func (t *Teller) Add(req control.AddAlertChannel) (added control.AlertChannel, isNew bool, err error) {
 	c := state.AlertChannel{
 		Version: state.AlertChannelVersion, Name: req.Name, Kind: strings.ToLower(strings.TrimSpace(req.Kind)),
@@ -103,18 +105,32 @@ func (t *Teller) Add(req control.AddAlertChannel) (added control.AlertChannel, i
 	if err := checkAdded(c); err != nil {
 		return added, false, control.Usage("%v.", err).Hint("btrmesh alert add --help")
 	}
+	if err := CheckReport(c.Kind, cmp.Or(req.Report, control.ReportOff)); err != nil {
+		return added, false, err
+	}
 	err = t.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		existing, err := tx.AlertChannels()
 		if err != nil {
 			return fmt.Errorf("read channels: %w", err)
 		}
 		c.Name, isNew, err = nameAmong(existing, c)
-		if err != nil || !isNew {
+		if err != nil {
 			return err
 		}
-		return tx.PutAlertChannel(c)
+		added = describe(c.Name, c.Kind, control.ChannelAdded, nil)
+		if isNew {
+			if err := tx.PutAlertChannel(c); err != nil {
+				return err
+			}
+		}
+		if req.Report == "" {
+			return nil
+		}
+		hasChanged, err := t.subscribe(tx, &added, req.Report)
+		isNew = isNew || hasChanged
+		return err
 	})
-	return describe(c.Name, c.Kind, control.ChannelAdded, nil), isNew, err
+	return added, isNew, err
 }
 
 // nameAmong returns the name under which c is stored, and whether it is a new channel.
@@ -141,23 +157,33 @@ func nameAmong(existing []state.AlertChannel, c state.AlertChannel) (name string
 	return name, true, nil
 }
 
-// Remove deletes an added channel and returns it.
-func (t *Teller) Remove(req control.RemoveAlertChannel) (control.AlertChannel, error) {
+func (t *Teller) channelNamed(name string) (control.AlertChannel, error) {
 	channels, err := t.Channels()
 	if err != nil {
 		return control.AlertChannel{}, err
 	}
-	i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return c.Name == req.Name })
+	i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return c.Name == name })
 	if i < 0 {
 		return control.AlertChannel{}, control.Fail(control.CodeChannelNotFound)
 	}
-	c := channels[i]
+	return channels[i], nil
+}
+
+// Remove deletes an added channel and returns it.
+func (t *Teller) Remove(req control.RemoveAlertChannel) (control.AlertChannel, error) {
+	c, err := t.channelNamed(req.Name)
+	if err != nil {
+		return c, err
+	}
 	if c.Origin == control.ChannelInFile {
 		return c, control.Usage("%s is set in the configuration file.", c.Name).
 			Hint("delete alerts." + c.Kind + " there, then: sudo systemctl reload btrmesh")
 	}
 	return c, t.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		if err := forgetTest(tx, c.Name); err != nil {
+			return err
+		}
+		if _, err := t.subscribe(tx, new(c), control.ReportOff); err != nil {
 			return err
 		}
 		return tx.DeleteAlertChannel(c.Name)

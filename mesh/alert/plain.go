@@ -7,6 +7,7 @@ func (m Message) plain() Message {
 	m.Subject = control.Plain(m.Subject)
 	m.Text = control.Plain(m.Text)
 	m.Hints = plainLines(m.Hints)
+	m.Details = plainLines(m.Details)
 	m.Shares = plainLines(m.Shares)
 	return m
 }

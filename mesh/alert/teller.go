@@ -38,10 +38,14 @@ type Teller struct {
 	// Names, if not nil, returns the names in the mesh, with which alerts call vaults as their owner does.
 	Names func() glossary.Glossary
 
+	// Summarize returns the content of a report. Only Report and ReportNow need it.
+	Summarize func(context.Context) (Summary, error)
+
 	// Now is the wall clock. If it is nil, the clock of the system applies.
 	Now func() time.Time
 
-	status status
+	status   status
+	reporter reporter // only Report uses it
 
 	// Only Tell uses these.
 	archive       *archive
@@ -91,10 +95,7 @@ func (t *Teller) sendAlerts(ctx context.Context, c settings, causes []control.Ca
 	if t.archive == nil {
 		t.archive, loadErr = openArchive(t.Store, c.channelNames(), wallclock.Read(t.Now))
 	}
-	quiet := false
-	if !c.file.Quiet.Always() {
-		quiet, _ = c.file.Quiet.At(wallclock.Read(t.Now), t.Zone())
-	}
+	quiet := t.isQuiet(c)
 	ledger := t.archive.ledger
 	changes := decide(ledger.open(), causes, moment{at: wallclock.Read(t.Now), quiet: quiet, holdEnds: stale || allSnoozed})
 	ledger.record(changes, c.channelNames())
@@ -106,6 +107,15 @@ func (t *Teller) sendAlerts(ctx context.Context, c settings, causes []control.Ca
 	}
 	isHeld := func(m Message) bool { return allSnoozed || snoozed[m.id] || quiet && !m.hasHighPriority() }
 	return errors.Join(loadErr, t.runCouriers(ctx, c, isHeld))
+}
+
+// isQuiet reports whether the quiet hours have begun and not ended.
+func (t *Teller) isQuiet(c settings) bool {
+	if c.file.Quiet.Always() {
+		return false
+	}
+	quiet, _ := c.file.Quiet.At(wallclock.Read(t.Now), t.Zone())
+	return quiet
 }
 
 // runCouriers serves all channels at once and stores their progress meanwhile. No channel waits for another

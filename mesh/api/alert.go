@@ -44,7 +44,11 @@ func (a *API) AddAlertChannel(_ context.Context, req control.AddAlertChannel) (c
 	if !isNew {
 		return control.AlertChannelChange{Channel: added, Unchanged: true}, nil
 	}
-	return control.AlertChannelChange{Channel: added, Plan: req.Would("add the %s channel %s", added.Kind, added.Name)}, nil
+	plan := req.Would("add the %s channel %s", added.Kind, added.Name)
+	if added.Report != "" {
+		plan = req.Would("send alerts and a %s report to the %s channel %s", added.Report, added.Kind, added.Name)
+	}
+	return control.AlertChannelChange{Channel: added, Plan: plan}, nil
 }
 
 // RemoveAlertChannel removes a channel that AddAlertChannel added.

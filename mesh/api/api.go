@@ -103,6 +103,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteAlertAdd, a.AddAlertChannel)
 	control.Handle(s, control.RouteAlertRemove, a.RemoveAlertChannel)
 	control.Handle(s, control.RouteAlertSnooze, a.SnoozeAlerts)
+	control.Handle(s, control.RouteAlertReport, a.SetAlertReport)
+	control.Handle(s, control.RouteAlertTestReport, a.SendAlertReport)
 	control.Handle(s, control.RouteGoroutines, goroutines)
 
 	control.Handle(s, control.RouteInvite, a.Invite)

@@ -22,6 +22,7 @@ type AlertChannel struct {
 	Problem string `json:"problem,omitempty"` // why it does not work
 
 	TestedAt time.Time `json:"tested_at,omitzero"` // of the last test, if the channel accepted its message
+	Report   string    `json:"report,omitempty"`   // ReportDaily or ReportWeekly; empty if it gets none
 }
 
 // AddAlertChannel adds a channel. Mail needs To and Server; every other kind needs URL.
@@ -33,6 +34,21 @@ type AddAlertChannel struct {
 	Server   string `json:"server,omitempty"` // smtp[s]://[USER@]HOST[:PORT]
 	Password string `json:"password,omitempty"`
 	From     string `json:"from,omitempty"`
+	Report   string `json:"report,omitempty"` // as in SetAlertReport; empty keeps that of an existing channel
+	Dry
+}
+
+// How often a channel gets a report.
+const (
+	ReportDaily  = "daily"
+	ReportWeekly = "weekly"
+	ReportOff    = "off"
+)
+
+// SetAlertReport changes how often a channel gets a report.
+type SetAlertReport struct {
+	Name   string `json:"name"`
+	Report string `json:"report"` // ReportDaily, ReportWeekly or ReportOff
 	Dry
 }
 
@@ -42,7 +58,7 @@ type RemoveAlertChannel struct {
 	Dry
 }
 
-// AlertChannelChange is the result of adding or removing a channel.
+// AlertChannelChange is the result of adding, changing or removing a channel.
 type AlertChannelChange struct {
 	Channel   AlertChannel `json:"channel"`
 	Unchanged bool         `json:"unchanged,omitempty"` // a channel with these settings already exists

@@ -16,13 +16,16 @@ var (
 	RouteAlertRemove = Route[RemoveAlertChannel, AlertChannelChange]{"POST", "/v1/alerts/remove", Change, "alert.remove"}
 	RouteAlertSnooze = Route[SnoozeAlerts, SnoozeChange]{"POST", "/v1/alerts/snooze", Change, "alert.snooze"}
 
-	RouteAlertTest   = Route[None, []string]{"POST", "/v1/alerts/test", Change, "alert.test"}
-	RouteMetrics     = Route[None, string]{"GET", "/v1/metrics", Read, "metrics"}
-	RouteGoroutines  = Route[None, string]{"GET", "/v1/debug/goroutines", Change, "debug.goroutines"}
-	RouteWebLink     = Route[None, WebLink]{"POST", "/v1/web/link", Change, "web.url"}
-	RouteWebSetup    = Route[None, WebLink]{"POST", "/v1/web/setup", Change, "web.setup"}
-	RouteWebPassword = Route[SetWebPassword, WebAccess]{"POST", "/v1/web/password", Change, "web.password"}
-	RouteWebListen   = Route[SetWebListen, WebAccess]{"POST", "/v1/web/listen", Change, "web.listen"}
+	RouteAlertTest = Route[None, []string]{"POST", "/v1/alerts/test", Change, "alert.test"}
+
+	RouteAlertReport     = Route[SetAlertReport, AlertChannelChange]{"POST", "/v1/alerts/report", Change, "alert.report"}
+	RouteAlertTestReport = Route[None, []string]{"POST", "/v1/alerts/report/test", Change, "alert.report.test"}
+	RouteMetrics         = Route[None, string]{"GET", "/v1/metrics", Read, "metrics"}
+	RouteGoroutines      = Route[None, string]{"GET", "/v1/debug/goroutines", Change, "debug.goroutines"}
+	RouteWebLink         = Route[None, WebLink]{"POST", "/v1/web/link", Change, "web.url"}
+	RouteWebSetup        = Route[None, WebLink]{"POST", "/v1/web/setup", Change, "web.setup"}
+	RouteWebPassword     = Route[SetWebPassword, WebAccess]{"POST", "/v1/web/password", Change, "web.password"}
+	RouteWebListen       = Route[SetWebListen, WebAccess]{"POST", "/v1/web/listen", Change, "web.listen"}
 
 	RouteInvite       = Route[CreateInvite, Invite]{"POST", "/v1/pair/invites", Change, "pair.invite"}
 	RouteInvites      = Route[None, []Invite]{"GET", "/v1/pair/invites", Read, "pair.list"}

@@ -30,6 +30,8 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"add-channel":      (*Server).addChannel,
 	"add-mail-channel": (*Server).addMailChannel,
 	"remove-channel":   (*Server).removeChannel,
+	"set-report":       (*Server).setReport,
+	"send-report":      (*Server).sendReport,
 	"snooze":           (*Server).snooze,
 	"end-snooze":       (*Server).endSnooze,
 

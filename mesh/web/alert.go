@@ -49,8 +49,11 @@ func (s *Server) addMailChannel(*http.Request) (*form, error) {
 func (s *Server) channelForm(title string, req *control.AddAlertChannel, fields ...*field) *form {
 	name := &field{Name: "name", Label: "Name", Advanced: true, Help: "By default, the service and a number.", read: into(&req.Name, trimmed)}
 	return &form{
-		Title: title, Button: "Add channel", Fields: append(fields, name),
+		Title: title, Button: "Add channel", Fields: append(fields, reportField(&req.Report, ""), name),
 		submit: func(ctx context.Context) (outcome, error) {
+			if req.Report == control.ReportOff { // the default of the form must not end the reports of an existing channel
+				req.Report = ""
+			}
 			change, err := s.API.AddAlertChannel(ctx, *req)
 			if change.Unchanged {
 				return done("The channel %s already has these settings", change.Channel.Name), err

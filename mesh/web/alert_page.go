@@ -20,9 +20,10 @@ var channelKinds = map[string]string{
 }
 
 type shownAlerts struct {
-	Channels []shownChannel
-	Snoozes  []control.Snooze
-	IsHeard  bool // a channel receives messages
+	Channels   []shownChannel
+	Snoozes    []control.Snooze
+	IsHeard    bool // a channel receives messages
+	HasReports bool // a channel gets reports
 }
 
 type shownChannel struct {
@@ -39,6 +40,7 @@ func (s *Server) alerts(r *http.Request) (any, error) {
 	shown := shownAlerts{Snoozes: alerts.Snoozes, IsHeard: len(messageChannels(alerts.Channels)) > 0}
 	for _, c := range alerts.Channels {
 		shown.Channels = append(shown.Channels, shownChannel{c, cmp.Or(channelKinds[c.Kind], c.Kind), channelTone(c)})
+		shown.HasReports = shown.HasReports || c.Report != ""
 	}
 	return shown, nil
 }

@@ -13,6 +13,8 @@ import (
 // A route that can affect a share, a snapshot or the choice of a holder does not belong here.
 var unsimulated = map[string]string{
 	"RouteAlertTest":        "only sends a message",
+	"RouteAlertReport":      "only schedules a message",
+	"RouteAlertTestReport":  "only sends a message",
 	"RouteThroughput":       "only measures a link",
 	"RouteStateBackup":      "only writes a file outside the pools",
 	"RouteWebLink":          "concerns only access to the web UI",

@@ -1,0 +1,55 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"btrmesh/mesh/alert"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+// SetAlertReport changes how often a channel gets a report.
+func (a *API) SetAlertReport(_ context.Context, req control.SetAlertReport) (control.AlertChannelChange, error) {
+	channel, hasChanged, err := a.teller().SetReport(req)
+	switch {
+	case err != nil:
+		return control.AlertChannelChange{}, err
+	case !hasChanged:
+		return control.AlertChannelChange{Channel: channel, Unchanged: true}, nil
+	case channel.Report == "":
+		return control.AlertChannelChange{Channel: channel, Plan: req.Would("stop the reports to %s", channel.Name)}, nil
+	}
+	return control.AlertChannelChange{Channel: channel, Plan: req.Would("send a %s report to %s", channel.Report, channel.Name)}, nil
+}
+
+// SendAlertReport sends a report now, and returns the channels that accepted it.
+func (a *API) SendAlertReport(ctx context.Context, _ control.None) ([]string, error) {
+	delivered, err := a.teller().ReportNow(ctx)
+	if errors.Is(err, alert.ErrNoReports) {
+		return nil, control.Usage("%v.", err).Hint("sudo btrmesh alert report NAME weekly").Hint("btrmesh alert list")
+	}
+	if err == nil {
+		return delivered, nil
+	}
+	failure := control.Errorf(control.CodeInternal, "the report failed: %v.", err).Hint("btrmesh alert list")
+	if len(delivered) > 0 {
+		failure = failure.Fact("it was sent by %s", strings.Join(delivered, ", "))
+	}
+	return nil, failure
+}
+
+// ReportSummary renders the status as the content of a report. It sends no request to a vault.
+func (a *API) ReportSummary(ctx context.Context) (alert.Summary, error) {
+	st, err := a.PassiveStatus(ctx, control.StatusRequest{})
+	if err != nil {
+		return alert.Summary{}, err
+	}
+	names := a.svc.View.Glossary()
+	for i, c := range st.Causes {
+		st.Causes[i].Text = names.ForTerminal(c.Text)
+	}
+	headline, lines := say.Style{Zone: a.Zone(), Owner: a.Name()}.Report(st, a.Now())
+	return alert.Summary{Headline: headline, Lines: lines}, nil
+}

@@ -1,0 +1,34 @@
+//go:build root
+
+package guides
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+//test:full
+func TestManual_WeeklyReport(t *testing.T) {
+	t.Parallel()
+	received := make(chan string, 16)
+	phone := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body) // a short body fails the comparison
+		received <- string(body)
+	}))
+	defer phone.Close()
+	r := lab.NewReader(t)
+	r.A.Must("alert", "add", "ntfy", phone.URL+"/topic")
+	r.Follow("maintenance.md", "Get a weekly report")
+	want := regexp.MustCompile(`^nas-a: report: .*safe\.\n\nNo open problems\.\n` +
+		`nas-b:tank: 1 share, ok; newest copy .*, oldest from \d{4}-\d\d-\d\d; [\d.]+ ?\w+ free; .*checked`)
+	report := <-received
+	t.Log(report)
+	if !want.MatchString(report) {
+		t.Error("the report lacks a fact")
+	}
+}
