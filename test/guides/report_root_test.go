@@ -3,7 +3,9 @@
 package guides
 
 import (
+	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -15,13 +17,21 @@ import (
 //test:full
 func TestManual_WeeklyReport(t *testing.T) {
 	t.Parallel()
+	r := lab.NewReader(t)
 	received := make(chan string, 16)
-	phone := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+	phone := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body) // a short body fails the comparison
 		received <- string(body)
 	}))
+	err := errors.Join(phone.Listener.Close(), r.A.Within(func() (err error) {
+		phone.Listener, err = new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		return err
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	phone.Start()
 	defer phone.Close()
-	r := lab.NewReader(t)
 	r.A.Must("alert", "add", "ntfy", phone.URL+"/topic")
 	r.Follow("maintenance.md", "Get a weekly report")
 	want := regexp.MustCompile(`^nas-a: report: .*safe\.\n\nNo open problems\.\n` +

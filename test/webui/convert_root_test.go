@@ -1,0 +1,43 @@
+//go:build root
+
+package webui
+
+import (
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+//test:full
+func TestWeb_ConvertsTheFolderOfANote(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	a.InPool("mkdir 'my music'; echo song > 'my music/song'; ln 'my music/song' outside")
+	a.Must("protect")
+	folder := filepath.Join(a.Pool.Path(), "my music")
+	a.Refuses(6, "hard link outside", "share", "convert", folder)
+	a.InPool("rm outside")
+	song, err := os.OpenFile(folder+"/song", os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.Refuses(6, "open for writing", "share", "convert", folder, "--dry-run")
+	if err := song.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	cookie := a.LogIn()
+	if page := a.Page("/", cookie); !strings.Contains(page, "Turn it into a share…") {
+		t.Errorf("the overview has no button:\n%s", page)
+	}
+	if page := a.Page("/?do=convert&folder="+url.QueryEscape(folder), cookie); !strings.Contains(page, "1 file") {
+		t.Errorf("the form has no preview:\n%s", page)
+	}
+	a.Submit("/", cookie, url.Values{"do": {"convert"}, "folder": {folder}})
+	a.Eventually(lab.Patience, "the folder is a share", func() bool { return strings.Contains(a.Must("share", "list"), "my music") })
+	a.WantInPool("my music/song", "song")
+}
