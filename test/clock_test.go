@@ -18,6 +18,7 @@ import (
 var systemClockUsers = map[string][]string{
 	"alert/courier.go":                           {"send", "awaitTurn"},
 	"alert/http.go":                              {"request"}, // turns a date in Retry-After into a bounded pause
+	"alert/report.go":                            {"Report"},
 	"alert/teller.go":                            {"runCouriers"},
 	"api/status.go":                              {"Node"},
 	"control/download.go":                        {"Write"},
