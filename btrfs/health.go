@@ -19,6 +19,8 @@ type Health struct {
 	Options       []string // mount options as listed by the kernel
 	Quotas        QuotaHealth
 	Imported      []string // mount points of subvolumes in .btrmesh that Rockstor took for shares
+
+	BalanceRunning bool
 }
 
 // Device is one disk of a pool. Its error counters persist across reboots until they are reset.
@@ -57,6 +59,7 @@ func healthOf(dir *os.File, sysfsDir string) (h Health, err error) {
 		return h, err
 	}
 	h.BalancePaused = string(operation) == "balance paused\n"
+	h.BalanceRunning = string(operation) == "balance\n"
 	mount, err := mountUnder(dir)
 	if err != nil {
 		return h, err

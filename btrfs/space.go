@@ -21,11 +21,28 @@ type Space struct {
 	Profile     string // data profile, such as "raid1"; the most redundant if there are several
 	Weak        []Weak // chunks with reduced redundancy; usually empty
 	ReadOnly    bool   // mounted read-only, or forced read-only after an error
+
+	MetadataProfile string // like Profile
+	Leftovers       []Weak // like Weak, but those chunks are empty, so nothing is at risk
+}
+
+// MixedProfile is the EffectiveProfile of a pool that has Weak chunks.
+const MixedProfile = "mixed"
+
+// EffectiveProfile returns Profile, unless part of the pool has less redundancy than that name promises.
+func (s Space) EffectiveProfile() string {
+	if len(s.Weak) > 0 {
+		return MixedProfile
+	}
+	return s.Profile
 }
 
 // Weak reports that some data or metadata has less redundancy than the rest. This results from
 // writing while a disk is missing, or from an unfinished profile conversion.
 type Weak struct{ Kind, Profile, Rest string } // for example "data", "single", "raid1"
+
+// SystemKind is the Kind of the chunks that locate all others. They are converted with the metadata, whose profile is their Rest.
+const SystemKind = "system"
 
 // spaceInfo is struct btrfs_ioctl_space_info.
 type spaceInfo struct{ flags, total, used uint64 }
@@ -44,6 +61,7 @@ var _ = [1]struct{}{}[unsafe.Offsetof(spaceArgs{}.spaces)-16]
 // Types of chunks, BTRFS_BLOCK_GROUP_*.
 const (
 	chunkData     = 1 << 0
+	chunkSystem   = 1 << 1
 	chunkMetadata = 1 << 2
 	chunkProfiles = 0x7f8
 )
@@ -104,8 +122,13 @@ func spaceOf(chunks []spaceInfo) Space {
 			s.Metadata += free
 		}
 	}
-	s.Profile = s.compare(chunks, "data", chunkData)
-	s.compare(chunks, "metadata", chunkMetadata)
+	data := bestProfile(chunks, chunkData)
+	metadata := bestProfile(chunks, chunkMetadata)
+	s.Profile = data.name
+	s.MetadataProfile = metadata.name
+	s.compare(chunks, "data", chunkData, data)
+	s.compare(chunks, "metadata", chunkMetadata, metadata)
+	s.compare(chunks, SystemKind, chunkSystem, metadata)
 	return s
 }
 
@@ -134,25 +157,36 @@ func stripingOf(name string) striping {
 	return profiles[slices.IndexFunc(profiles[:], func(p profile) bool { return p.name == name })].layout
 }
 
-// compare returns the most redundant profile among the chunks of one kind. It appends to s.Weak if
-// less redundant chunks are in use.
-func (s *Space) compare(chunks []spaceInfo, kind string, flag uint64) string {
-	best, weakest := profiles[0], profiles[len(profiles)-1]
-	for _, p := range profiles {
-		for _, c := range chunks {
-			if c.flags&flag == 0 || c.flags&chunkProfiles != p.flag {
-				continue
-			}
-			best = p
-			if c.used > 0 && p.safety < weakest.safety {
-				weakest = p
-			}
+// has reports whether c describes the chunks of a kind and a profile.
+func (c spaceInfo) has(kind uint64, p profile) bool {
+	return c.flags&kind != 0 && c.flags&chunkProfiles == p.flag
+}
+
+// bestProfile returns the most redundant profile among the chunks of one kind.
+func bestProfile(chunks []spaceInfo, kind uint64) profile {
+	for _, p := range slices.Backward(profiles[:]) {
+		if slices.ContainsFunc(chunks, func(c spaceInfo) bool { return c.has(kind, p) }) {
+			return p
 		}
 	}
-	if weakest.safety < best.safety {
-		s.Weak = append(s.Weak, Weak{kind, weakest.name, best.name})
+	return profiles[0]
+}
+
+// compare adds the chunks of one kind that are less redundant than want to s.Weak or, if all are empty, to s.Leftovers.
+func (s *Space) compare(chunks []spaceInfo, kind string, flag uint64, want profile) {
+	var empty []Weak
+	for _, p := range profiles {
+		i := slices.IndexFunc(chunks, func(c spaceInfo) bool { return c.has(flag, p) })
+		switch {
+		case i < 0 || p.safety >= want.safety:
+		case chunks[i].used > 0:
+			s.Weak = append(s.Weak, Weak{kind, p.name, want.name})
+			return
+		default:
+			empty = append(empty, Weak{kind, p.name, want.name})
+		}
 	}
-	return best.name
+	s.Leftovers = append(s.Leftovers, empty...)
 }
 
 // devInfo is struct btrfs_ioctl_dev_info_args.

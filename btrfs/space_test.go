@@ -46,3 +46,23 @@ func TestSpace_ReducedRedundancy(t *testing.T) {
 		t.Errorf("space is %+v, want %v weak", s, want)
 	}
 }
+
+// The chunks are those of a RAID1 pool after a degraded mount and btrfs replace.
+func TestSpace_SystemChunkAfterReplacement(t *testing.T) {
+	const raid1 = 1 << 4
+	chunks := []spaceInfo{
+		{chunkSystem, 32, 1},
+		{chunkSystem | raid1, 8, 0},
+		{chunkData, 100, 0},
+		{chunkData | raid1, 100, 20},
+		{chunkMetadata | raid1, 100, 1},
+	}
+	s := spaceOf(chunks)
+	if want := []Weak{{SystemKind, "single", "raid1"}}; !slices.Equal(s.Weak, want) || s.EffectiveProfile() != MixedProfile {
+		t.Errorf("space is %+v, want %v weak", s, want)
+	}
+	chunks[0].used = 0
+	if s := spaceOf(chunks); len(s.Weak) > 0 || len(s.Leftovers) != 2 || s.EffectiveProfile() != "raid1" {
+		t.Errorf("with empty single chunks, space is %+v", s)
+	}
+}

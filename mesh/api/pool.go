@@ -56,7 +56,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 			shown.UUID = v.UUID.String()
 		}
 		if health.Total > 0 {
-			shown.SizeBytes, shown.FreeBytes, shown.Profile = apiview.Bytes(health.Total), apiview.Bytes(health.Free), health.Profile
+			shown.SizeBytes, shown.FreeBytes, shown.Profile = apiview.Bytes(health.Total), apiview.Bytes(health.Free), health.EffectiveProfile()
 			err = errors.Join(err, a.addForecast(&shown, v.UUID, btrfs.Space{Total: health.Total, Free: health.Free}))
 		}
 		if unread != nil {

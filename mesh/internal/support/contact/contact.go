@@ -130,7 +130,7 @@ func (svc *Service) poolFor(ctx context.Context, v pools.View, peer certs.ID, gr
 	space, err := p.Space()
 	info.Size = space.Total
 	info.Free = space.Free
-	info.Profile = space.Profile
+	info.Profile = space.EffectiveProfile()
 	if i >= 0 && err == nil {
 		var replicas []receive.Replica
 		replicas, err = p.Replicas.Replicas(ctx)

@@ -88,9 +88,10 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 	for _, d := range h.Devices {
 		disk := fmt.Sprintf("%s disk %d", pool, d.ID)
 		if d.Missing {
+			replace := shell.Command("sudo btrfs replace start -B %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path)
 			list = append(list, apiview.Condition("pool.device_missing", disk, control.Critical, []string{
 				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path),
-				shell.Command("if it has failed: sudo btrfs replace start %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path),
+				"if it has failed: " + replace + " && " + convertAll(path, h.Space),
 			}, "disk %d of pool %s is missing: if another one fails, data is lost.", d.ID, pool))
 		}
 		if d.Errors() {
@@ -163,12 +164,7 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	if slices.ContainsFunc(h.Devices, func(d btrfs.Device) bool { return d.Missing }) {
 		return list // a balance needs all disks
 	}
-	for _, w := range h.Weak {
-		list = append(list, apiview.Condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded,
-			[]string{shell.Command("sudo btrfs balance start -%sconvert=%s,soft %s", w.Kind[:1], w.Rest, path)},
-			"part of the %s of pool %s is stored as %s, which has less redundancy than the rest, %s.", w.Kind, pool, w.Profile, w.Rest))
-	}
-	return list
+	return append(list, profileConditions(pool, path, h)...)
 }
 
 // counted formats the non-zero error counters of a device.

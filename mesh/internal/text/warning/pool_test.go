@@ -12,6 +12,10 @@ import (
 func TestHealthConditions(t *testing.T) {
 	const tib = 1 << 40
 	roomy := btrfs.Space{Total: 4 * tib, Free: tib, Data: tib}
+	replaced := btrfs.Space{
+		Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1c3",
+		Weak: []btrfs.Weak{{Kind: btrfs.SystemKind, Profile: "single", Rest: "raid1c3"}},
+	}
 	for name, c := range map[string]struct {
 		health btrfs.Health
 		unused bool
@@ -39,11 +43,11 @@ func TestHealthConditions(t *testing.T) {
 		},
 		"missing disk": {
 			btrfs.Health{Space: btrfs.Space{
-				Total: 4 * tib, Free: tib,
+				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
 				Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}},
 			}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}}},
 			false,
-			"critical: disk 2 of pool tank is missing: if another one fails, data is lost. | when it is connected again: sudo umount /mnt/tank && sudo mount /mnt/tank && sudo btrfs scrub start /mnt/tank | if it has failed: sudo btrfs replace start 2 /dev/NEW-DISK /mnt/tank",
+			"critical: disk 2 of pool tank is missing: if another one fails, data is lost. | when it is connected again: sudo umount /mnt/tank && sudo mount /mnt/tank && sudo btrfs scrub start /mnt/tank | if it has failed: sudo btrfs replace start -B 2 /dev/NEW-DISK /mnt/tank && sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},
 		"errors": {
 			btrfs.Health{Space: roomy, Devices: []btrfs.Device{{ID: 1, Path: "/dev/sda"}, {ID: 2, Path: "/dev/sdb", Write: 2, Corruption: 1}}},
@@ -52,11 +56,25 @@ func TestHealthConditions(t *testing.T) {
 		},
 		"written while a disk was missing": {
 			btrfs.Health{Space: btrfs.Space{
-				Total: 4 * tib, Free: tib,
+				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
 				Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}},
 			}},
 			false,
-			"degraded: part of the metadata of pool tank is stored as single, which has less redundancy than the rest, raid1. | sudo btrfs balance start -mconvert=raid1,soft /mnt/tank",
+			"degraded: part of the metadata of pool tank is stored as single, which has less redundancy than the rest, raid1. | sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
+		},
+		"system chunk after a replacement": {
+			btrfs.Health{Space: replaced},
+			false,
+			"degraded: the system chunk of pool tank, without which it cannot be mounted, is stored as single instead of raid1c3. | sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1c3,soft /mnt/tank",
+		},
+		"system chunk during a conversion": {btrfs.Health{Space: replaced, BalanceRunning: true}, false, ""},
+		"empty chunks after a replacement": {
+			btrfs.Health{Space: btrfs.Space{
+				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
+				Leftovers: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}},
+			}},
+			false,
+			"note: pool tank has empty single chunks beside its raid1 ones; nothing is at risk. | sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},
 		"paused balance": {
 			btrfs.Health{Space: roomy, BalancePaused: true},
