@@ -34,7 +34,7 @@ var systemClockUsers = map[string][]string{
 	"internal/text/warning/service.go":           {"Poll", "judge"},
 	"internal/text/warning/polls.go":             {"Stale"},
 	"internal/text/warning/watch.go":             {"Conditions"},
-	"internal/replication/vaultjobs/upkeep.go":   {"lookAfter", "isProbeDue"},
+	"internal/replication/vaultjobs/upkeep.go":   {"lookAfter", "tend", "isProbeDue"},
 	"internal/commands/policy/capacity.go":       {"measure"},
 	"internal/commands/policy/intent.go":         {"ByProducts", "byProducts"},
 	"internal/commands/policy/observe.go":        {"observeMembers"},

@@ -23,6 +23,7 @@ var layers = map[string][]string{
 		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "internal/machine/mounts",
 		"btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers",
 		"mesh/plan", "mesh/pools", "mesh/say", "internal/files/browse", "internal/vault/recoverykey", "stream", "stream/transfer", "stream/wire",
+		"internal/files/ondisk",
 	},
 	"mesh": {
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control",
@@ -35,6 +36,7 @@ var layers = map[string][]string{
 		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/files/browse", "internal/snapshot/nesting", "mesh/alert", "mesh/control",
 		"mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state",
 		"stream", "stream/transfer", "stream/wire", "internal/vault/recoverykey", "internal/vault/repo", "internal/gateway",
+		"internal/files/ondisk",
 	},
 	"mesh/control":  {"btrfs", "certs", "state/task"},
 	"mesh/discover": {"certs"},
@@ -54,7 +56,7 @@ var layers = map[string][]string{
 	},
 	"mesh/say": {"internal/snapshot/nesting", "mesh/control"},
 	"mesh/web": {
-		"internal/files/browse", "internal/vault/s3",
+		"internal/files/browse", "internal/files/ondisk", "internal/vault/s3",
 		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
 		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
 	},
@@ -94,6 +96,7 @@ var layers = map[string][]string{
 	"internal/text/glossary":    {},
 	"internal/text/sharecount":  {"btrfs", "mesh/control"},
 	"internal/files/filetree":   {"btrfs"},
+	"internal/files/ondisk":     {"btrfs", "btrfs/receive", "certs", "internal/vault/backend", "internal/vault/format", "internal/vault/repo"},
 	"internal/files/browse": {
 		"btrfs", "btrfs/receive", "certs", "internal/files/filetree", "internal/snapshot/nesting", "mesh/control", "state/task",
 		"internal/vault/format", "internal/vault/repo", "internal/vault/tree",
@@ -177,7 +180,7 @@ var foundation = []string{
 	"stream", "stream/transfer", "stream/wire", "internal/files/browse", "internal/files/filetree", "internal/machine/mounts", "internal/snapshot/nesting",
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
-	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway",
+	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway", "internal/files/ondisk",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.

@@ -11,9 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/files/browse"
-	"btrmesh/internal/support/seq"
+	"btrmesh/internal/files/ondisk"
 	"btrmesh/internal/text/parse"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh"
@@ -107,17 +106,21 @@ func (s *session) openBackup() (*browse.Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	if isVault(dir) {
-		return s.openVaultBackup(dir)
-	}
-	switch _, err := os.Stat(filepath.Join(dir, btrfs.DirName)); {
-	case err == nil:
+	found, err := ondisk.Inspect(s.ctx, dir)
+	switch source := found.Source(s.hasVaultSecrets()); {
+	case source == ondisk.FromPool:
 		return s.openDisk(dir)
+	case source == ondisk.FromVault:
+		return s.openVaultBackup(found.Vaults[0].Dir)
+	case source == ondisk.SeveralVaults:
+		return nil, s.withVaultsIn(dir, control.Errorf(control.CodeVaultNotFound, "%s holds several vaults. Name one of them.", dir))
 	case errors.Is(err, fs.ErrPermission):
 		return nil, control.Errorf(control.CodeNeedsRoot, "you may not read %s.", dir).Hint(s.lineFrom(dir))
+	case err != nil:
+		return nil, control.Errorf(control.CodeVaultNotFound, "%s cannot be read: %v.", dir, err)
 	}
-	return nil, s.withVaultsIn(dir, control.Errorf(control.CodeVaultNotFound, "there is no vault or backup disk at %s.", dir).
-		Fact("give the location on the recovery sheet, or the mount point of a btrfs disk; mount the disk first"))
+	return nil, control.Errorf(control.CodeVaultNotFound, "there is no vault or backup disk at %s.", dir).
+		Fact("give the location on the recovery sheet, or the mount point of its disk; mount the disk first")
 }
 
 func (s *session) openVaultBackup(location string) (*browse.Backup, error) {
@@ -142,23 +145,10 @@ func (s *session) openDisk(dir string) (*browse.Backup, error) {
 	return backup, nil
 }
 
-func isVault(dir string) bool {
-	config, err := os.Stat(filepath.Join(dir, "config"))
-	if err != nil || !config.Mode().IsRegular() {
-		return false
-	}
-	_, err = os.Stat(filepath.Join(dir, "keys"))
-	return err == nil
-}
-
 // withVaultsIn makes an error lead to the vaults that are at dir or directly below it, if there are any.
 func (s *session) withVaultsIn(dir string, e *control.Error) *control.Error {
-	candidates := []string{dir}
-	entries, _ := os.ReadDir(dir) // e says why dir cannot be used
-	for _, entry := range entries {
-		candidates = append(candidates, filepath.Join(dir, entry.Name()))
-	}
-	if vaults := seq.Filter(candidates, isVault); len(vaults) > 0 {
+	found, _ := ondisk.Inspect(s.ctx, dir) // e says why dir cannot be used
+	if vaults := found.Dirs(); len(vaults) > 0 {
 		e.Facts = each(vaults, func(vault string) string { return vault + " holds a vault, which --from reads with its recovery key" })
 		e.Hints = each(vaults, s.lineFrom)
 	}

@@ -27,6 +27,7 @@ func generateCommand() *cli.Command {
 		leaf{name: "samba", args: []string{"SHARE"}, run: runGenerateSamba},
 		asset("config", "config.toml"),
 		asset("systemd", "btrmesh.service"),
+		asset("systemd-disk", "btrmesh-disk@.service"),
 		asset("sysctl", "sysctl.conf"),
 		asset("sysusers", "sysusers.conf"),
 		asset("firewalld", "firewalld.xml"),

@@ -189,6 +189,11 @@ var daemonDocs = map[string]commandDoc{
 		details:  "Install it as /etc/systemd/system/btrmesh.service.",
 		examples: []string{"btrmesh generate systemd"},
 	},
+	"generate systemd-disk": {
+		summary:  "Print the systemd unit that copies to a disk when it is plugged in",
+		details:  "Install it as /etc/systemd/system/btrmesh-disk@.service, and enable btrmesh-disk@LABEL.",
+		examples: []string{"btrmesh generate systemd-disk"},
+	},
 	"generate sysctl": {
 		summary:  "Print sysctl settings for larger socket buffers",
 		details:  "Install them as /etc/sysctl.d/60-btrmesh.conf.",

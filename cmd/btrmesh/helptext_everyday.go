@@ -19,8 +19,9 @@ var everydayDocs = map[string]commandDoc{
 		group:   groupEveryDay,
 		summary: "Copy the latest changes now and wait",
 		details: "It runs every enabled task of the shares and their nested subvolumes, or of all shares. " +
-			"It fails unless everything was copied, and names the places that are offline or unplugged.",
-		examples: []string{"sudo btrmesh sync", "sudo btrmesh sync photos"},
+			"It fails unless everything was copied, and names the places that are offline or unplugged. " +
+			"With --to, only that place counts. It must not be away, and the command waits until its disk can be unmounted.",
+		examples: []string{"sudo btrmesh sync", "sudo btrmesh sync photos", "sudo btrmesh sync --to nas-b"},
 	},
 	"restore": {
 		group:   groupGetBack,

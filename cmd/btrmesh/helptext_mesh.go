@@ -126,6 +126,12 @@ var meshDocs = map[string]commandDoc{
 		details:  "Use it when another appliance used the disk last, or when the disk replaces a lost one.",
 		examples: []string{"sudo btrmesh pool adopt tank"},
 	},
+	"pool forget": {
+		summary: "Stop waiting for a disk that will not return",
+		details: "It archives the tasks that copy from or to the pool, which must not be mounted. It deletes no copy. " +
+			"If the disk had your own shares and has died, use btrmesh recover instead.",
+		examples: []string{"sudo btrmesh pool forget usb --dry-run"},
+	},
 
 	"share": {summary: "Manage shares, the writable subvolumes of pools"},
 	"share convert": {

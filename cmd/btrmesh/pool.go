@@ -39,7 +39,8 @@ func poolCommand() *cli.Command {
 		leaf{
 			name: "adopt",
 			args: grant[:1], dry: true, run: runPoolAdopt,
-		})
+		},
+		leaf{name: "forget", args: grant[:1], dry: true, run: runPoolForget})
 }
 
 func shareCommand() *cli.Command {
@@ -230,5 +231,20 @@ func runPoolAdopt(s *session) error {
 		}
 		return []string{"✓ " + p.Appliance + " uses the disk at " + p.Path + " as pool " + p.Name +
 			" from now on. Its contents are unchanged."}
+	})
+}
+
+func runPoolForget(s *session) error {
+	req := func(dry control.Dry) control.ForgetPool { return control.ForgetPool{Pool: s.arg(0), Dry: dry} }
+	return askConfirmed(s, control.RoutePoolForget, req, func(p control.ForgottenPool) error {
+		if p.Unchanged {
+			return nil
+		}
+		return s.confirm("pool", p.Pool, append([]string{"This will " + p.Plan.Would + "."}, factLines(p.Plan.Facts)...)...)
+	}, func(p control.ForgottenPool) []string {
+		if p.Unchanged {
+			return []string{"No task waits for pool " + p.Pool + "; nothing changed."}
+		}
+		return []string{"✓ Forgot pool " + p.Pool + ", and archived " + control.Count(int64(len(p.Archived)), "task") + ". Their copies stay."}
 	})
 }

@@ -42,7 +42,9 @@ func runProtect(s *session) error {
 		createsVault := slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Created })
 		switch {
 		case !s.interactive() && createsVault:
-			return fail.NeedsYes(s.line.Command.Name).Fact("the disk does not have btrfs, so it would get an encrypted vault")
+			e := fail.NeedsYes(s.line.Command.Name).Fact("the disk does not have btrfs, so it would get an encrypted vault")
+			e.Facts = append(e.Facts, p.OtherCopies...)
+			return e
 		case !s.interactive() || p.Unchanged:
 			return nil
 		}

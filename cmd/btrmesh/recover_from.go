@@ -1,10 +1,11 @@
 package main
 
 import (
+	"path/filepath"
 	"regexp"
 
 	"btrmesh/certs"
-	"btrmesh/internal/files/browse"
+	"btrmesh/internal/files/ondisk"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
@@ -21,7 +22,7 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	purpose, isCode := certs.PurposeOf(from)
 	isInvite := isCode && purpose == certs.ForMesh
 	isPlace := s.has(flagTest) && !isCode && !vaultLocation.MatchString(from) && !s.given(flagCredentials)
-	isVault := !isInvite && !isPlace && !browse.IsBackupDisk(from)
+	isVault := !isInvite && !isPlace && !s.isPoolToRead(from)
 	switch {
 	case isVault && s.has(flagTest):
 		req, err := s.vaultToRecover(from)
@@ -39,6 +40,15 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 		scope.Disk = from
 	}
 	return true, nil
+}
+
+// isPoolToRead reports whether a recovery from a location reads a btrfs backup disk.
+func (s *session) isPoolToRead(location string) bool {
+	if !filepath.IsAbs(location) {
+		return false
+	}
+	found, _ := ondisk.Inspect(s.ctx, location) // the daemon may read more, and says what it cannot
+	return found.Source(s.hasVaultSecrets()) == ondisk.FromPool
 }
 
 // vaultLocation tells a location from the name of a place.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -104,12 +105,18 @@ func firstStep(st control.Status) []string {
 	case len(st.Protection) > 0: // a disk has the shares of a lost appliance, and their warning leads to the recovery
 		return nil
 	}
-	return each(stepsOfLoneAppliance(st), func(step string) string { return "  " + step })
+	return each(stepsOfLoneAppliance(st), func(line string) string { return "  " + line })
 }
 
 // stepsOfLoneAppliance returns the ways to a first copy, the best one first.
 func stepsOfLoneAppliance(st control.Status) []string {
 	steps := each(say.ProtectHints(st.Destinations), func(hint string) string { return "protect all shares: " + hint })
+	for _, d := range slices.Backward(st.Destinations) {
+		recoveries := each(d.Vaults, func(dir string) string {
+			return step.RecoverFrom(dir).Intro("get the shares of a lost appliance back").String()
+		})
+		steps = append(recoveries, steps...)
+	}
 	if len(steps) == 0 {
 		steps = []string{"mount a disk, then: sudo btrmesh protect --to MOUNT-POINT"}
 	}

@@ -9,11 +9,21 @@ import (
 )
 
 func syncCommand() *cli.Command {
-	return leaf{name: "sync", args: []string{"[SHARE...]"}, dry: true, long: true, run: runSync}.command()
+	return leaf{
+		name: "sync", args: []string{"[SHARE...]"}, dry: true, long: true, run: runSync,
+		flags: []cli.Flag{flagTo.define("copy only to `PLACE`: an appliance, a pool, a vault or the mount point of a disk")},
+	}.command()
 }
 
 func runSync(s *session) error {
-	req := control.SyncShares{Shares: s.args(), Dry: s.dry}
+	if err := s.rejectEmpty(flagTo); err != nil {
+		return err
+	}
+	to, err := locationOf(s.text(flagTo))
+	if err != nil {
+		return err
+	}
+	req := control.SyncShares{Shares: s.args(), To: to, Dry: s.dry}
 	last, err := follow(s, control.RouteSync, req, syncAsRun, func(control.Sync) string {
 		return "The copies continue in the background. Repeat the command to follow them."
 	})

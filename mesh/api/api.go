@@ -130,6 +130,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RoutePoolAllow, a.AllowPool)
 	control.Handle(s, control.RoutePoolDeny, a.DenyPool)
 	control.Handle(s, control.RoutePoolAdopt, a.AdoptPool)
+	control.Handle(s, control.RoutePoolForget, a.ForgetPool)
 	control.Handle(s, control.RouteShares, a.Shares)
 	control.Handle(s, control.RouteShareOverviews, a.ShareOverviews)
 	control.Handle(s, control.RouteShareConvert, a.ConvertFolder)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/say"
@@ -37,6 +38,34 @@ func unusedVaultNotes(st control.Status) (notes []control.Condition) {
 		if slices.ContainsFunc(st.Vaults, isEmpty) && !hasTask {
 			notes = append(notes, apiview.Condition("vault.unused", d.Pool, control.Note, say.ProtectHints([]control.Destination{d}),
 				"nothing is copied to vault %s.", d.To))
+		}
+	}
+	return notes
+}
+
+// withForeignVaults adds the vaults of other appliances to the disks among destinations. It reads each disk once.
+func (a *API) withForeignVaults(ctx context.Context, destinations []control.Destination) []control.Destination {
+	hosted := a.svc.Hosting.Directories()
+	for _, disk := range a.svc.VaultJobs.LocalDisks() {
+		i := slices.IndexFunc(destinations, func(d control.Destination) bool { return d.Kind == control.DestinationDisk && d.To == disk.Path })
+		if i < 0 {
+			continue
+		}
+		for _, v := range a.svc.VaultJobs.InspectOnce(ctx, disk).Vaults {
+			if v.IsForeign() && !slices.Contains(hosted, v.Dir) {
+				destinations[i].Vaults = append(destinations[i].Vaults, v.Dir)
+			}
+		}
+	}
+	return destinations
+}
+
+// foreignVaultNotes offers a recovery from the vaults that withForeignVaults has found.
+func foreignVaultNotes(destinations []control.Destination) (notes []control.Condition) {
+	for _, d := range destinations {
+		for _, dir := range d.Vaults {
+			hints := step.Hints(step.RecoverFrom(dir).Intro("if its appliance is lost"))
+			notes = append(notes, apiview.Condition("vault.found", dir, control.Note, hints, "%s holds the vault of another appliance.", dir))
 		}
 	}
 	return notes

@@ -33,12 +33,15 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		}
 		shares = append(shares, placement.Share{UUID: share.UUID, Name: share.Name, PoolName: pool.Name})
 	}
-	if len(disks.planned) > 0 && !req.DryRun { // a request that is refused must leave no vault behind
+	if len(disks.planned)+len(disks.moves) > 0 && !req.DryRun { // a request that is refused must leave no vault behind
 		trial := req
 		trial.DryRun = true
 		if _, err := a.Protect(ctx, trial); err != nil {
 			return control.Protected{}, err
 		}
+	}
+	if _, err := a.addVaults(ctx, disks.moves, req.Dry); err != nil {
+		return control.Protected{}, err
 	}
 	vaults, err := a.addVaults(ctx, disks.vaults, req.Dry)
 	if err != nil {
@@ -55,6 +58,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		}
 	}
 	shown.Uncopied = a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs))
+	shown.OtherCopies = disks.others
 	switch {
 	case done.Created:
 		shown.Plan = req.Would("add policy %s", done.Name)

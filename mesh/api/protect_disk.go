@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,7 +10,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/files/ondisk"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
@@ -20,14 +21,13 @@ import (
 	"btrmesh/state"
 )
 
-// vaultDirectory is where Protect puts a vault on a disk.
-const vaultDirectory = "vault"
-
 // diskTargets are the disks that a request names by their mount points.
 type diskTargets struct {
 	targets []state.PolicyTarget
 	vaults  []control.AddVault // that are new or unconfirmed
+	moves   []control.AddVault // of missing vaults to their copies
 	planned []string           // the pools of the new ones
+	others  []string           // see control.Protected.OtherCopies
 }
 
 // resolveDisks finds the pool or vault on each disk, or plans a vault for it.
@@ -35,81 +35,108 @@ func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, er
 	var found diskTargets
 	var seen []string
 	for _, given := range paths {
-		path, err := a.mountPoint(given)
+		disk, err := a.inspectDisk(ctx, given)
 		if err != nil {
 			return diskTargets{}, err
 		}
-		if slices.Contains(seen, path) {
-			return diskTargets{}, control.Usage("the disk at %s is named twice.", path)
+		if slices.Contains(seen, disk.path) {
+			return diskTargets{}, control.Usage("the disk at %s is named twice.", disk.path)
 		}
-		seen = append(seen, path)
-		pool, err := a.placeOnDisk(ctx, path)
+		seen = append(seen, disk.path)
+		pool, vault, err := a.targetOn(ctx, disk)
 		if err != nil {
 			return diskTargets{}, err
 		}
 		if pool == "" {
-			name := a.freeVaultName(filepath.Base(path), found.planned)
-			pool = model.VaultPool(name)
+			vault = control.AddVault{Name: a.freeVaultName(filepath.Base(disk.path), found.planned), Location: a.freeVaultDirectory(disk)}
+			pool = model.VaultPool(vault.Name)
 			found.planned = append(found.planned, pool)
-			found.vaults = append(found.vaults, control.AddVault{Name: name, Location: filepath.Join(path, vaultDirectory)})
-		} else if v, notVault := a.svc.Vaults.OfPool(pool); notVault == nil && !v.State().IsConfirmed() {
-			found.vaults = append(found.vaults, control.AddVault{Name: v.Name(), Location: string(v.State().Location)})
+		}
+		switch {
+		case disk.isCopy:
+			found.moves = append(found.moves, vault)
+			found.others = append(found.others,
+				fmt.Sprintf("%s is a copy of vault %s, which continues there, and counts once it has been checked", vault.Location, vault.Name))
+		case vault.Name != "":
+			found.vaults = append(found.vaults, vault)
 		}
 		found.targets = append(found.targets, state.PolicyTarget{Appliance: a.Me, Pool: pool})
+		found.others = append(found.others, a.otherCopies(ctx, disk)...)
 	}
 	return found, nil
 }
 
-// mountPoint returns a path as the mount table has it. It makes an automount point mount its disk.
-func (a *API) mountPoint(given string) (string, error) {
-	path, isDone := stall.Try(a.Engine.Pools.Mounts.At(given), func() string {
-		_, _ = os.Stat(given + "/.") // placeOnDisk reports a disk that is missing
-		resolved, err := filepath.EvalSymlinks(given)
-		if err != nil {
-			return filepath.Clean(given)
-		}
-		return resolved
-	})
-	if !isDone {
-		return "", control.Errorf(control.CodePoolAbsent, "the file system at %s does not answer.", given)
+// targetOn returns the pool or the vault's pool on a disk, or "" if the disk needs a vault. add is zero unless that
+// vault must be added again, for its sheet or because only a copy of it is here.
+func (a *API) targetOn(ctx context.Context, disk namedDisk) (pool string, add control.AddVault, err error) {
+	if disk.mount.IsSystem {
+		return "", add, control.Errorf(control.CodeBadDestination, "%s is on the system's own disk. Name the mount point of another one.", disk.path)
 	}
-	return path, nil
-}
-
-// placeOnDisk returns the pool that is mounted at path, or that of a vault there. It returns "" for a disk that needs a vault.
-func (a *API) placeOnDisk(ctx context.Context, path string) (string, error) {
-	a.Engine.Pools.Decide()
-	a.svc.VaultJobs.ProbeDirectories(ctx)
-	disks, err := a.Engine.Pools.Disks()
-	if err != nil {
-		return "", err
-	}
-	var disk btrfs.FileSystem
-	if i := slices.IndexFunc(disks, func(d btrfs.FileSystem) bool { return d.Path == path }); i >= 0 {
-		disk = disks[i]
-	}
-	if disk.IsSystem {
-		return "", control.Errorf(control.CodeBadDestination, "%s is on the system's own disk. Name the mount point of another one.", path)
-	}
-	for _, v := range a.Engine.Pools.Places() {
-		if v.IsVault() && v.IsOpen() && (v.Path == path || v.Path == filepath.Join(path, vaultDirectory)) {
-			return v.Name, nil
-		}
-	}
-	for _, v := range a.Engine.Pools.Last() {
-		if v.Path == path && !v.There.UUID.IsZero() {
-			return v.Name, a.checkTargetPool(v)
-		}
-	}
-	switch disk.Type {
-	case "":
-		return "", a.withDestinations(ctx, control.Errorf(control.CodePoolAbsent, "no disk is mounted at %s. Nothing was changed.", path).
-			Fact("mount the disk, and name its mount point"))
-	case "btrfs":
-		return "", control.Errorf(control.CodePoolNotFound, "the btrfs at %s is not a pool.", path).
+	switch v := disk.vault; {
+	case v != nil && disk.isCopy && !v.IsMissing():
+		return "", add, control.Errorf(control.CodeVaultExists, "%s is a copy of vault %s, which is in use at %s. Nothing was changed.",
+			disk.vaultDir, v.Name(), v.State().Location).
+			Hint(shell.Command("to use the copy instead: sudo btrmesh vault add %s %s", v.Name(), disk.vaultDir))
+	case v != nil && disk.isCopy:
+		return v.PoolName(), control.AddVault{Name: v.Name(), Location: disk.vaultDir}, nil
+	case v != nil && !v.View().IsOpen():
+		return "", add, &pools.Error{View: v.View()}
+	case v != nil && !v.State().IsConfirmed():
+		return v.PoolName(), control.AddVault{Name: v.Name(), Location: string(v.State().Location)}, nil
+	case v != nil:
+		return v.PoolName(), add, nil
+	case disk.pool.Path != "":
+		return disk.pool.Name, add, a.checkTargetPool(disk.pool)
+	case disk.mount.Type == "":
+		return "", add, a.withDestinations(ctx, errNoDisk(disk.path))
+	case disk.mount.Type == "btrfs":
+		return "", add, control.Errorf(control.CodePoolNotFound, "the btrfs at %s is not a pool.", disk.path).
 			Fact("if the configuration lists the pools, add it there").Hint("btrmesh pool list")
 	}
-	return "", nil
+	return "", add, nil
+}
+
+func errNoDisk(path string) *control.Error {
+	return control.Errorf(control.CodePoolAbsent, "no disk is mounted at %s. Nothing was changed.", path).
+		Fact("mount the disk, and name its mount point")
+}
+
+// freeVaultDirectory returns the directory for a new vault on a disk. If another appliance has the usual one, its name
+// includes that of this appliance.
+func (a *API) freeVaultDirectory(disk namedDisk) string {
+	taken := ondisk.Contents{Vaults: disk.foreignVaults()}.Dirs()
+	usual := filepath.Join(disk.path, ondisk.VaultDirectory)
+	if !slices.Contains(taken, usual) {
+		return usual
+	}
+	dir := usual + "-" + a.Name()
+	for n := 2; slices.Contains(taken, dir); n++ {
+		dir = fmt.Sprintf("%s-%s-%d", usual, a.Name(), n)
+	}
+	return dir
+}
+
+// otherCopies says whose copies a disk has besides those of this appliance.
+func (a *API) otherCopies(ctx context.Context, disk namedDisk) (sentences []string) {
+	for _, v := range disk.foreignVaults() {
+		sentences = append(sentences, fmt.Sprintf("%s holds a vault that this appliance does not know, which stays as it is; %s",
+			v.Dir, step.RecoverFrom(v.Dir).Intro("to get its shares back")))
+	}
+	if disk.contents.Pool == nil {
+		return sentences
+	}
+	owners, err := stall.Do(ctx, a.Engine.Pools.Mounts.At(disk.path), func() ([]ondisk.Owner, error) { return disk.contents.Pool.Owners(ctx) })
+	if err != nil {
+		return append(sentences, fmt.Sprintf("the copies that %s has already were not listed: %v", disk.path, err))
+	}
+	for _, o := range seq.Filter(owners, func(o ondisk.Owner) bool { return o.ID != a.Me && len(o.Shares) > 0 }) {
+		text := fmt.Sprintf("%s also has copies of %s from %s (%s), which stay", disk.path, btrfs.Some(o.Shares), o.Name, o.ID.Short())
+		if !a.Members.Has(o.ID) {
+			text += "; " + step.RecoverFrom(disk.path).Intro("if that appliance is lost").String()
+		}
+		sentences = append(sentences, control.Plain(text))
+	}
+	return sentences
 }
 
 // checkTargetPool fails unless a mounted btrfs can take copies of the shares of other pools.
@@ -154,11 +181,6 @@ func (a *API) addVaults(ctx context.Context, vaults []control.AddVault, dry cont
 	for _, req := range vaults {
 		req.Dry = dry
 		change, err := a.AddVault(ctx, req)
-		if err != nil && control.AsError(err).Code == control.CodeKeyNeeded {
-			return nil, control.Errorf(control.CodeKeyNeeded, "%s holds a vault that this appliance does not know. Nothing was changed.", req.Location).
-				Hint(step.RecoverFrom(req.Location).Intro("to get its shares back").String()).
-				Hint(shell.Command("to write to it: sudo btrmesh vault add %s %s", req.Name, req.Location))
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -104,7 +104,7 @@ func (a *API) findOrigin(replicas []inventory.Replica, given string, successor c
 	return lost, ids
 }
 
-func (a *API) recoveryOptions(req control.Recover) (recovery.Options, error) {
+func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recovery.Options, error) {
 	scope := cmp.Or(req.Scope, &control.RecoveryScope{})
 	options := recovery.Options{
 		Pool: req.Pool, Accept: restore.Tolerance{Missing: req.AllowMissing, Damage: req.SkipDamaged},
@@ -123,7 +123,7 @@ func (a *API) recoveryOptions(req control.Recover) (recovery.Options, error) {
 	if scope.Vault != nil {
 		access := *scope.Vault
 		access.MustExist = true
-		vault, err := a.vaultRequest(access)
+		vault, err := a.vaultRequest(ctx, access)
 		if err != nil {
 			return recovery.Options{}, err
 		}
@@ -144,7 +144,7 @@ func (a *API) lockExpiry(gap model.Gap) time.Time {
 
 // RecoveryPlan returns the work that Recover would do.
 func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
-	options, err := a.recoveryOptions(req)
+	options, err := a.recoveryOptions(ctx, req)
 	if err != nil {
 		return control.RecoveryPlan{}, err
 	}
@@ -213,7 +213,7 @@ func (a *API) describeRecoveredPolicy(p state.Policy) control.Policy {
 // if the client disconnects.
 func (a *API) Recover(ctx context.Context, req control.Recover, send func(control.Operation) error) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
-	options, err := a.recoveryOptions(req)
+	options, err := a.recoveryOptions(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -233,7 +233,7 @@ func (a *API) Recover(ctx context.Context, req control.Recover, send func(contro
 // TestRecovery rehearses a recovery from each place, and keeps nothing. It continues if the client disconnects.
 func (a *API) TestRecovery(ctx context.Context, req control.Recover, send func(control.RecoveryTest) error) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
-	options, err := a.recoveryOptions(req)
+	options, err := a.recoveryOptions(ctx, req)
 	if err != nil {
 		return err
 	}

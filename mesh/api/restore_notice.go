@@ -141,6 +141,8 @@ func describeNotice(n restore.Notice) string {
 		return n.Appliance + ":" + n.Pool + " is unplugged, and was not searched"
 	case restore.LeftOutNameTaken:
 		return subject + " is left out: only a relayed copy of it was found, and a share has its name already"
+	case restore.LeftOutNameCopied:
+		return subject + " is left out: this appliance has copied another share of that name to the disk"
 	case restore.PlannedAfterMassChange:
 		return fmt.Sprintf("many files of %s were deleted or rewritten after snapshot %s, and this restores the newest state; "+
 			"afterwards, status shows how to restore the earlier one", subject, n.Snapshot)

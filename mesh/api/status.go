@@ -53,7 +53,7 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 
 // Status returns an overview of this appliance and its mesh.
 func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.Status, error) {
-	a.svc.Vaults.Refresh(ctx)
+	a.svc.VaultJobs.Refresh(ctx)
 	st, err := a.PassiveStatus(ctx, req)
 	if err != nil {
 		return st, err
@@ -132,6 +132,9 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	shares := a.sharesWith(ctx, st.Send)
 	st.Destinations = a.destinationsBeside(shares)
+	if len(st.Send) == 0 { // it may be the successor of a lost appliance
+		st.Destinations = a.withForeignVaults(ctx, st.Destinations)
+	}
 	vaults, err := a.knownVaults()
 	if err != nil {
 		return st, err
@@ -155,7 +158,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
-		a.frozenNotes(ctx), unusedVaultNotes(st), noHistory)
+		a.frozenNotes(ctx), unusedVaultNotes(st), foreignVaultNotes(st.Destinations), noHistory)
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {

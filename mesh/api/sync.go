@@ -25,12 +25,16 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	if err != nil {
 		return err
 	}
+	place, err := a.findSyncPlace(ctx, req.To)
+	if err != nil {
+		return err
+	}
 	if !req.DryRun {
 		if err := a.svc.Tasks.ResumeSupersededNow(ctx); err != nil {
 			return err
 		}
 	}
-	planned, err := a.applyPolicies(ctx, scope, req.DryRun)
+	planned, err := a.applyPolicies(ctx, scope, place, req.DryRun)
 	if err != nil {
 		return err
 	}
@@ -44,10 +48,13 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		return err
 	}
 	selected := seq.Filter(all, func(t state.Task) bool {
-		return t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore && scope.hasTask(t)
+		return t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore && scope.hasTask(t) && place.hasTask(t)
 	})
 	slices.SortStableFunc(selected, func(x, y state.Task) int { return cmp.Compare(x.Share, y.Share) })
 	enabled := seq.Filter(selected, func(t state.Task) bool { return t.Enabled })
+	if !place.isAll() && len(enabled) == 0 && len(planned) == 0 {
+		return errNothingSent(place.given)
+	}
 	if len(all) == 0 && len(scope) == 0 && len(planned) == 0 && a.awaitsRecovery() {
 		return control.Errorf(control.CodeTaskNotFound, "the shares of this appliance have not been recovered yet.").
 			Hint(step.Recover().String())
@@ -85,7 +92,11 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	for _, one := range ended {
 		result.Copies = append(result.Copies, a.syncCopy(one))
 	}
-	requireOneDisk(ended, result.Copies)
+	if place.isAll() {
+		requireOneDisk(ended, result.Copies)
+	} else {
+		failAway(result.Copies)
+	}
 	result.Copies = append(result.Copies, planned...)
 	if !req.DryRun {
 		a.snapshotUnsent(ctx, ended)
@@ -95,6 +106,9 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 		a.adviseOnMoved(result.Copies)
 		a.adviseOnMissing(result.Copies, assessed)
+		if !place.isAll() {
+			assessed = sharesOf(enabled, assessed)
+		}
 		result.Copies = appendUnlisted(result.Copies, omittedParts(assessed))
 		result.Warnings, result.Next = a.staleMounts(ctx, scope)
 	}
@@ -109,6 +123,11 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	}
 	sharetree.MarkParts(result.Copies, func(row *control.SyncCopy) (string, string, *string) { return row.Place, row.Share, &row.PartOf })
 	result.Error = syncError(result.Copies)
+	if !place.isAll() && result.Done && result.Error == nil {
+		if result.Idle, err = a.awaitIdle(ctx, enabled); err != nil {
+			return err
+		}
+	}
 	return send(result)
 }
 
@@ -170,19 +189,23 @@ func (a *API) awaitsRecovery() bool {
 
 // applyPolicies creates the tasks that policies still lack, and returns the copies that have no task afterwards.
 // In a dry run, those include the copies that would get one.
-func (a *API) applyPolicies(ctx context.Context, scope syncScope, dry bool) ([]control.SyncCopy, error) {
+func (a *API) applyPolicies(ctx context.Context, scope syncScope, place syncPlace, dry bool) ([]control.SyncCopy, error) {
 	result, err := a.svc.Policies.ReconcileNow(ctx, dry)
 	if err != nil {
 		return nil, err
 	}
 	var copies []control.SyncCopy
 	for _, p := range result.Placed {
-		if dry && scope.has(p.Share.PoolName, p.Share.Name) {
+		if dry && scope.has(p.Share.PoolName, p.Share.Name) && place.has(p.Target) {
 			copies = append(copies, control.SyncCopy{Share: p.Share.Name, Place: a.svc.View.Target(p.Target)})
 		}
 	}
+	policies, err := state.Read(a.Store, (*state.Tx).Policies)
+	if err != nil {
+		return nil, err
+	}
 	for _, g := range result.Short {
-		if !scope.has(g.Share.PoolName, g.Share.Name) {
+		if !scope.has(g.Share.PoolName, g.Share.Name) || !place.lacks(g, policies) {
 			continue
 		}
 		problem, hint := a.svc.View.Shortage(g)

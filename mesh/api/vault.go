@@ -21,7 +21,7 @@ import (
 
 // Vaults lists the vaults of this appliance. It asks those that have not answered lately.
 func (a *API) Vaults(ctx context.Context, _ control.None) ([]control.Vault, error) {
-	a.svc.Vaults.Refresh(ctx)
+	a.svc.VaultJobs.Refresh(ctx)
 	return a.knownVaults()
 }
 
@@ -72,7 +72,7 @@ func (a *API) splitTarget(given string) (appliance, pool string) {
 
 // AddVault creates a vault, opens an existing one, or changes a known one.
 func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.VaultChange, error) {
-	resolved, err := a.vaultRequest(req)
+	resolved, err := a.vaultRequest(ctx, req)
 	if err != nil {
 		return control.VaultChange{}, err
 	}
@@ -108,7 +108,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	return change, nil
 }
 
-func (a *API) vaultRequest(req control.AddVault) (resolved vaultpool.Request, err error) {
+func (a *API) vaultRequest(ctx context.Context, req control.AddVault) (resolved vaultpool.Request, err error) {
 	resolved = vaultpool.Request{Name: req.Name, ReadData: req.ReadData, MustExist: req.MustExist, TakeOver: req.TakeOver, DryRun: req.DryRun}
 	resolved.SkipDamaged = req.SkipDamaged
 	if req.Name == "" && !req.MustExist {
@@ -116,6 +116,11 @@ func (a *API) vaultRequest(req control.AddVault) (resolved vaultpool.Request, er
 	}
 	if resolved.Location, resolved.Invite, err = parseVaultLocation(req); err != nil {
 		return vaultpool.Request{}, err
+	}
+	if req.MustExist {
+		if resolved.Location, err = a.vaultToRead(ctx, resolved.Location); err != nil {
+			return vaultpool.Request{}, err
+		}
 	}
 	if resolved.Invite != nil && resolved.Invite.Matches(a.Me) {
 		return vaultpool.Request{}, control.Usage("%s created this code. Use it on your friend's appliance.", a.Name())

@@ -24,7 +24,7 @@ type Pool struct {
 	Path         string      `json:"path,omitempty"`    // where it is mounted, or should be
 	SizeBytes    *int64      `json:"size_bytes,omitempty"`
 	FreeBytes    *int64      `json:"free_bytes,omitempty"`
-	Profile      string      `json:"profile,omitempty"`       // of the data block groups: single, raid1, …
+	Profile      string      `json:"profile,omitempty"`       // of the data block groups: single, raid1, …; or mixed
 	ReceivesFrom []Grant     `json:"receives_from,omitempty"` // one per appliance, including those that follow from AllMembers
 	AllMembers   *Grant      `json:"all_members,omitempty"`   // the grant for present and future members
 	Replicas     int64       `json:"replicas"`
@@ -83,6 +83,21 @@ type PoolAdoption struct {
 	Pool
 	Unchanged bool  `json:"unchanged,omitempty"` // it was in use already
 	Plan      *Plan `json:"plan,omitempty"`
+}
+
+// ForgetPool archives the tasks that wait for a disk that will not return. It deletes no copy.
+type ForgetPool struct {
+	Pool string `json:"-" query:"pool"`
+	Dry
+}
+
+// ForgottenPool is the response to ForgetPool.
+type ForgottenPool struct {
+	Pool      string   `json:"pool"`
+	Archived  []string `json:"archived,omitempty"`  // the names of the tasks
+	Shares    []string `json:"shares,omitempty"`    // that those tasks copied from the pool or to it
+	Unchanged bool     `json:"unchanged,omitempty"` // it was forgotten already
+	Plan      *Plan    `json:"plan,omitempty"`
 }
 
 // GrantChange is the response to AllowPool and DenyPool. Name prefixes are expanded.

@@ -26,6 +26,8 @@ type Protected struct {
 	UnconfirmedVaults []string `json:"unconfirmed_vaults,omitempty"`
 	// Vaults lists the vaults on the disks in To that are new or unconfirmed. Except in a dry run, each has its sheet.
 	Vaults []VaultChange `json:"vaults,omitempty"`
+	// OtherCopies describes, in sentences, the copies of other appliances on the disks in To.
+	OtherCopies []string `json:"other_copies,omitempty"`
 }
 
 // DestinationKind says what a Destination is.
@@ -44,4 +46,7 @@ type Destination struct {
 	Kind       DestinationKind `json:"kind"`
 	Pool       string          `json:"pool,omitempty"`        // empty for a disk
 	FileSystem string          `json:"file_system,omitempty"` // of a disk
+
+	// Vaults lists the directories of other appliances' vaults on a disk. Only the status of an appliance without tasks has them.
+	Vaults []string `json:"vaults,omitempty"`
 }

@@ -57,7 +57,9 @@ var (
 	RoutePoolAllow = Route[AllowPool, GrantChange]{"POST", "/v1/pools/{pool}/allow", Change, "pool.allow"}
 	RoutePoolDeny  = Route[DenyPool, GrantChange]{"POST", "/v1/pools/{pool}/deny", Change, "pool.deny"}
 	RoutePoolAdopt = Route[AdoptPool, PoolAdoption]{"POST", "/v1/pools/{pool}/adopt", Change, "pool.adopt"}
-	RouteShares    = Route[Where, []Share]{"GET", "/v1/shares", Read, "share.list"}
+
+	RoutePoolForget = Route[ForgetPool, ForgottenPool]{"POST", "/v1/pools/{pool}/forget", Change, "pool.forget"}
+	RouteShares     = Route[Where, []Share]{"GET", "/v1/shares", Read, "share.list"}
 
 	RouteVaults       = Route[None, []Vault]{"GET", "/v1/vaults", Read, "vault.list"}
 	RouteVaultAdd     = Route[AddVault, VaultChange]{"POST", "/v1/vaults", Change, "vault.add"}

@@ -4,6 +4,9 @@ package control
 // Closing the connection ends the reports but not the runs.
 type SyncShares struct {
 	Shares []string `json:"shares,omitempty"` // by name or path
+	// To limits the sync to one place: an appliance, a local pool or vault, APPLIANCE:POOL, or the mount point of a disk.
+	// That place must not be away. If it is local, the sync also waits until nothing uses it.
+	To string `json:"to,omitempty"`
 	Dry
 }
 
@@ -21,6 +24,8 @@ type Sync struct {
 	Disabled []string   `json:"disabled,omitempty"` // the tasks that were left out
 	Returned []string   `json:"returned,omitempty"` // those of them that the end of a failover has stopped
 	Error    *Error     `json:"error,omitempty"`    // nil if everything was copied
+
+	Idle []string `json:"idle,omitempty"` // the local disks that SyncShares.To names, once they can be unmounted
 
 	Warnings []string `json:"warnings,omitempty"` // about mounts that do not show the copied shares
 	Next     []string `json:"next,omitempty"`     // the commands that correct those

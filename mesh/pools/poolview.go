@@ -315,7 +315,8 @@ func (f Facts) missing(name string, id btrfs.UUID, others []View) View {
 	if found := namesakes(name, others, f.meant); len(found) == 1 {
 		replace = shell.Command("if the disk at %s, for now called %s, replaces it: ", found[0].Path, found[0].Name)
 	}
-	return v.Absent("its file system, "+id.String()+", was not found", v.Mount, v.degraded(), replace+adoptCommand(v), recoverHint)
+	return v.Absent("its file system, "+id.String()+", was not found", v.Mount, v.degraded(), replace+adoptCommand(v), recoverHint,
+		shell.Command("if the disk was only visiting: sudo btrmesh pool forget %s", name))
 }
 
 // namesakes returns the pools whose disks have the given label, and that no task or grant refers to.

@@ -186,13 +186,15 @@ func TestDecide_Discovery(t *testing.T) {
   if that fails because a disk is missing: sudo mount -o degraded UUID=bb… DIRECTORY
   if the disk at /a, for now called data-aa000000, replaces it: sudo btrmesh pool adopt data
   if the old disk had your shares, this also restores them: sudo btrmesh recover
+  if the disk was only visiting: sudo btrmesh pool forget data
 data-aa000000 open /a`},
 		"it was unmounted": {meant: meaning("data=bb"), before: []View{{Place: Place{"data", "/b"}, UUID: disk("bb")}}, want: `data absent /b
   pool data is not mounted: its file system, bb…, was not found
   sudo mount UUID=bb… /b
   if that fails because a disk is missing: sudo mount -o degraded UUID=bb… /b
   to use a replacement disk, mount it with the label data, then: sudo btrmesh pool adopt data
-  if the old disk had your shares, this also restores them: sudo btrmesh recover`},
+  if the old disk had your shares, this also restores them: sudo btrmesh recover
+  if the disk was only visiting: sudo btrmesh pool forget data`},
 	} {
 		f := Facts{meant: c.meant, before: c.before}
 		for _, line := range c.mounts {

@@ -33,6 +33,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 			facts = append(facts, control.Fact{Name: "vault", Text: NewVault(v.Vault)})
 		}
 	}
+	facts = append(facts, OtherCopies(p)...)
 	change := p.PolicyChange
 	if len(change.Placed) > maxListedCopies {
 		facts = append(facts, s.placementTotals(change.Placed)...)
@@ -57,6 +58,14 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 func Uncopied(p control.Protected) (facts []control.Fact) {
 	for _, text := range p.Uncopied {
 		facts = append(facts, control.Fact{Name: "note", Text: text})
+	}
+	return facts
+}
+
+// OtherCopies says whose copies the disks of a policy have already.
+func OtherCopies(p control.Protected) (facts []control.Fact) {
+	for _, text := range p.OtherCopies {
+		facts = append(facts, control.Fact{Name: "found", Text: text})
 	}
 	return facts
 }

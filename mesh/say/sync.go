@@ -46,6 +46,9 @@ func (s Style) Synced(result control.Sync) []string {
 			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date, %s copied.", place, count, s.Units.Size(bytes[place])))
 		}
 	}
+	for _, place := range result.Idle {
+		lines = append(lines, place+" can be unmounted and unplugged.")
+	}
 	slices.Sort(away)
 	for _, place := range slices.Compact(away) {
 		lines = append(lines, place+" is away and catches up when it is back.")

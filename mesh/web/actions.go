@@ -90,9 +90,11 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"drain":  (*Server).drain,
 	"keep":   (*Server).keepAppliance,
 	"adopt":  (*Server).adoptPool,
-	"trust":  (*Server).trust,
-	"allow":  (*Server).allowPool,
-	"deny":   (*Server).denyPool,
+
+	"forget-pool": (*Server).forgetPool,
+	"trust":       (*Server).trust,
+	"allow":       (*Server).allowPool,
+	"deny":        (*Server).denyPool,
 
 	"add-disk":       (*Server).addDisk,
 	"replace-target": (*Server).replaceTarget,

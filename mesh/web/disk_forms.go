@@ -47,7 +47,7 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 	}
 	f.preview = func(ctx context.Context) ([]control.Fact, error) {
 		added, err := add(ctx, dryRun)
-		return slices.Concat(newVaultFacts(added), s.describePolicyChange(added.PolicyChange), say.Uncopied(added)), err
+		return slices.Concat(newVaultFacts(added), say.OtherCopies(added), s.describePolicyChange(added.PolicyChange), say.Uncopied(added)), err
 	}
 	f.submit = func(ctx context.Context) (outcome, error) {
 		added, err := add(ctx, control.Dry{})

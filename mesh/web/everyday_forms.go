@@ -11,7 +11,7 @@ import (
 
 // syncShares copies the latest changes of one share, or of all.
 func (s *Server) syncShares(r *http.Request) (*form, error) {
-	var req control.SyncShares
+	req := control.SyncShares{To: param(r, "to")}
 	which := "all shares"
 	if share := param(r, "share"); share != "" {
 		req.Shares = []string{share}
@@ -20,6 +20,9 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 			return nil, err
 		}
 		which = of.Share
+	}
+	if req.To != "" {
+		which += " to " + s.locale().Target(req.To)
 	}
 	work := func(ctx context.Context, j *job) (outcome, error) {
 		var last control.Sync

@@ -45,6 +45,15 @@ func (p storagePlace) IsAppliance() bool { return p.Kind == appliancePlace }
 // IsVault reports whether the place is a vault of any member.
 func (p storagePlace) IsVault() bool { return p.Kind == vaultPlace }
 
+// SyncTarget returns the value of control.SyncShares.To for a disk that may be unplugged, is there and gets copies.
+// It returns "" for other places.
+func (p storagePlace) SyncTarget() string {
+	if p.Disk.Pool == "" || p.Absent || p.Out == 0 {
+		return ""
+	}
+	return p.Host.Name + ":" + p.pool
+}
+
 // Icon returns the symbol of the place's kind.
 func (p storagePlace) Icon() string {
 	switch p.Kind {

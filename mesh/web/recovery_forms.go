@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/files/browse"
+	"btrmesh/internal/files/ondisk"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -206,16 +206,23 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 		"or choose Recover from a vault.")
 }
 
-// recoverFromDisk asks for a btrfs backup disk, and leads to the plan.
+// recoverFromDisk asks for a backup disk, and leads to the plan, or to the form for the key of its vault.
 func (s *Server) recoverFromDisk(*http.Request) (*form, error) {
 	var dir string
 	return &form{
 		Title: "Recover from a backup disk", Button: "Show the plan",
-		Intro: []string{"Mount the btrfs disk to which the lost appliance sent its copies. The recovery takes the disk over."},
+		Intro: []string{"Mount the disk to which the lost appliance sent its copies. The recovery takes the disk over."},
 		Fields: []*field{{
 			Name: "location", Label: "Mount point", Help: "For example /mnt/usb.", read: into(&dir, required),
 		}},
-		submit: func(context.Context) (outcome, error) {
+		submit: func(ctx context.Context) (outcome, error) {
+			found, err := s.API.DiskContents(ctx, dir)
+			if err != nil {
+				return outcome{}, err
+			}
+			if found.Pool == nil && len(found.Vaults) > 0 {
+				return outcome{next: link("/", "do", "recover-vault", "location", dir)}, nil
+			}
 			return outcome{next: link("/", "do", "recover", "disk", dir)}, nil
 		},
 	}, nil
@@ -238,7 +245,11 @@ func (s *Server) testRecovery(r *http.Request) (*form, error) {
 			"It transfers all data, and needs free space for the largest share.",
 		},
 		submit: func(ctx context.Context) (outcome, error) {
-			if browse.IsBackupDisk(a.Location) {
+			found, err := s.API.DiskContents(ctx, a.Location)
+			if err != nil {
+				return outcome{}, err
+			}
+			if found.Source(a.Key != "") == ondisk.FromPool {
 				req.Scope.Disk = a.Location
 			} else if a.Location != "" {
 				req.Scope.Vault = new(a.request())

@@ -39,6 +39,22 @@ func (s *Server) adoptPool(r *http.Request) (*form, error) {
 	}, nil
 }
 
+func (s *Server) forgetPool(r *http.Request) (*form, error) {
+	pool := param(r, "pool")
+	would, err := s.API.ForgetPool(r.Context(), control.ForgetPool{Pool: pool, Dry: dryRun})
+	if err != nil {
+		return nil, err
+	}
+	intro := append(s.plannedEffect(would.Plan), "No copy is deleted. If the disk had your own shares and has died, choose Recover instead.")
+	return &form{
+		Title: "Forget the disk of pool " + pool + "?", Button: "Forget the disk", Danger: true, Intro: intro, Fields: []*field{confirmation(pool)},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.ForgetPool(ctx, control.ForgetPool{Pool: pool})
+			return done("Forgot pool %s.", pool), err
+		},
+	}, nil
+}
+
 // plannedEffect describes the plan of a dry run, which is nil if there is nothing to do.
 func (s *Server) plannedEffect(plan *control.Plan) []string {
 	if plan == nil {

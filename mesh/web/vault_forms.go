@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/files/browse"
+	"btrmesh/internal/files/ondisk"
 	"btrmesh/internal/text/parse"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
@@ -245,7 +245,8 @@ func (s *Server) removeVault(r *http.Request) (*form, error) {
 
 // recoverFromVault takes over a vault, and leads to the form that recovers its shares.
 func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
-	if browse.IsBackupDisk(param(r, "location")) { // hints have one command for both
+	found, _ := s.API.DiskContents(r.Context(), param(r, "location")) // submitting the form reports the error
+	if found.Source(false) == ondisk.FromPool {                       // hints have one command for both
 		return s.recoverFromDisk(r)
 	}
 	a := &vaultAccess{AddVault: control.AddVault{MustExist: true, TakeOver: true}}

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
@@ -24,6 +25,10 @@ type backupDisk struct {
 	*pools.Pool
 	view     pools.View // without a state if the disk is no pool of this appliance
 	replicas []inventory.Replica
+
+	// This appliance may have sent shares with the names of lost ones before the recovery.
+	placeholders []inventory.Replica // its own that have only empty snapshots, and make way
+	blocked      []inventory.Replica // the lost appliance's whose names the other ones have
 }
 
 // canBeTakenOver reports whether this appliance can write to d after adopting it.
@@ -49,7 +54,33 @@ func (svc *Service) openDisk(ctx context.Context, dir string) (backupDisk, error
 	if d.replicas, err = svc.lostReplicas(ctx, d); err != nil {
 		return backupDisk{}, errors.Join(err, d.Close())
 	}
+	if err := svc.separateNamesakes(ctx, &d); err != nil {
+		return backupDisk{}, errors.Join(err, d.Close())
+	}
 	return d, nil
+}
+
+// separateNamesakes moves one of each two replicas with the same name from d.replicas to d.placeholders or d.blocked.
+func (svc *Service) separateNamesakes(ctx context.Context, d *backupDisk) error {
+	for _, own := range seq.Filter(d.replicas, func(r inventory.Replica) bool { return r.ID.Source == svc.Me }) {
+		i := slices.IndexFunc(d.replicas, func(r inventory.Replica) bool { return r.ID.Source != svc.Me && r.Share == own.Share })
+		if i < 0 {
+			continue
+		}
+		isPlaceholder, err := hasNoFiles(ctx, d.Pool, own)
+		if err != nil {
+			return fmt.Errorf("read replica %s: %w", own.Address, err)
+		}
+		left := d.replicas[i]
+		if isPlaceholder {
+			left = own
+			d.placeholders = append(d.placeholders, left)
+		} else {
+			d.blocked = append(d.blocked, left)
+		}
+		d.replicas = slices.DeleteFunc(d.replicas, func(r inventory.Replica) bool { return r.ID == left.ID })
+	}
+	return nil
 }
 
 // viewOfDisk returns the pool whose file system is mounted at dir, or else a view without a state.
@@ -127,11 +158,46 @@ func (svc *Service) takeOverDisk(ctx context.Context, dir string) (bool, error) 
 		return false, err
 	}
 	for _, r := range seq.Filter(d.replicas, func(r inventory.Replica) bool { return r.ID.Source != svc.Me }) {
+		if i := slices.IndexFunc(d.placeholders, func(own inventory.Replica) bool { return own.Share == r.Share }); i >= 0 {
+			if err := svc.deleteIfEmpty(ctx, d.placeholders[i], false); err != nil {
+				return false, err
+			}
+		}
 		if err := svc.reassign(ctx, r, svc.Me); err != nil {
 			return false, err
 		}
 	}
 	return true, nil
+}
+
+// blockedShare is a share of a lost appliance that cannot be recovered, because its successor has copied another one of
+// that name to the same disk.
+type blockedShare struct {
+	name, disk string
+	replica    string // names the lost appliance's copy for restore --from
+}
+
+func (d backupDisk) blockedShares() (shares []blockedShare) {
+	for _, r := range d.blocked {
+		shares = append(shares, blockedShare{name: r.Share, disk: d.Path, replica: r.Share + "@" + r.ID.Source.Short()})
+	}
+	return shares
+}
+
+// checkBlocked fails if a recovery has had to leave out a share that the owner wants.
+func (p *recoveryPlan) checkBlocked() error {
+	wanted := seq.Filter(p.blocked, func(s blockedShare) bool {
+		return len(p.options.Shares) == 0 || slices.Contains(p.options.Shares, s.name)
+	})
+	if len(wanted) == 0 {
+		return nil
+	}
+	e := control.Errorf(control.CodeRestoreIncomplete, "recovered %s, but left out %s.", countShares(len(p.shares)), countShares(len(wanted)))
+	for _, s := range wanted {
+		e = e.Fact("%s: this appliance has copied a share of that name with files of its own; both copies stay", s.name).
+			Hint(shell.Command("to get the old files: sudo btrmesh restore %s --from %s --to DIRECTORY", s.replica, s.disk))
+	}
+	return e
 }
 
 // InheritReplica precedes a run into a local pool. If that is a disk of the appliance that this one has recovered, it takes

@@ -120,6 +120,10 @@ func (svc *Service) visit(ctx context.Context, p *recoveryPlan) (err error) {
 		}
 		p.endVisit = func() { _ = d.Close() } // it was only read
 		visit = svc.Holders.VisitDisk(d.Pool, d.replicas)
+		p.blocked = d.blockedShares()
+		for _, s := range p.blocked {
+			p.note(restore.Notice{Kind: restore.LeftOutNameCopied, Share: s.name})
+		}
 		if !d.canBeTakenOver() {
 			p.note(restore.Notice{Kind: restore.DiskOnlyRead, Pool: d.Name, Names: []string{d.Path}})
 		}

@@ -74,6 +74,7 @@ type recoveryPlan struct {
 	shares    []*lostShare                   // outer before nested
 	postponed []*lostShare                   // that the owner has not named
 	vacated   []btrfs.UUID                   // the pools whose shares are left out, because a failback brings them back
+	blocked   []blockedShare                 // on the disk that the options name
 	notices   []restore.Notice
 	gaps      []model.Gap
 	policies  []state.Policy // the stored ones

@@ -34,7 +34,7 @@ func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Ha
 		defer svc.Inventory.Expire()
 		r := &recovering{Service: svc, plan: p, progress: restore.ProgressOf(o)}
 		if err = r.run(ctx); err == nil {
-			err = r.checkAdopted(ctx)
+			err = cmp.Or(r.checkAdopted(ctx), p.checkBlocked())
 		}
 		return restore.Outcome{Plan: p.describe(), Notices: r.notices, Shares: r.live}, err
 	})
@@ -71,7 +71,12 @@ func (svc *Service) prepare(ctx context.Context, options Options) (*recoveryPlan
 			return nil, err
 		}
 	}
-	return svc.plan(ctx, options)
+	final, err := svc.plan(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	final.blocked = p.blocked
+	return final, nil
 }
 
 // recovering is a recovery in progress.

@@ -12,7 +12,6 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -83,16 +82,14 @@ func (svc *Service) deleteIfEmpty(ctx context.Context, r inventory.Replica, dry 
 		return err
 	}
 	defer leave()
-	for _, e := range r.Entries {
-		empty, err := revert.IsEmpty(ctx, pool, btrfs.Share{UUID: e.Local, Name: r.Address})
-		if err != nil {
-			return err
-		}
-		if !empty {
-			return control.Usage("%s already has its own replica called %s in pool %s.", r.From, r.Share, r.Pool.Name).
-				Fact("move the files of that share elsewhere, disable its task and delete the replica; then repeat the command").
-				Hint(shell.Command("on %s: sudo btrmesh task disable %s", r.From, r.Newest().Task))
-		}
+	isEmpty, err := hasNoFiles(ctx, pool, r)
+	if err != nil {
+		return err
+	}
+	if !isEmpty {
+		return control.Usage("%s already has its own replica called %s in pool %s.", r.From, r.Share, r.Pool.Name).
+			Fact("move the files of that share elsewhere, disable its task and delete the replica; then repeat the command").
+			Hint(shell.Command("on %s: sudo btrmesh task disable %s", r.From, r.Newest().Task))
 	}
 	snapshots := svc.Catalog.In(pool)
 	deletion, err := snapshots.PlanReplicaDeletion(ctx, r.Replica, func(btrfs.UUID) bool { return true })

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 )
@@ -42,4 +43,15 @@ func (svc *Service) awaitsContent(ctx context.Context, pool *pools.Pool, s *lost
 // isUsurped reports whether t was added for another share of the same name, before its replica was passed to this appliance.
 func (t recoveredTask) isUsurped() bool {
 	return !t.Recovering && t.shelf != nil && t.shelf.Copy.Inherited && shares.Lineage(t.Task) != t.shelf.Lineage
+}
+
+// hasNoFiles reports whether every snapshot of a replica is empty, as are those of a vacant share.
+func hasNoFiles(ctx context.Context, pool *pools.Pool, r inventory.Replica) (bool, error) {
+	for _, e := range r.Entries {
+		isEmpty, err := revert.IsEmpty(ctx, pool, btrfs.Share{UUID: e.Local, Name: r.Address})
+		if err != nil || !isEmpty {
+			return false, err
+		}
+	}
+	return true, nil
 }

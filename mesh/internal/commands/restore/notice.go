@@ -35,6 +35,7 @@ const (
 	LeftOutPromoted
 	NoLongerCopied // Last; also of a Part in any restore
 	LeftOutNameTaken
+	LeftOutNameCopied
 	LeftOutDeleted
 	LeftOutUncopied        // Task has never sent it
 	Postponed              // the shares Names

@@ -19,6 +19,16 @@ func AwaitsRecovery(p health.Protection) bool {
 	return p.Status == health.Orphaned && model.IsVault(p.BestCopy().PoolName)
 }
 
+// CodeUnknownOwner is that of the notice whose dismissal says that an unknown appliance only shares a disk with this one.
+const CodeUnknownOwner = "appliance.unknown"
+
+// HasUnknownOwner reports whether a share is known only from the copies of an appliance that was never a member. Nothing
+// tells whether that appliance is lost.
+func (a Adviser) HasUnknownOwner(p health.Protection) bool {
+	source := p.Share.Appliance
+	return p.Status == health.Orphaned && !p.Recovered && !AwaitsRecovery(p) && a.NameOf(source) == source.Short()
+}
+
 // forOrphan returns the ways to bring back the shares of a lost appliance. They name no share, so that the
 // warnings of all its shares have the same steps.
 func (a Adviser) forOrphan(p health.Protection) []step.Step {
@@ -40,7 +50,8 @@ func (a Adviser) forOrphan(p health.Protection) []step.Step {
 	}
 	if isStranger := name == source.Short(); isStranger && holder == a.Me {
 		invite := step.Command("sudo btrmesh pair invite").Remark("if that appliance still runs")
-		return []step.Step{invite, step.RecoverFrom(a.PathOf(best)), failover}
+		accept := step.Command("sudo btrmesh notice dismiss " + CodeUnknownOwner + " " + name).Remark("if it only shares this disk")
+		return []step.Step{invite, step.RecoverFrom(a.PathOf(best)).Remark("if it is lost"), failover, accept}
 	}
 	if successor, hasJoined := a.namesakeOf(tree, source); hasJoined {
 		return []step.Step{a.on(holder, step.Replace(name, a.NameOf(successor))), a.on(successor, step.Recover()), failover}

@@ -66,6 +66,7 @@ func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, erro
 
 // rescan brings the inventory up to date with a change of the vaults.
 func (svc *Service) rescan(ctx context.Context) error {
+	svc.forgetContents()
 	defer svc.Inventory.Expire()
 	if _, err := svc.Inventory.Ask(ctx, svc.Me); err != nil {
 		return fmt.Errorf("list the copies: %w", err)

@@ -77,12 +77,17 @@ func (s *Session) checkTrusted() error {
 	if s.task.RunRequested.IsZero() {
 		return nil
 	}
-	name := s.vault.Name()
+	return checkTrusted(s.vault)
+}
+
+// checkTrusted fails if the copies in a vault do not count until it has passed a check.
+func checkTrusted(v *vaultpool.Vault) error {
+	name := v.Name()
 	hints := []string{shell.Command("sudo btrmesh vault check %s", name)}
 	switch {
-	case s.vault.IsSuspect():
+	case v.IsSuspect():
 		return fail.PoolAbsent("vault "+name+" has missing or unreadable files, and has not passed a check since", hints)
-	case s.vault.AwaitsFirstCheck():
+	case v.AwaitsFirstCheck():
 		return fail.PoolAbsent("vault "+name+" has not passed a check at its new location", hints)
 	}
 	return nil

@@ -1,13 +1,16 @@
 package vaultjobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/state"
 )
 
@@ -24,6 +27,8 @@ const (
 	// Each request to a bucket is billed, and each probe of a directory keeps an automount from expiring.
 	sparingProbeInterval = time.Hour
 	outageProbeInterval  = 5 * time.Minute
+	// A probe wakes a disk whose file system caches little, such as NTFS. The daily check does so anyway.
+	idleDiskProbeInterval = vaultpool.CheckInterval
 )
 
 // care is what this process knows about the upkeep of a vault.
@@ -36,6 +41,8 @@ type care struct {
 
 	reclaimedAt   time.Time // when a run last pruned leftovers
 	hasTriedCheck bool      // the last check failed, and the owner has requested no run since
+
+	probedDisk btrfs.FileSystem // that was at its location during the last scheduled probe; see localDiskUnder
 }
 
 func (svc *Service) careOf(v *vaultpool.Vault) care {
@@ -69,8 +76,7 @@ func (svc *Service) Run(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		for _, v := range svc.Vaults.All() {
-			if !svc.careOf(v).isActive {
-				svc.changeCare(v, func(c *care) { c.isActive = true })
+			if svc.beginCare(v) {
 				all.Go(func() { svc.lookAfter(ctx, v) })
 			}
 		}
@@ -83,38 +89,75 @@ func (svc *Service) Run(ctx context.Context) error {
 	}
 }
 
+// beginCare reports whether the caller may do the upkeep of v. If so, it must call endCare.
+func (svc *Service) beginCare(v *vaultpool.Vault) (isFree bool) {
+	svc.changeCare(v, func(c *care) {
+		isFree = !c.isActive
+		c.isActive = true
+	})
+	return isFree
+}
+
+func (svc *Service) endCare(v *vaultpool.Vault) {
+	svc.changeCare(v, func(c *care) { c.isActive = false })
+}
+
+// Settle does the upkeep of v that is due, so that none starts soon. It fails if the vault has not passed its check.
+func (svc *Service) Settle(ctx context.Context, v *vaultpool.Vault) error {
+	err := operation.Poll(ctx, func() <-chan struct{} { return nil }, func() (bool, error) {
+		return !svc.Operations.Latest(v.PoolName()).Running() && svc.beginCare(v), nil
+	})
+	if err != nil {
+		return err
+	}
+	defer svc.endCare(v)
+	svc.tend(ctx, v)
+	checkErr, _ := svc.Failures(v)
+	return cmp.Or(context.Cause(ctx), v.Outage(), checkErr, checkTrusted(v))
+}
+
 func (svc *Service) lookAfter(ctx context.Context, v *vaultpool.Vault) {
-	defer svc.changeCare(v, func(c *care) { c.isActive = false })
+	defer svc.endCare(v)
 	wasOpen := v.View().IsOpen()
-	if isProbeDue(v.State().Location, v.Status()) {
+	svc.probeIfDue(ctx, v)
+	if moved := svc.follow(ctx, v); moved != nil {
+		v = moved
 		v.Probe(ctx)
 	}
 	isResting := wasOpen && time.Since(svc.careOf(v).failedAt) < retryInterval
 	if !v.View().IsOpen() || isResting || svc.Operations.Latest(v.PoolName()).Running() {
 		return
 	}
+	svc.tend(ctx, v)
+}
+
+// tend calls upkeep, and notes its failure.
+func (svc *Service) tend(ctx context.Context, v *vaultpool.Vault) {
 	if err := svc.upkeep(ctx, v); err != nil && ctx.Err() == nil {
 		svc.Log.Warn("upkeep of a vault failed", "vault", v.Name(), "err", err)
 		svc.changeCare(v, func(c *care) { c.failedAt = time.Now() })
 	}
 }
 
-// ProbeDirectories finds out which of the vaults in directories are there now.
-func (svc *Service) ProbeDirectories(ctx context.Context) {
-	for _, v := range svc.Vaults.All() {
-		switch {
-		case !v.State().Location.IsDirectory():
-		case v.View().IsOpen():
-			v.ProbeBriefly(ctx)
-		default: // its disk may just have been mounted
-			v.Probe(ctx)
-		}
+// probeIfDue asks the storage of v if its last answer may be out of date.
+func (svc *Service) probeIfDue(ctx context.Context, v *vaultpool.Vault) {
+	at := v.State().Location
+	disk := localDiskUnder(svc.mounted(), at)
+	isSameDisk := disk.Path != "" && disk == svc.careOf(v).probedDisk && !v.Status().IsAutomounted
+	isSettled := v.Status().Problem == nil || v.IsDisplaced()
+	if isProbeDue(at, v.Status(), isSameDisk && isSettled) {
+		svc.changeCare(v, func(c *care) { c.probedDisk = disk })
+		v.Probe(ctx)
 	}
 }
 
-func isProbeDue(at vaultpool.Location, status vaultpool.Status) bool {
+// isProbeDue decides whether to probe a vault. isOnIdleDisk means that the last probe got a clear answer from a local
+// disk, which has stayed mounted since.
+func isProbeDue(at vaultpool.Location, status vaultpool.Status, isOnIdleDisk bool) bool {
 	since := time.Since(status.ProbedAt)
 	switch {
+	case isOnIdleDisk:
+		return since >= idleDiskProbeInterval
 	case at.IsDirectory() && !status.IsAutomounted:
 		return true
 	case status.Problem != nil:

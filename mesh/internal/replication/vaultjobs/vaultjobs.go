@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/files/ondisk"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/catalog"
@@ -56,11 +57,13 @@ type Service struct {
 	mu         sync.Mutex
 	cares      map[string]care   // by vault
 	filledWith map[string]uint64 // by task: the transaction of the snapshot for which a run last tried to make room
+
+	contents map[btrfs.FileSystem]ondisk.Contents // see InspectOnce
 }
 
 // New returns a Service.
 func New(d Deps) *Service {
-	return &Service{Deps: d, cares: map[string]care{}, filledWith: map[string]uint64{}}
+	return &Service{Deps: d, contents: map[btrfs.FileSystem]ondisk.Contents{}, cares: map[string]care{}, filledWith: map[string]uint64{}}
 }
 
 // writesTo reports whether t has a vault as its target, whatever its phase.

@@ -234,6 +234,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		if advice.AwaitsRecovery(p) {
 			return "has not been recovered from " + svc.Place(best.Copy)
 		}
+		if svc.Adviser.HasUnknownOwner(p) {
+			return "has a copy on " + svc.Place(best.Copy) + ", but that appliance is not paired with this one"
+		}
 		if p.IntactCopies() > 1 {
 			return "was lost with its appliance; the newest copy is on " + svc.Place(best.Copy)
 		}

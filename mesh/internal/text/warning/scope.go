@@ -205,6 +205,9 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	if advice.AwaitsRecovery(p) {
 		scope.Summary = "shares have not been recovered from their vault"
 	}
+	if svc.View.Adviser.HasUnknownOwner(p) {
+		scope.Summary = "shares of " + svc.View.SourceName(p) + " have copies here, but that appliance is not paired with this one"
+	}
 	if p.Recovered {
 		scope.Cause.Code = codeUncontinued
 		scope.Summary = "shares of " + name + " have been recovered, but nothing continues some of their copies yet"

@@ -192,6 +192,8 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	if err != nil {
 		return r, fmt.Errorf("read appliance: %w", err)
 	}
+	var unknownOwners []control.Condition
+	r.Shares, unknownOwners = svc.withoutDiskSharers(me, r.Shares)
 	tasks := withStandingFailures(r.Tasks)
 	moves := svc.moveConditions(tree)
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, safe)
@@ -203,7 +205,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv),
-		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), failedRecoveryTests(r.RecoveryTests))
+		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), failedRecoveryTests(r.RecoveryTests), unknownOwners)
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.identify(r.Conditions)
 	scopeParts(r.Conditions, tree)

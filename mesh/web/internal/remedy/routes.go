@@ -27,6 +27,7 @@ const tolerance = "&allow_missing={allow-missing}&skip_damaged={skip-damaged}"
 // routes is searched in order.
 var routes = []route{
 	{"status", Overview, "/"},
+	{"sync --to", "Sync now…", "/?do=sync&to={to}"},
 	{"sync", "Sync now…", "/?do=sync"},
 	{"service on", "Turn replication on…", "/?do=service&on=yes"},
 	{"space", "See what uses the space", "/space"},
@@ -87,6 +88,7 @@ var routes = []route{
 
 	{"pool allow", "Change the access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
 	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
+	{"pool forget", "Forget the disk…", "/?do=forget-pool&pool={1}"},
 	{"pool list", "See the places", "/places"},
 
 	{"vault add --help", "Add a vault…", "/places?do=add-vault"},
