@@ -16,6 +16,7 @@ recommends: [btrfs-progs]
 contents:
   - {src: "${FILES}/btrmesh", dst: /usr/bin/btrmesh, expand: true, file_info: {mode: 0755}}
   - {src: "${FILES}/systemd", dst: /usr/lib/systemd/system/btrmesh.service, expand: true, file_info: {mode: 0644}}
+  - {src: "${FILES}/systemd-disk", dst: /usr/lib/systemd/system/btrmesh-disk@.service, expand: true, file_info: {mode: 0644}}
   - {src: "${FILES}/sysctl", dst: /usr/lib/sysctl.d/60-btrmesh.conf, expand: true, file_info: {mode: 0644}}
   - {src: "${FILES}/sysusers", dst: /usr/lib/sysusers.d/btrmesh.conf, expand: true, file_info: {mode: 0644}}
   - {src: "${FILES}/firewalld", dst: /usr/lib/firewalld/services/btrmesh.xml, expand: true, file_info: {mode: 0644}}
