@@ -164,6 +164,7 @@ func (d *drill) moveVault() {
 	p := d.placesOf(usbVault)[0]
 	d.attach(p)
 	d.sync()
+	d.syncElsewhere(p)
 	usual := vaultIn(p.disk.dir)
 	interim := usual + "-new"
 	d.copyVault(p, interim)
@@ -178,6 +179,15 @@ func (d *drill) moveVault() {
 	d.system("mv", interim, usual)
 	d.do(d.source, "vault", "add", p.disk.label, usual)
 	d.sync()
+}
+
+// syncElsewhere copies new work to a disk at another mount point, and then returns it to its usual one.
+func (d *drill) syncElsewhere(p *place) {
+	p.disk.plug(d.newDir("port"))
+	d.work()
+	d.do(d.source, "sync", "--to", p.disk.dir)
+	d.attach(p)
+	d.do(d.source, "sync", "--to", p.disk.dir)
 }
 
 // swapVault puts a copy that lacks the data in the place of a vault, while its appliance is off. No command prompts a check.

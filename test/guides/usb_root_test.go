@@ -4,6 +4,7 @@ package guides
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,25 +23,23 @@ func newExt4Image(t *testing.T) string {
 	return image
 }
 
-// runUnit runs the commands of the manual's systemd unit, with an image as the disk.
-func runUnit(a *lab.Appliance, image, mountPoint string) {
-	a.T.Helper()
+// runUnit runs the commands of the packaged systemd unit, with an image as the disk.
+func runUnit(a *lab.Appliance, image, mountPoint string) error {
 	ctx, cancel := context.WithTimeout(a.T.Context(), 3*lab.Patience)
 	defer cancel()
-	bin := a.T.TempDir()
-	lab.MustRun(a.T, "ln", "-s", lab.Program(a.T), filepath.Join(bin, "btrmesh"))
-	actual := strings.NewReplacer("LABEL=usb", image, "/mnt/usb", mountPoint)
-	for line := range strings.Lines(lab.ReadText(a.T, filepath.Join("../../docs", placesPage))) {
+	actual := strings.NewReplacer("$$", "$", "/usr/bin/btrmesh", lab.Program(a.T))
+	for line := range strings.Lines(a.Must("generate", "systemd-disk")) {
 		command, isCommand := strings.CutPrefix(line, "ExecStart=")
 		if !isCommand {
 			continue
 		}
-		cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+actual.Replace(strings.TrimPrefix(command, "-")))
-		cmd.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.Socket(), "PATH="+bin+":"+os.Getenv("PATH"))
+		cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+actual.Replace(command))
+		cmd.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.Socket(), "DISK="+image, "MOUNT_POINT="+mountPoint)
 		if out, err := cmd.CombinedOutput(); err != nil {
-			a.T.Fatalf("%s: %v\n%s", command, err, out)
+			return fmt.Errorf("%s: %w\n%s", command, err, out)
 		}
 	}
+	return nil
 }
 
 //test:full
@@ -66,7 +65,9 @@ func TestGuide_OneNASAndUSBDisks(t *testing.T) {
 	r.A.Must("status", "--check")
 
 	r.Write(r.A, "second")
-	runUnit(r.A, first, usb)
+	if err := runUnit(r.A, first, usb); err != nil {
+		t.Fatal(err)
+	}
 	if entries, err := os.ReadDir(usb); err != nil || len(entries) > 0 {
 		t.Fatalf("after the unit, the mount point has %v, %v", entries, err)
 	}

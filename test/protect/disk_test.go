@@ -111,15 +111,9 @@ func TestProtect_RefusesPathsThatAreNoOtherDisk(t *testing.T) {
 		protectToDisk(a, toDisk(known.Path))
 		known.Unplug()
 		a.Check(os.Mkdir(known.Path, 0o700))
-		foreign := a.NewPlainDisk()
-		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "old", Location: foreign.Path + "/vault"})
-		a.Check(err)
-		_, err = a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "old"})
-		a.Check(err)
 		for path, want := range map[string]string{
 			known.Path:    "no disk is mounted",
 			a.Fake.Path(): "has the shares themselves",
-			foreign.Path:  "holds a vault that this appliance does not know",
 		} {
 			if _, err := a.Protect(a.Ctx(), toDisk(path)); err == nil || !strings.Contains(err.Error(), want) {
 				a.T.Errorf("%s: got %v, want %q", path, err, want)

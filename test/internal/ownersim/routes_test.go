@@ -28,6 +28,7 @@ var unsimulated = map[string]string{
 	"RouteApplianceKeep":    "resolves disputed removals and cloned keys, which need more than three members",
 	"RouteRecoveryPreview":  "only reads; it is a POST because it may carry a key",
 	"RouteVaultRekey":       "changes only the key files of a vault",
+	"RoutePoolForget":       "does what RouteTaskArchive does, for a source disk that visits; the simulation has none",
 	"RouteInviteRevoke":     "ends an invite that nobody has used",
 	"RouteShareConvert":     "the simulated pools have no plain folders, leases or open files; the drills and package btrfs test it",
 }
