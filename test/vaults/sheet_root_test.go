@@ -109,11 +109,14 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	r.want(control.ExitUsage, "either", "file", "ls", "photos", "--from-disk", vault)
 	hint := "btrmesh file ls photos --from " + vault + " --deleted"
 	a.Refuses(control.ExitUsage, "need --from", "file", "ls", "photos", "--key-file", key)
-	for _, from := range [][]string{{"--from-disk", vault}, {"--from-disk=" + filepath.Dir(vault)}, {"--from", filepath.Dir(vault)}} {
+	for _, from := range [][]string{{"--from-disk", vault}, {"--from-disk=" + filepath.Dir(vault)}} {
 		cmd := exec.Command(a.Binary, slices.Concat([]string{"file", "ls", "photos"}, from, []string{"--deleted"})...)
 		if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), hint) {
 			t.Errorf("%s does not lead to the vault: %s", from, out)
 		}
+	}
+	if out := a.Must("file", "ls", "photos", "--from", filepath.Dir(vault), "--key-file", key); !strings.Contains(out, "raw") {
+		t.Errorf("the disk with the vault lists %s", out)
 	}
 	stranger := r
 	stranger.key = recoverykey.New().Text()
