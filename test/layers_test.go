@@ -160,7 +160,7 @@ var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/test
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
 	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "advice", "placement", "traffic"),
-	inFolder("replication", "guard", "vaultpool", "vaultjobs", "source", "target", "places"),
+	inFolder("replication", "guard", "thinning", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
 	inFolder("commands", "restore", "revert", "rollback", "recovery", "failover", "verify", "files", "space"),
 	inFolder("commands", "convert"),

@@ -25,7 +25,7 @@ var levelStates = map[string]control.State{"": control.StateOK, control.Degraded
 func (s *session) summary(st control.Status) string {
 	head := s.verdictLines(st)
 	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
-	tail := slices.Concat(s.diskLines(st), s.vaultLines(st), s.lastTestLines(st), causeLines(st), []string{"", footer})
+	tail := slices.Concat(s.diskLines(st), s.vaultLines(st), s.reachLines(st), s.lastTestLines(st), causeLines(st), []string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
 		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
@@ -52,6 +52,15 @@ func (s *session) diskLines(st control.Status) []string {
 		return nil
 	}
 	return append([]string{""}, say.Disks(st.Disks, s.now)...)
+}
+
+// reachLines says how far back the history reaches in each place that is thinned, after an empty line.
+func (s *session) reachLines(st control.Status) []string {
+	reaches := say.Reaches(st)
+	if len(reaches) == 0 {
+		return nil
+	}
+	return append([]string{""}, each(reaches, s.Reach)...)
 }
 
 // vaultLines says when the storage of each vault last answered, after an empty line. diskLines covers the rotating ones.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"strings"
@@ -55,9 +56,20 @@ func argument(v any) string {
 	return fmt.Sprint(v)
 }
 
+// ArgAddendum is the argument with a sentence that follows the message of any template.
+const ArgAddendum = "addendum"
+
 // Explain renders code and args with the message table. They may come from another version, so an unknown code
 // falls back to the argument "text" or "why".
 func Explain(code string, args map[string]string) *Error {
+	if addendum := args[ArgAddendum]; addendum != "" {
+		others := maps.Clone(args)
+		delete(others, ArgAddendum)
+		e := Explain(code, others)
+		e.Msg += " " + addendum
+		e.Args = args
+		return e
+	}
 	e := &Error{Code: code, Exit: ExitFailure, Args: args}
 	known := false
 	oneOff := len(args) == 1 && args["text"] != "" // from Errorf

@@ -199,7 +199,7 @@ var table = []row{
 	{CodeWrongKey, ExitNotAllowed, "{text}"},
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full. Keep fewer snapshots with --keep-target, or give it more room.\n" +
 		"hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}\n" +
-		"hint: to keep fewer snapshots: sudo btrmesh task edit {task} --keep-target {keep} --dry-run"},
+		"hint: to keep fewer snapshots: sudo btrmesh task edit {task} --keep-target {keep} --dry-run" + thinInstead},
 	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: btrmesh space\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.
@@ -264,7 +264,7 @@ var table = []row{
 	{CodeNotGranted, ExitNotAllowed, "{target} does not let {source} write into pool {pool}.\n" +
 		"hint: on {target}: sudo btrmesh pool allow {pool} {source}"},
 	{CodeQuotaExceeded, ExitTransfer, "{source} has used {used} granted in {target}:{pool}; this run needs ~{need}.\n" +
-		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --quota {enough}"},
+		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --quota {enough}" + thinInstead},
 	{CodeQuotaExceeded, ExitTransfer, "a btrfs quota in pool {full} on {source} is used up: " +
 		"there is no room for a snapshot of {share}.\n" + freeSourceSpace},
 	{CodeQuotaExceeded, ExitTransfer, "{target}:{pool}: {why}.\nhint: btrmesh pool list --on {target}"},
@@ -325,7 +325,10 @@ const freeTargetSpace = "replicas use {replicas}, including {own} from {source};
 	"deleting the snapshots of {crowded} before {before} frees about {frees}\n" +
 	"hint: on {target}: btrmesh space\n" +
 	"hint: on {target}: sudo btrmesh snapshot delete {crowded} --before {before}\n" +
-	"hint: to keep fewer snapshots, on {source}: sudo btrmesh task edit {task} --keep-target last=12,daily=7 --dry-run"
+	"hint: to keep fewer snapshots, on {source}: sudo btrmesh task edit {task} --keep-target last=12,daily=7 --dry-run" + thinInstead
+
+const thinInstead = "\nhint: to stay current by deleting the oldest snapshots: sudo btrmesh task edit {stopping_task} --when-full thin" +
+	"\nhint: to stay current by deleting the oldest snapshots: sudo btrmesh policy edit {stopping_policy} --when-full thin"
 
 // resolveClone explains how to resolve a duplicate of this appliance's key.
 const resolveClone = "stop btrmesh on the clone, remove its state directory and pair it again\n" +

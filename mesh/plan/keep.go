@@ -29,6 +29,10 @@ type Keep struct {
 	// SteadySince is when the local clock last jumped, or zero. Time before it does not count towards
 	// MinAge. It is not part of the text form.
 	SteadySince time.Time
+
+	// ByAge makes periods without a snapshot count, so that daily=30 reaches back about 30 days from the newest
+	// snapshot, however few there are. It is not part of the text form.
+	ByAge bool
 }
 
 // DefaultKeep returns the target retention of a new task.
@@ -38,28 +42,45 @@ func DefaultKeep() Keep { return Keep{Last: 24, Hourly: 24, Daily: 14, Weekly: 8
 // in any order. "24" is short for last=24. A duration such as "30d" or "1 year" stands for rules that keep
 // a thinned history of at least that length. Counts are 1 to 9999.
 func ParseKeep(text string) (Keep, error) {
-	var k Keep
+	typed, durations, err := parseRules(text)
+	return typed.expand(durations), err
+}
+
+// ParseMinimum reads the history that a full place must keep, in the syntax of ParseKeep. Its rules go by age, and a
+// duration adds no count of recent snapshots. Otherwise "30d" would cover all of a sparse history.
+func ParseMinimum(text string) (Keep, error) {
+	typed, durations, err := parseRules(text)
+	if err != nil {
+		return Keep{}, err
+	}
+	minimum := typed.expand(durations)
+	minimum.Last = typed.Last
+	minimum.ByAge = true
+	return minimum, nil
+}
+
+// parseRules returns the counts as they were typed, and the indexes of the rules that were given as durations.
+func parseRules(text string) (k Keep, durations []int, _ error) {
 	rest := parse.Normalize(text)
 	if rest == "" {
-		return k, errors.New("parse keep: empty; give a number or last=24,daily=7")
+		return k, nil, errors.New("parse keep: empty; give a number or last=24,daily=7")
 	}
 	rules := k.rules()
-	var durations []int // indexes of rules
 	for rest != "" {
 		m := keepRule.FindStringSubmatch(rest)
 		if m == nil {
-			return Keep{}, fmt.Errorf("parse keep %.80q: give rules such as last=24,daily=7", text)
+			return Keep{}, nil, fmt.Errorf("parse keep %.80q: give rules such as last=24,daily=7", text)
 		}
 		rest = rest[len(m[0]):]
 		name := cmp.Or(m[1], m[4], "last")
 		i := slices.IndexFunc(rules, func(r rule) bool { return r.isNamed(name) })
 		switch n, err := parseCount(cmp.Or(m[2], m[3])); {
 		case i < 0:
-			return Keep{}, fmt.Errorf("parse keep %.80q: %.20q is not one of last, hourly, daily, weekly, monthly, yearly", text, name)
+			return Keep{}, nil, fmt.Errorf("parse keep %.80q: %.20q is not one of last, hourly, daily, weekly, monthly, yearly", text, name)
 		case err != nil:
-			return Keep{}, fmt.Errorf("parse keep %.80q: %s: %w", text, name, err)
+			return Keep{}, nil, fmt.Errorf("parse keep %.80q: %s: %w", text, name, err)
 		case *rules[i].count != 0:
-			return Keep{}, fmt.Errorf("parse keep %.80q: %s is given twice", text, name)
+			return Keep{}, nil, fmt.Errorf("parse keep %.80q: %s is given twice", text, name)
 		default:
 			*rules[i].count = n
 		}
@@ -67,7 +88,7 @@ func ParseKeep(text string) (Keep, error) {
 			durations = append(durations, i)
 		}
 	}
-	return k.expand(durations), nil
+	return k, durations, nil
 }
 
 // keepRule matches "daily=7" or "7 days" and the separator after it.

@@ -34,7 +34,8 @@ type Verdict struct {
 //   - the snapshots that the counts in k select: the newest in each recent hour, day,
 //     week, month and year. Periods without a snapshot do not count, so these rules do not
 //     depend on now and delete nothing merely because time passes. The first period after a
-//     jump of the source's clock does not count either, so a jump displaces no snapshot;
+//     jump of the source's clock does not count either, so a jump displaces no snapshot. Keep.ByAge
+//     shortens these rules;
 //   - the oldest snapshot, while one of those periods has an unused slot.
 //
 // If the newest snapshot is more than an hour ahead of now, a clock is or was wrong, and Retain
@@ -51,8 +52,12 @@ func Retain(k Keep, snaps []Snapshot, pins map[btrfs.UUID]string, now time.Time)
 	}
 	unusedPeriods := false
 	eraStarts := findEraStarts(all)
+	var ages []time.Duration
+	if k.ByAge {
+		ages = findAges(all, eraStarts)
+	}
 	for _, r := range k.rules() {
-		unusedPeriods = r.apply(all, eraStarts) || unusedPeriods
+		unusedPeriods = r.apply(all, eraStarts, ages) || unusedPeriods
 	}
 	oldest := slices.IndexFunc(all, Verdict.usable)
 	if unusedPeriods && oldest >= 0 && !all[oldest].Keep {
@@ -121,14 +126,29 @@ func findEraStarts(all []Verdict) []int {
 	return starts
 }
 
+// findAges returns the time from each snapshot to the newest usable one. A jump of the clock adds nothing.
+func findAges(all []Verdict, eraStarts []int) []time.Duration {
+	ages := make([]time.Duration, len(all))
+	hasNewer := false
+	for i := len(all) - 1; i > 0; i-- {
+		hasNewer = hasNewer || all[i].usable()
+		ages[i-1] = ages[i]
+		if hasNewer && eraStarts[i] != i {
+			ages[i-1] += all[i].Taken.Sub(all[i-1].Taken)
+		}
+	}
+	return ages
+}
+
 // period is one time bucket of a rule. Equal times of different eras are different periods.
 type period struct {
 	eraStart int
 	bucket   string
 }
 
-// apply marks the snapshots that r keeps, newest first. Modified snapshots do not count.
-func (r rule) apply(all []Verdict, eraStarts []int) (unusedPeriods bool) {
+// apply marks the snapshots that r keeps, newest first. Modified snapshots do not count. If ages is not nil, r
+// ends with the first snapshot that is as old as its last period.
+func (r rule) apply(all []Verdict, eraStarts []int, ages []time.Duration) (unusedPeriods bool) {
 	filled := map[period]bool{}
 	count := 0
 	for i := range slices.Backward(all) {
@@ -152,6 +172,9 @@ func (r rule) apply(all []Verdict, eraStarts []int) (unusedPeriods bool) {
 			count++
 		}
 		v.keep(r.name)
+		if ages != nil && r.bucket != nil && int(ages[i]/r.period) >= *r.count-1 {
+			return false
+		}
 	}
 	return r.bucket != nil && count < *r.count
 }

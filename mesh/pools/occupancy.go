@@ -8,6 +8,15 @@ import (
 	"btrmesh/btrfs"
 )
 
+// AwaitFreed waits until the space of deleted snapshots counts as free. A pool without [btrfs.Pool.AwaitFreed] frees it at once.
+func (p *Pool) AwaitFreed(ctx context.Context) error {
+	pool, ok := p.direct().Shares.(interface{ AwaitFreed(context.Context) error })
+	if !ok {
+		return nil
+	}
+	return pool.AwaitFreed(ctx)
+}
+
 // Occupancy calls [btrfs.Pool.Occupancy].
 func (p *Pool) Occupancy(ctx context.Context, budget time.Duration) (btrfs.Occupancy, error) {
 	pool, ok := p.direct().Shares.(interface {

@@ -25,6 +25,9 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	if s.Owner != "" && p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
 		facts = append(facts, control.Fact{Name: "note", Text: "--every 1h is usual for a vault, because a provider may bill each copy"})
 	}
+	if p.Policy.Thins() {
+		facts = append(facts, control.Fact{Name: "when full", Text: "delete the oldest snapshots there, but keep " + p.Policy.MinimumHistory()})
+	}
 	if away := p.Policy.AwaySeconds; away > 0 {
 		facts = append(facts, control.Fact{Name: "away", Text: "a disk may be unplugged for " + control.Duration(time.Duration(away)*time.Second)})
 	}

@@ -70,7 +70,8 @@ func (l locale) placesPageOf(st control.Status, vaults []control.Vault, measured
 			shown.Groups = append(shown.Groups, placeGroup{Site: site})
 		}
 		group := &shown.Groups[len(shown.Groups)-1]
-		group.Rows = append(group.Rows, placeRow{p, append(l.placeNotes(p, links), l.testNotes(p, st)...), l.poolUses(p, split)})
+		notes := slices.Concat(l.placeNotes(p, links), l.testNotes(p, st), l.reachNotes(p, st))
+		group.Rows = append(group.Rows, placeRow{p, notes, l.poolUses(p, split)})
 	}
 	return shown
 }
@@ -221,11 +222,26 @@ func (l locale) diskNotes(p storagePlace) []string {
 	return notes
 }
 
+// has reports whether a pool belongs to p.
+func (p storagePlace) has(appliance, pool string) bool {
+	hasPool := pool == p.pool || slices.ContainsFunc(p.Pools, func(own control.Pool) bool { return own.Name == pool })
+	return appliance == p.Host.Name && hasPool
+}
+
+// reachNotes says how far back the history reaches in a place that is thinned.
+func (l locale) reachNotes(p storagePlace, st control.Status) (notes []string) {
+	for _, r := range say.Reaches(st) {
+		if p.has(r.Appliance, r.Pool) {
+			notes = append(notes, "Thinned when full; the shortest history, of "+r.Share+", reaches back to "+l.Date(r.OldestAt))
+		}
+	}
+	return notes
+}
+
 // testNotes says when a place last passed a recovery test.
 func (l locale) testNotes(p storagePlace, st control.Status) (notes []string) {
 	for _, t := range st.RecoveryTests {
-		hasPool := t.Pool == p.pool || slices.ContainsFunc(p.Pools, func(pool control.Pool) bool { return pool.Name == t.Pool })
-		if t.Appliance == p.Host.Name && hasPool {
+		if p.has(t.Appliance, t.Pool) {
 			notes = append(notes, "Recovery test of "+poolPhrase(t.Pool)+" "+say.LastRecoveryTest(t, l.Now))
 		}
 	}

@@ -20,6 +20,8 @@ type Patch struct {
 	Delta       *DeltaMode `json:"delta,omitempty"`
 	AwaySeconds *int64     `json:"away_seconds,omitempty"`
 	AwayMode    *AwayMode  `json:"away_mode,omitempty"`
+	WhenFull    *WhenFull  `json:"when_full,omitempty"`
+	KeepAtLeast *string    `json:"keep_at_least,omitempty"`
 }
 
 // fields yields each field of p with the field of s that has the same name.

@@ -40,7 +40,29 @@ type Settings struct {
 	AwaySeconds int64 `cbor:"130,keyasint,omitzero" json:"away_seconds,omitempty"`
 	// AwayMode is empty unless AwaySeconds is set.
 	AwayMode AwayMode `cbor:"135,keyasint,omitzero" json:"away_mode,omitempty"`
+
+	WhenFull WhenFull `cbor:"150,keyasint,omitzero" json:"when_full,omitempty"`
+	// KeepAtLeast is the history that Thin leaves, such as 30d or daily=7,monthly=3. Empty means DefaultKeepAtLeast.
+	KeepAtLeast string `cbor:"151,keyasint,omitzero" json:"keep_at_least,omitempty"`
 }
+
+// WhenFull says what a run does if it does not fit into its place. The zero value means Stop.
+type WhenFull string
+
+// The values of WhenFull.
+const (
+	Stop WhenFull = "stop" // the run fails
+	Thin WhenFull = "thin" // the run deletes the oldest snapshots there
+)
+
+// DefaultKeepAtLeast is the history that Thin leaves unless the owner has chosen another.
+const DefaultKeepAtLeast = "30d"
+
+// Thins reports whether a run may delete old snapshots in a full place.
+func (s Settings) Thins() bool { return s.WhenFull == Thin }
+
+// MinimumHistory returns KeepAtLeast or its default.
+func (s Settings) MinimumHistory() string { return cmp.Or(s.KeepAtLeast, DefaultKeepAtLeast) }
 
 // AwayMode says how a share is judged while all its disks are unplugged. With the zero value, it is healthy until one is overdue.
 type AwayMode string

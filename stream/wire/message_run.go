@@ -89,7 +89,8 @@ type Have struct {
 	// incremental, and the snapshots in Offer.Known that it has. Newest first, <= 256.
 	Own []btrfs.UUID `cbor:"9,keyasint,omitempty"`
 
-	Clones bool `cbor:"10,keyasint,omitempty"` // the target understands Begin.CloneSource
+	Clones bool `cbor:"10,keyasint,omitempty"`  // the target understands Begin.CloneSource
+	Thins  bool `cbor:"150,keyasint,omitempty"` // the target understands Begin.Thin
 
 	Keep string `cbor:"70,keyasint,omitempty"` // the retention that the replica has had so far; empty if unknown
 
@@ -138,7 +139,7 @@ type Held struct {
 	Damaged bool `cbor:"70,keyasint,omitzero"`
 }
 
-// Begin describes the stream that follows on the data connections (source → target, <= 41 KiB). If
+// Begin describes the stream that follows on the data connections (source → target, <= 59 KiB). If
 // the replica is up to date, no stream follows and Snapshot is the newest common snapshot.
 type Begin struct {
 	Parent        btrfs.UUID `cbor:"1,keyasint"` // on the source; zero: a full send
@@ -162,6 +163,17 @@ type Begin struct {
 	Pinned     bool   `cbor:"14,keyasint,omitempty"`
 	PinNote    string `cbor:"15,keyasint,omitempty"`
 	PinSeconds uint32 `cbor:"16,keyasint,omitempty"` // until the pin expires; 0: never
+
+	Thin *Thinning `cbor:"150,keyasint,omitempty"` // nil unless the target may delete snapshots to make room
+}
+
+// MaxThinned limits Thinning.Bases.
+const MaxThinned = 1000
+
+// Thinning lets a run that does not fit delete the oldest snapshots of its replica, and of some others of its source.
+type Thinning struct {
+	KeepAtLeast string       `cbor:"1,keyasint"`           // the rules whose snapshots stay
+	Bases       []btrfs.UUID `cbor:"2,keyasint,omitempty"` // selects the other replicas by the parents of their next runs
 }
 
 // Progress reports how much the target has applied (target → source, <= 64 B). The first one tells
@@ -238,6 +250,11 @@ func (h Have) checkPositions() error {
 
 // Check validates the decoded fields.
 func (b Begin) Check() error {
+	if b.Thin != nil {
+		if err := errors.Join(checkNames(b.Thin.KeepAtLeast), Within("replicas to thin", len(b.Thin.Bases), MaxThinned)); err != nil {
+			return err
+		}
+	}
 	return errors.Join(notNegative(b.EstimateBytes), Within("position", len(b.From), maxPosition), Within("note", len(b.PinNote), maxName))
 }
 

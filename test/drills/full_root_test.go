@@ -57,3 +57,29 @@ func (l *lab) fill(path string) {
 	}
 	l.must(file.Close())
 }
+
+// thinFullPlace fills the disk of a place that has some large old snapshots. With --when-full thin, the copies must go on.
+func (d *drill) thinFullPlace() {
+	d.bringBack()
+	p := d.places[slices.IndexFunc(d.places, (*place).isAvailable)]
+	for _, listed := range query[struct{ Policy string }](d.live, "policy", "list").Items {
+		d.do(d.live, "policy", "edit", listed.Policy, "--when-full", "thin", "--keep-at-least", "last=1")
+	}
+	large := d.live.path(d.shares()[0] + "/large")
+	replaceLarge := func() {
+		d.system("dd", "if=/dev/urandom", "of="+large, "bs=1M", "count=20")
+		d.work()
+		d.sync()
+	}
+	for range 7 {
+		replaceLarge()
+	}
+	filler := p.disk.dir + "/.filler"
+	d.fill(filler)
+	replaceLarge()
+	if slices.ContainsFunc(d.live.status().Warnings, func(c cause) bool { return c.Code == "task.no_space" }) {
+		d.fail(hintsLeadHome, "%s is full, and was not thinned: %s", p, d.lastSync)
+	}
+	d.must(os.Remove(filler))
+	d.must(os.Remove(large)) // the final checks know only the files of the clients
+}

@@ -69,6 +69,7 @@ const (
 	nameReused        trouble = "name-reused"
 	mountsDiffer      trouble = "mounts-differ"
 	placeFull         trouble = "place-full"
+	placeThinned      trouble = "place-thinned"
 	diskCloned        trouble = "disk-cloned"
 	machineImaged     trouble = "machine-imaged"
 	vaultEdited       trouble = "vault-edited"
@@ -92,6 +93,7 @@ var (
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
+		placeThinned,
 	}
 )
 
@@ -197,6 +199,7 @@ var (
 		{quickStart, excluded, standInAttacked},
 		{rockstor, plain, mountsDiffer},
 		{rotatingDisks, plain, placeFull},
+		{btrfsDisk, plain, placeThinned},
 		{rockstor, plain, awkwardNames},
 		{rockstor, plain, secondFailover},
 		{rockstor, plain, shareRetired},

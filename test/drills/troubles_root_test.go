@@ -41,6 +41,7 @@ var troubleScripts = map[trouble]func(*drill){
 	targetJoinsLate:   (*drill).recoverBeforePairing,
 	mountsDiffer:      (*drill).useMounts,
 	placeFull:         (*drill).fillPlace,
+	placeThinned:      (*drill).thinFullPlace,
 	awkwardNames:      (*drill).useAwkwardNames,
 	nameTaken:         (*drill).reachForTakenName,
 	secondFailover:    (*drill).failOverTwice,

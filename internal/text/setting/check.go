@@ -142,3 +142,32 @@ func checkAway(s *task.Settings) error {
 	}
 	return nil
 }
+
+// checkWhenFull stores the default as the zero value.
+func checkWhenFull(s *task.Settings) error {
+	switch s.WhenFull {
+	case "", task.Stop:
+		s.WhenFull = ""
+	case task.Thin:
+	default:
+		return control.Usage("--when-full must be stop or thin.")
+	}
+	return nil
+}
+
+// checkKeepAtLeast stores the default as the zero value.
+func checkKeepAtLeast(s *task.Settings) error {
+	minimum, err := plan.ParseMinimum(s.MinimumHistory())
+	if err != nil {
+		return control.Usage("--keep-at-least: %v.", err)
+	}
+	standard, err := plan.ParseMinimum(task.DefaultKeepAtLeast)
+	if err != nil {
+		return err
+	}
+	s.KeepAtLeast = parse.Normalize(s.KeepAtLeast)
+	if minimum == standard {
+		s.KeepAtLeast = ""
+	}
+	return nil
+}

@@ -117,3 +117,24 @@ func readAway(p *task.Patch, field, text string) error {
 	p.AwaySeconds = &seconds
 	return nil
 }
+
+func readWhenFull(p *task.Patch, field, text string) error {
+	s := task.Settings{WhenFull: task.WhenFull(parse.Normalize(text))}
+	if s.WhenFull == "" || checkWhenFull(&s) != nil {
+		return control.Usage("%s must be stop or thin.", field)
+	}
+	p.WhenFull = &s.WhenFull
+	return nil
+}
+
+func readKeepAtLeast(p *task.Patch, field, text string) error {
+	if _, err := input.Keep(field, text); err != nil {
+		return err
+	}
+	s := task.Settings{KeepAtLeast: text}
+	if err := checkKeepAtLeast(&s); err != nil {
+		return err
+	}
+	p.KeepAtLeast = &s.KeepAtLeast
+	return nil
+}

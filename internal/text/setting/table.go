@@ -1,6 +1,8 @@
 package setting
 
 import (
+	"cmp"
+
 	"btrmesh/internal/text/input"
 	"btrmesh/mesh/plan"
 	"btrmesh/state/task"
@@ -82,5 +84,21 @@ var All = []Setting{{
 		usage: "let the target disk be unplugged for `DURATION` (14d) without a warning, or off; 14d,warn warns while no disk is mounted",
 		Label: "Disk may be away for",
 		Help:  "For USB disks that you rotate, for example 14 days, or off. 14d,warn also warns while no disk is plugged in.",
+	}},
+}, {
+	Name: "when full", Kind: Option, fields: []string{"WhenFull"},
+	check: checkWhenFull,
+	Inputs: []Input{{
+		Name: "when-full", Read: readWhenFull, Text: func(s task.Settings) string { return string(cmp.Or(s.WhenFull, task.Stop)) },
+		usage: "if a run does not fit, stop, or thin: delete the oldest snapshots in that place; `MODE` is stop or thin",
+		Label: "When the place is full", Help: "stop keeps all restore points and makes no new ones; thin deletes the oldest until the new one fits.",
+	}},
+}, {
+	Name: "keep at least", Kind: Option, fields: []string{"KeepAtLeast"},
+	check: checkKeepAtLeast,
+	Inputs: []Input{{
+		Name: "keep-at-least", Read: readKeepAtLeast, Text: task.Settings.MinimumHistory,
+		usage: "the history that --when-full thin leaves; `RULES` are like those of --keep-target",
+		Label: "When thinning, keep at least", Help: "For example 30 days, 1 year or daily=7,monthly=3.",
 	}},
 }}

@@ -23,6 +23,8 @@ type walker struct {
 	lost            map[format.Blob]struct{}
 	unreadableTrees int
 	copies          []location
+
+	onReach func(first location) // if not nil, it is called for each blob that joins reached
 }
 
 // damage lists the copies that are known to be bad.
@@ -80,7 +82,7 @@ func (w *walker) walk(ctx context.Context, id format.ID, depth int) (complete bo
 	if w.reached.has(first) {
 		return !w.incomplete.has(first), nil
 	}
-	w.reached.add(first)
+	w.reach(copies[0])
 	refs, readable, err := w.read(ctx, copies)
 	if err != nil {
 		return false, err
@@ -124,7 +126,7 @@ func (w *walker) follow(ctx context.Context, refs format.References, depth int) 
 			return false, err
 		}
 		if len(w.copies) > 0 {
-			w.reached.add(w.copies[0].ordinal)
+			w.reach(w.copies[0])
 		}
 		if !slices.ContainsFunc(w.copies, w.damage.spares) {
 			w.lose(blob)
@@ -139,6 +141,13 @@ func (w *walker) follow(ctx context.Context, refs format.References, depth int) 
 		complete = complete && subtreeComplete
 	}
 	return complete, nil
+}
+
+func (w *walker) reach(first location) {
+	if w.onReach != nil && !w.reached.has(first.ordinal) {
+		w.onReach(first)
+	}
+	w.reached.add(first.ordinal)
 }
 
 func (w *walker) lose(blob format.Blob) {

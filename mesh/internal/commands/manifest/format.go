@@ -22,13 +22,17 @@ import (
 // document builds TOML text with the keys in the order of the calls. It keeps the first error.
 type document struct {
 	strings.Builder
-	omitsAway bool
-	err       error
+	omitsAway     bool
+	omitsThinning bool
+	err           error
 }
 
 // awayOffDirective is a line that makes away = 'off' the default of a document, in which an omitted key
 // otherwise leaves its setting alone. It is a comment because release eca60df refuses keys that it does not know.
 const awayOffDirective = "# btrmesh: away is off unless set"
+
+// thinningOffDirective does the same for when-full and keep-at-least.
+const thinningOffDirective = "# btrmesh: when-full and keep-at-least have their defaults unless set"
 
 func (d *document) table(kind string) { d.WriteString("\n[[" + kind + "]]\n") }
 
@@ -62,10 +66,14 @@ func Format(
 	for _, id := range slices.SortedFunc(maps.Keys(members), byName) {
 		d.appliance(id, nameOf(id), members[id])
 	}
+	var directives string
 	if d.omitsAway {
-		return awayOffDirective + "\n" + d.String(), d.err
+		directives += awayOffDirective + "\n"
 	}
-	return strings.TrimPrefix(d.String(), "\n"), d.err
+	if d.omitsThinning {
+		directives += thinningOffDirective + "\n"
+	}
+	return strings.TrimPrefix(directives+d.String(), "\n"), d.err
 }
 
 func (d *document) grant(g state.Grant, members map[certs.ID]policy.Standing, nameOf func(certs.ID) string) {
@@ -160,6 +168,10 @@ func (d *document) settings(s task.Settings) {
 	for _, f := range setting.Inputs() {
 		if f.Name == "away" && !s.MayBeAway() {
 			d.omitsAway = true
+			continue
+		}
+		if (f.Name == "when-full" && !s.Thins()) || (f.Name == "keep-at-least" && s.KeepAtLeast == "") {
+			d.omitsThinning = true
 			continue
 		}
 		if text := f.Text(s); text != "" {

@@ -105,12 +105,17 @@ func Parse(text string) (Manifest, error) {
 
 // defaultsOf returns the settings that a document gives to the tasks and policies that omit them.
 func defaultsOf(text string) task.Patch {
+	var defaults task.Patch
 	for line := range strings.Lines(text) {
-		if strings.TrimSpace(line) == awayOffDirective {
-			return task.Patch{AwaySeconds: new(int64)}
+		switch strings.TrimSpace(line) {
+		case awayOffDirective:
+			defaults.AwaySeconds = new(int64)
+		case thinningOffDirective:
+			defaults.WhenFull = new(task.WhenFull)
+			defaults.KeepAtLeast = new(string)
 		}
 	}
-	return task.Patch{}
+	return defaults
 }
 
 func (f field) text() string { return strings.Join(f.values, ", ") }

@@ -92,7 +92,7 @@ func TestPlanReplicaRetention_ListsAnUnchangedPoolOnce(t *testing.T) {
 	}
 
 	other, err := reading{Pool: f.Pool}.replicaNesting(t.Context(), "another source")
-	if len(other.isPart) > 0 || err != nil {
-		t.Errorf("another source has the parts %v, %v", other.isPart, err)
+	if len(other.partOf) > 0 || err != nil {
+		t.Errorf("another source has the parts %v, %v", other.partOf, err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // nesting relates the snapshots of nested subvolumes in one pool, by their local UUIDs.
 type nesting struct {
-	isPart   map[btrfs.UUID]bool         // another snapshot lists it as a part
+	partOf   map[btrfs.UUID][]btrfs.UUID // the snapshots that list it as a part
 	together map[btrfs.UUID][]btrfs.UUID // the snapshots that make up one state of a share, including itself
 }
 
@@ -106,11 +106,11 @@ func relate(all []nested) nesting {
 			}
 		}
 	}
-	n := nesting{isPart: map[btrfs.UUID]bool{}, together: map[btrfs.UUID][]btrfs.UUID{}}
+	n := nesting{partOf: map[btrfs.UUID][]btrfs.UUID{}, together: map[btrfs.UUID][]btrfs.UUID{}}
 	firstOf := map[moment]btrfs.UUID{}
 	for _, s := range all {
 		for _, enclosing := range wanted[s.origin] {
-			n.isPart[s.local] = true
+			n.partOf[s.local] = append(n.partOf[s.local], enclosing)
 			n.join(enclosing, s.local)
 		}
 		if s.set.IsZero() {

@@ -50,7 +50,7 @@ func (p protections) of(e Entry) Objection {
 		return Guarded
 	case p.hasPin(e.Local, model.PinPath):
 		return Leased
-	case p.nesting.isPart[e.Local]:
+	case len(p.nesting.partOf[e.Local]) > 0:
 		return IsPart
 	}
 	return ""

@@ -36,6 +36,27 @@ func (p *Pool) PruneReplica(ctx context.Context, replica receive.Replica, keep p
 	return p.Execute(ctx, retention)
 }
 
+// Dispensable is a snapshot that retention deletes once the snapshots in PartOf are gone.
+type Dispensable struct {
+	Entry
+	PartOf []btrfs.UUID // local UUIDs
+}
+
+// Dispensables returns the snapshots that PlanReplicaRetention would delete if none were a nested part, oldest first.
+func (p *Pool) Dispensables(ctx context.Context, replica receive.Replica, keep plan.Keep, base btrfs.UUID) ([]Dispensable, error) {
+	h, err := p.readReplica(ctx, replica)
+	if err != nil {
+		return nil, err
+	}
+	partOf := h.protections.nesting.partOf
+	h.protections.nesting.partOf = nil
+	var list []Dispensable
+	for _, item := range replicaRetention(h.entries, keep, base, h.protections, h.clock).Doomed() {
+		list = append(list, Dispensable{item.Entry, partOf[item.Local]})
+	}
+	return list, nil
+}
+
 // protectedHistory is the input of a plan.
 type protectedHistory struct {
 	entries     []Entry

@@ -161,6 +161,12 @@ func (svc *Service) tripped(ctx context.Context, pool *pools.Pool, baselines []b
 	return seq.Filter(tripped, func(b baseline) bool { return b.trips(current) }), nil
 }
 
+// LeavesToPlaces reports whether ReviewSource raises no alarm for a subvolume, because a place of an earlier release judges it.
+func (svc *Service) LeavesToPlaces(share btrfs.UUID) bool {
+	_, leaveToPlaces := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, share)
+	return leaveToPlaces
+}
+
 // raise stores the pins of the mass change that snap shows, and adds them to earlier.
 func (svc *Service) raise(pool *pools.Pool, earlier []catalog.Entry, pins []newPin, snap catalog.Entry) error {
 	if countAlarms(earlier) >= model.MaxAlarms {

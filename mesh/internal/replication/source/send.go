@@ -52,6 +52,8 @@ type sending struct {
 	asOf       time.Time        // the run includes every write before this time; zero until the share is read
 	snap       btrfs.Snapshot   // the snapshot being sent; zero until it is chosen
 	sent       model.Provenance // of snap; zero until it is announced
+	thin       *wire.Thinning   // nil unless the place may delete snapshots to make room
+	unthinned  model.Unthinned  // why it did not, although the task thins
 
 	dry               bool // a preview, which writes nothing
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
@@ -167,6 +169,7 @@ func (s *sending) converse(ctx context.Context) (err error) {
 		return err
 	}
 	s.review(ctx)
+	s.thin, s.unthinned = s.permitThinning(ctx)
 	return s.to.send(ctx, d)
 }
 

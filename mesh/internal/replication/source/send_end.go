@@ -216,7 +216,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 		return nil
 	}
 	next, why := runs.Verdict(ctx, err)
-	failure := s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why)
+	failure := s.withThinning(s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why), why)
 	rec := s.run.Record()
 	resumes := stalled(s.task.Stalled, rec, err)
 	deltaFailed := mayBeDeltaFailure(rec, err) || s.mayBeBaseFailure(ctx, err)

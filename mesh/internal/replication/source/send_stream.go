@@ -97,11 +97,17 @@ func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 // begin announces the stream to the target and records the run before any data is sent. It
 // returns the announced size, or 0 if none was known yet.
 func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (estimate int64, err error) {
+	var impatience <-chan time.Time
+	if s.thin == nil { // otherwise the target needs the size to make room
+		impatience = time.After(estimateWait)
+	}
 	select {
 	case <-t.measured:
 	case <-t.over: // the stream failed before it started
 		return 0, t.err
-	case <-time.After(estimateWait):
+	case <-impatience:
+	case <-ctx.Done():
+		return 0, context.Cause(ctx)
 	}
 	if s.sent, err = s.provenance(ctx); err != nil {
 		return 0, err
@@ -117,6 +123,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
 		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, CloneSource: s.cloneFrom.Origin, Provenance: provenance,
+		Thin: s.thin,
 	}
 	if s.isForwarding() && d.Action != plan.Resume {
 		begin.AsOf = s.svc.Now()

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -70,6 +71,7 @@ func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
 	})
 	err = v.store(ctx, vaultjobs.Upload{
 		Pool: v.pool, Snapshot: v.snap, Parent: v.known(d.Parent), Provenance: provenance, Run: v.run.Stored().Number, AsOf: v.asOf,
+		Thin: v.thin,
 		Progress: func(readBytes, storedBytes int64) {
 			read.Store(readBytes)
 			stored.Store(storedBytes)
@@ -88,6 +90,7 @@ func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
 func (v *toVault) store(ctx context.Context, u vaultjobs.Upload) error {
 	defer v.session.Hold(ctx)()
 	if err := v.session.Store(ctx, u); err != nil {
+		v.unthinned = cmp.Or(v.unthinned, v.session.Unthinned())
 		return err
 	}
 	if err := v.session.Tidy(ctx); err != nil && ctx.Err() == nil {

@@ -150,6 +150,7 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	if r.begin.Unchanged {
 		return r.confirm(ctx)
 	}
+	defer r.holdBases()()
 	if err := r.accept(ctx); err != nil {
 		return err
 	}
@@ -227,11 +228,10 @@ func (r *receiving) accept(ctx context.Context) error {
 		}
 		r.from = at
 	}
-	if err := r.measure(ctx); err != nil {
+	admitted, err := r.claimRoom(ctx)
+	defer admitted()
+	if err != nil {
 		return err
-	}
-	if no := r.room.Refuse(b.EstimateBytes); no != nil {
-		return no
 	}
 	r.svc.shortages.Delete(r.route())
 	rec := r.run.Stored()

@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/guard"
+	"btrmesh/mesh/internal/support/operation"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -53,6 +54,8 @@ type Service struct {
 
 	shortages sync.Map // from inventory.Route to shortage
 	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruneNested has left to a run in progress
+
+	thinTurns operation.Turns // by pool
 }
 
 // New returns a Service.

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/stream/wire"
 )
 
 // StartPrune starts to reclaim the space of deleted snapshots. It waits for the runs that are in progress.
@@ -67,8 +68,8 @@ func (svc *Service) Cancel(ctx context.Context, v *vaultpool.Vault) (operation.S
 }
 
 // storeOrReclaim stores a snapshot. If expired snapshots or the leftovers of failed runs fill the vault, it prunes them
-// and tries once more.
-func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (receive.Received, error) {
+// and tries once more. Unless thin is nil, it may delete further snapshots for that.
+func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload, thin *wire.Thinning) (receive.Received, error) {
 	var added atomic.Int64
 	counted := u
 	counted.Progress = func(readBytes, storedBytes int64) {
@@ -81,6 +82,11 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload) (recei
 	}
 	if !errors.Is(err, backend.ErrFull) {
 		return got, err
+	}
+	if thin != nil {
+		if stored, madeRoom, err := s.thinAndStore(ctx, u, *thin); madeRoom || err != nil {
+			return stored, err
+		}
 	}
 	if !s.makeRoom(ctx, u.Subject.CTransID, added.Load()) {
 		return got, cmp.Or(context.Cause(ctx), err)

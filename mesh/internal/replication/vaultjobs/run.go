@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/internal/facts/catalog"
@@ -31,6 +32,8 @@ type Session struct {
 	task    state.Task
 	entries []catalog.Entry // of the replica, oldest first
 	keep    string          // as in wire.Have
+
+	unthinned model.Unthinned
 }
 
 // Begin opens the vault of a task and lists its replica from the local record.
@@ -68,7 +71,7 @@ func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
 // Have returns the snapshots that the run may build on, as a target reports them. Those that have lost data are among
 // them, because building on one uploads that data again.
 func (s *Session) Have() wire.Have {
-	have := wire.Have{Keep: s.keep}
+	have := wire.Have{Keep: s.keep, Thins: true}
 	for _, e := range slices.Backward(s.entries) {
 		if got := e.Received; e.IsUnmodified() && len(have.Snapshots) < wire.MaxHeld {
 			have.Snapshots = append(have.Snapshots, wire.Held{
@@ -109,6 +112,7 @@ type Upload struct {
 	Provenance string
 	Run        uint64
 	AsOf       time.Time
+	Thin       *wire.Thinning // nil unless the run may delete snapshots to make room
 	Progress   func(readBytes, storedBytes int64)
 	Waiting    func() // called if the rest of the run needs neither the disk nor much bandwidth
 }
@@ -130,7 +134,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
 		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
 		Pace: Pace(s.svc.Limits.Task(s.task.Name)), Progress: u.Progress, Waiting: u.Waiting,
-	})
+	}, u.Thin)
 	isFull := errors.Is(err, backend.ErrFull)
 	if isFull || err == nil {
 		s.svc.changeCare(s.vault, func(c *care) { c.isFull = isFull })

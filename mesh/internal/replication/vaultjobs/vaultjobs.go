@@ -54,6 +54,8 @@ type Deps struct {
 type Service struct {
 	Deps
 
+	thinTurns operation.Turns // by vault
+
 	mu         sync.Mutex
 	cares      map[string]care   // by vault
 	filledWith map[string]uint64 // by task: the transaction of the snapshot for which a run last tried to make room

@@ -194,12 +194,16 @@ func damageOf(ctx context.Context, r *repo.Reader, s snapshot) (damage model.Dam
 }
 
 // Prune reclaims the space of deleted snapshots. It waits for the sessions that are in progress.
-func (v *Vault) Prune(ctx context.Context, dry bool) (result repo.PruneResult, err error) {
+func (v *Vault) Prune(ctx context.Context, dry bool) (repo.PruneResult, error) {
+	return v.prune(ctx, dry, maxUnusedPercent)
+}
+
+func (v *Vault) prune(ctx context.Context, dry bool, unusedPercent int) (result repo.PruneResult, err error) {
 	err = v.use(ctx, func(r *repo.Repository) (err error) {
 		if err := r.Read(ctx, v.reconcile); err != nil {
 			return err
 		}
-		options := repo.PruneOptions{DryRun: dry, MaxUnusedPercent: maxUnusedPercent, CheckListing: v.checkAllListed}
+		options := repo.PruneOptions{DryRun: dry, MaxUnusedPercent: unusedPercent, CheckListing: v.checkAllListed}
 		if dry { // a run may commit a snapshot after the listing
 			options.CheckListing = func(func(format.ID) bool) error { return v.checkAllListed(func(format.ID) bool { return true }) }
 		}

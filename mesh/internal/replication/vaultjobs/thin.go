@@ -1,0 +1,125 @@
+package vaultjobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/vault/backend"
+	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/replication/thinning"
+	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/event"
+	"btrmesh/stream/wire"
+)
+
+// thinningPause follows a thinning after which its run did not fit. Something else, such as a snapshot of the vault's disk,
+// may hold the space, and each retry would then cost more history.
+const thinningPause = 24 * time.Hour
+
+// Unthinned returns why Store has made no room in a full vault although it was allowed to.
+func (s *Session) Unthinned() model.Unthinned { return s.unthinned }
+
+// thinAndStore makes room in a full vault and stores the snapshot. It returns false if it made no room. It logs those
+// failures, because the run reports that the vault is full.
+func (s *Session) thinAndStore(ctx context.Context, u vaultpool.Upload, permit wire.Thinning) (_ receive.Received, madeRoom bool, _ error) {
+	done, err := s.svc.thinTurns.Take(ctx, s.vault.View().UUID) // until the room is used, so that no other run counts on it
+	if err != nil {
+		return receive.Received{}, false, err
+	}
+	defer done()
+	s.unthinned, err = s.thin(ctx, u, permit)
+	if err != nil {
+		s.svc.Log.Warn("full vault not thinned", "vault", s.vault.Name(), "task", s.task.Name, "err", err)
+		s.unthinned = model.ThinFailed
+	}
+	if s.unthinned != "" {
+		return receive.Received{}, false, nil
+	}
+	got, err := s.vault.Store(ctx, u)
+	if errors.Is(err, backend.ErrFull) {
+		s.unthinned = model.ThinInVain
+		s.svc.changeCare(s.vault, func(c *care) { c.thinnedInVainAt = s.svc.Now() })
+	}
+	return got, true, err
+}
+
+// thin deletes as many old snapshots as the upload needs, which may be none, and prunes the vault.
+func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thinning) (model.Unthinned, error) {
+	if s.svc.Now().Sub(s.svc.careOf(s.vault).thinnedInVainAt).Abs() < thinningPause {
+		return model.ThinInVain, nil
+	}
+	if u.Parent.IsZero() && len(s.entries) > 0 { // the vault has an unknown part of the data already
+		return model.ThinUnknownSize, nil
+	}
+	freesLater, err := s.vault.KeepsDeletedFiles(ctx)
+	if err != nil || freesLater {
+		return model.ThinFreesLater, err
+	}
+	need, err := sizeOf(ctx, u)
+	if err != nil {
+		return "", fmt.Errorf("estimate the run: %w", err)
+	}
+	pool := s.vault.Pool()
+	place := thinning.Place{
+		Pool: pool, Catalog: s.svc.Catalog.In(pool), Guard: s.svc.Guard, Log: s.svc.Log,
+		Holder: s.svc.Me, Source: s.svc.Me, Allows: func(string) bool { return true },
+	}
+	run := thinning.Run{Thinning: permit, Key: s.task.Replica(), Lineage: shares.Lineage(s.task), Parent: u.Subject.Parent}
+	plan, err := place.Plan(ctx, run, func(candidates [][]catalog.Entry) (thinning.Fits, error) {
+		return s.measure(ctx, candidates, need+thinning.Headroom(need))
+	})
+	if err != nil || plan.Obstacle != "" {
+		return plan.Obstacle, err
+	}
+	if err := place.Execute(ctx, plan); err != nil {
+		return "", err
+	}
+	result, err := s.vault.PruneAll(ctx)
+	if err != nil {
+		return "", err
+	}
+	event.VaultPruned(s.vault.Name(), result.FreedBytes, result.StoredBytes).Publish(s.svc.Log)
+	return "", nil
+}
+
+// sizeOf estimates the bytes of an upload before the vault compresses and deduplicates them.
+func sizeOf(ctx context.Context, u vaultpool.Upload) (int64, error) {
+	stream, err := u.Pool.Plan(ctx, btrfs.SendRequest{Snapshot: u.Snapshot, Parent: u.Parent, Version: 1, Nested: true})
+	if err != nil {
+		return 0, err
+	}
+	bytes, err := stream.Bytes(ctx)
+	return bytes, errors.Join(err, stream.Close())
+}
+
+// measure returns the test of whether deleting some of the candidates makes room for need bytes.
+func (s *Session) measure(ctx context.Context, candidates [][]catalog.Entry, need int64) (thinning.Fits, error) {
+	histories := make([][]btrfs.UUID, len(candidates))
+	for i, entries := range candidates {
+		for _, e := range entries {
+			histories[i] = append(histories[i], e.Local)
+		}
+	}
+	room, err := s.vault.MeasureRoom(ctx, histories)
+	if err != nil {
+		return nil, err
+	}
+	return func(deleted thinning.Selection) bool {
+		bytes := room.Bytes
+		for _, history := range histories {
+			for _, snapshot := range history {
+				if !deleted[snapshot] { // it may share the data of the later ones
+					break
+				}
+				bytes += room.Freed[snapshot]
+			}
+		}
+		return bytes >= need
+	}, nil
+}

@@ -1,0 +1,67 @@
+package vaultpool
+
+import (
+	"context"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/vault/format"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/s3"
+)
+
+// Room says how many bytes a full vault can take after PruneAll.
+type Room struct {
+	Bytes int64 // without a deletion; negative if the vault lacks its reserve
+	// Freed has, by local UUID, the bytes that deleting a snapshot adds once the earlier ones of its history are gone.
+	Freed map[btrfs.UUID]int64
+}
+
+// MeasureRoom measures a vault that is full. Each history lists the local UUIDs of snapshots that may be deleted, oldest first.
+// It fails if a prune would be refused.
+func (v *Vault) MeasureRoom(ctx context.Context, histories [][]btrfs.UUID) (Room, error) {
+	unused, err := v.prune(ctx, true, 0)
+	if err != nil {
+		return Room{}, err
+	}
+	if err := v.measureSpace(ctx); err != nil {
+		return Room{}, err
+	}
+	files := make([][]format.ID, len(histories))
+	locals := map[format.ID]btrfs.UUID{}
+	for i, history := range histories {
+		for _, local := range history {
+			s, err := v.presentSnapshot(local)
+			if err != nil {
+				return Room{}, err
+			}
+			for _, file := range s.files() {
+				files[i] = append(files[i], file)
+				locals[file] = local
+			}
+		}
+	}
+	space := v.Status().Space // zero in a bucket
+	room := Room{Bytes: space.Free + unused.FreedBytes - repo.ReserveBytes(space.Total), Freed: map[btrfs.UUID]int64{}}
+	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+		exclusive, err := r.Exclusive(ctx, files)
+		for file, bytes := range exclusive {
+			room.Freed[locals[file]] += bytes
+		}
+		return err
+	})
+	return room, err
+}
+
+// PruneAll is like Prune, but leaves no unused data in packs that are mostly in use.
+func (v *Vault) PruneAll(ctx context.Context) (repo.PruneResult, error) {
+	return v.prune(ctx, false, 0)
+}
+
+// KeepsDeletedFiles reports whether a deletion may free no space until later, as at a friend's or in a bucket with versions.
+func (v *Vault) KeepsDeletedFiles(ctx context.Context) (bool, error) {
+	if v.State().Location.Kind() == AtFriend {
+		return true, nil
+	}
+	protection, isBucket, err := v.Protection(ctx)
+	return isBucket && protection.Versioning != s3.VersioningOff, err
+}
