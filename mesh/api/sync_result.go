@@ -149,11 +149,11 @@ func (a *API) blockedError(t state.Task, reason string) *control.Error {
 	return e.Hint(shell.Command("btrmesh task show %s", t.Name))
 }
 
-// requireOneDisk fails the copies of the shares whose places are all away. copies corresponds to all.
+// requireOneDisk fails the copies of the shares whose places are all unplugged disks. copies corresponds to all.
 func requireOneDisk(all []tasks.Syncing, copies []control.SyncCopy) {
 	hasPlace := map[btrfs.UUID]bool{}
 	for _, one := range all {
-		if one.State != tasks.SyncAway && !one.Task.LocalOnly {
+		if (one.State != tasks.SyncAway || one.Asleep) && !one.Task.LocalOnly {
 			hasPlace[one.Task.ShareUUID] = true
 		}
 	}

@@ -30,6 +30,7 @@ type Appliance struct {
 	ID                 string    `json:"id"`
 	Self               bool      `json:"self,omitempty"`
 	State              string    `json:"state"`
+	Away               bool      `json:"away,omitempty"`      // only in a status: it is offline, and its tasks still allow that
 	Address            string    `json:"address,omitempty"`   // without the port when it is the default one
 	Transport          string    `json:"transport,omitempty"` // UDP or TCP, while it is online
 	Path               string    `json:"path,omitempty"`      // PathDirect or PathGateway, while it is online

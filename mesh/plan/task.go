@@ -14,6 +14,9 @@ const LeastEvery = time.Minute
 // AwayReason says why a task waits for a rotating disk.
 const AwayReason = "its disk is not mounted"
 
+// AsleepReason says why a task waits for an appliance that may be switched off.
+const AsleepReason = "its target is switched off"
+
 // Task is the scheduling state of a replication task. Times are wall-clock times, zero if the event
 // never happened.
 type Task struct {
@@ -45,7 +48,7 @@ type Task struct {
 	Fault                 string   // a problem that the operator must fix first; or empty
 	Sending               bool     // the target has accepted the run in progress
 	Calendar              Calendar // replaces Every as the schedule, unless it is zero
-	Away                  bool     // the target is a rotating disk that is unplugged
+	Away                  bool     // the target is a rotating disk that is unplugged, or an appliance that sleeps
 	Stuck                 bool     // a run in progress only waits, for an unavailable pool or for the answer of a vault
 }
 

@@ -143,6 +143,9 @@ func (s Style) Span(span control.Span) string {
 func Members(all []control.Appliance) string {
 	var states, absent []string
 	for _, a := range all {
+		if a.Away {
+			a.State = string(control.StateAway)
+		}
 		states = append(states, a.State)
 		if a.State != control.Online {
 			absent = append(absent, a.Name)

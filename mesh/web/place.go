@@ -140,6 +140,10 @@ func appliancePlaceOf(a control.Appliance) storagePlace {
 		p.Tone = warn
 		p.Absent = true
 	}
+	if a.Away {
+		p.Tone = idle
+		p.State = "Away"
+	}
 	return p
 }
 

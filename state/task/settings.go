@@ -36,7 +36,7 @@ type Settings struct {
 
 	Delta DeltaMode `cbor:"90,keyasint,omitzero" json:"delta,omitempty"`
 
-	// AwaySeconds is how long the target's disk may be unplugged without a warning. 0 means not at all.
+	// AwaySeconds is how long the target's disk may be unplugged, or its appliance off, without a warning. 0 means not at all.
 	AwaySeconds int64 `cbor:"130,keyasint,omitzero" json:"away_seconds,omitempty"`
 	// AwayMode is empty unless AwaySeconds is set.
 	AwayMode AwayMode `cbor:"135,keyasint,omitzero" json:"away_mode,omitempty"`
@@ -67,11 +67,14 @@ func (s Settings) MinimumHistory() string { return cmp.Or(s.KeepAtLeast, Default
 // AwayMode says how a share is judged while all its disks are unplugged. With the zero value, it is healthy until one is overdue.
 type AwayMode string
 
-// AwayWarn causes a warning as soon as none of the disks of a share is mounted.
+// AwayWarn causes a warning as soon as none of the disks of a share is mounted, or their appliance is off.
 const AwayWarn AwayMode = "warn"
 
 // MayBeAway reports whether the target is a disk that is unplugged at times.
 func (s Settings) MayBeAway() bool { return s.AwaySeconds > 0 }
+
+// MaySleep reports whether the target's appliance may be switched off at times.
+func (s Settings) MaySleep() bool { return s.MayBeAway() && s.AwayMode != AwayWarn }
 
 // DeltaMode selects how a task sends rewritten files. The zero value means DeltaAuto.
 type DeltaMode string

@@ -70,6 +70,7 @@ const (
 	mountsDiffer      trouble = "mounts-differ"
 	placeFull         trouble = "place-full"
 	placeThinned      trouble = "place-thinned"
+	targetSleeps      trouble = "target-sleeps"
 	diskCloned        trouble = "disk-cloned"
 	machineImaged     trouble = "machine-imaged"
 	vaultEdited       trouble = "vault-edited"
@@ -93,7 +94,7 @@ var (
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
-		placeThinned,
+		placeThinned, targetSleeps,
 	}
 )
 
@@ -150,6 +151,11 @@ var impossibilities = []impossibility{
 		troubles: []trouble{awkwardNames, nameTaken, secondFailover, shareRetired},
 		reason:   "the trouble comes from Rockstor's handling of shares",
 	},
+	{
+		setups:   []setup{threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes},
+		troubles: []trouble{targetSleeps},
+		reason:   "the script changes the policy of the quick start, whose target sends nothing",
+	},
 }
 
 // whyImpossible returns the reason why a combination or pair cannot occur, or "" if it can.
@@ -200,6 +206,7 @@ var (
 		{rockstor, plain, mountsDiffer},
 		{rotatingDisks, plain, placeFull},
 		{btrfsDisk, plain, placeThinned},
+		{quickStart, plain, targetSleeps},
 		{rockstor, plain, awkwardNames},
 		{rockstor, plain, secondFailover},
 		{rockstor, plain, shareRetired},

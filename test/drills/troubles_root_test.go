@@ -42,6 +42,7 @@ var troubleScripts = map[trouble]func(*drill){
 	mountsDiffer:      (*drill).useMounts,
 	placeFull:         (*drill).fillPlace,
 	placeThinned:      (*drill).thinFullPlace,
+	targetSleeps:      (*drill).letTargetSleep,
 	awkwardNames:      (*drill).useAwkwardNames,
 	nameTaken:         (*drill).reachForTakenName,
 	secondFailover:    (*drill).failOverTwice,

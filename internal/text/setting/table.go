@@ -81,9 +81,9 @@ var All = []Setting{{
 	check: checkAway, show: showAway,
 	Inputs: []Input{{
 		Name: "away", Read: readAway, Text: AwayText,
-		usage: "let the target disk be unplugged for `DURATION` (14d) without a warning, or off; 14d,warn warns while no disk is mounted",
-		Label: "Disk may be away for",
-		Help:  "For USB disks that you rotate, for example 14 days, or off. 14d,warn also warns while no disk is plugged in.",
+		usage: "let the target disk be unplugged, or its appliance switched off, for `DURATION` (14d) without a warning, or off; 14d,warn warns while no disk is mounted",
+		Label: "Place may be away for",
+		Help:  "For USB disks that you rotate or a NAS that sleeps, for example 14 days, or off. 14d,warn also warns while no disk is plugged in.",
 	}},
 }, {
 	Name: "when full", Kind: Option, fields: []string{"WhenFull"},

@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/support/operation"
@@ -37,7 +38,7 @@ const (
 	SyncUnreachable                  // Run is the failed attempt of another task to reach the same appliance
 	SyncBlocked                      // the scheduler does not start it; see Reason
 	SyncRefused                      // it cannot be requested or continued; see Err
-	SyncAway                         // its disk may be unplugged, and is
+	SyncAway                         // its disk may be unplugged or its appliance off, and is
 	SyncOffline                      // its place is offline, though its run may still be retrying; see Err
 	SyncRetired                      // it was disabled or archived meanwhile
 )
@@ -50,6 +51,7 @@ type Syncing struct {
 	EarlierBytes int64     // sent by runs that had begun before the request
 	Reason       string    // why it waits or is blocked
 	Err          error
+	Asleep       bool // with SyncAway: its appliance is off, and its copy is not due yet
 
 	request  RunRequest
 	onlineAt time.Time // when its place was last not known to be offline, or else the start of the sync
@@ -90,7 +92,7 @@ func (svc *Service) PlanSync(tasks []state.Task) ([]Syncing, error) {
 		for i, t := range tasks {
 			all[i] = Syncing{Task: t}
 			if svc.Inventory.IsAway(t) {
-				all[i].State = SyncAway
+				svc.noteAbsence(&all[i])
 				continue
 			}
 			err := svc.checkRunnable(tx, t)
@@ -103,6 +105,19 @@ func (svc *Service) PlanSync(tasks []state.Task) ([]Syncing, error) {
 		return nil
 	})
 	return all, err
+}
+
+// noteAbsence ends the sync of a task that is away. An appliance that sleeps is excused until its copy is due.
+func (svc *Service) noteAbsence(one *Syncing) {
+	lag, hasCopy := plan.Lag(svc.Fresh.Task(one.Task), svc.Now())
+	isAsleep := svc.Inventory.IsAsleep(one.Task)
+	if isAsleep && (!hasCopy || health.IsOverdue(lag, one.Task.Settings)) {
+		one.State = SyncOffline
+		one.Err = svc.doesNotAnswer(one.Task.Target)
+		return
+	}
+	one.State = SyncAway
+	one.Asleep = isAsleep
 }
 
 func pending(all []Syncing) []*Syncing {
@@ -194,7 +209,7 @@ func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 		one.State = SyncRefused
 		one.Err = stopped
 	case svc.Inventory.IsAway(one.Task):
-		one.State = SyncAway
+		svc.noteAbsence(one)
 	case step.Away: // the disk has just come or gone, and the scheduler and the inventory do not agree yet
 	case one.request.OutsideWindow:
 		one.State = SyncBlocked
@@ -285,6 +300,10 @@ func (svc *Service) outageOf(t state.Task) error {
 	case svc.Peers.Get(t.Target).Online:
 		return nil
 	}
-	name := svc.Peers.NameOf(t.Target)
+	return svc.doesNotAnswer(t.Target)
+}
+
+func (svc *Service) doesNotAnswer(target certs.ID) error {
+	name := svc.Peers.NameOf(target)
 	return control.Errorf(control.CodePeerUnreachable, "%s does not answer.", name).Hint(shell.Command("btrmesh status %s", name))
 }

@@ -18,7 +18,7 @@ const (
 	DiskReady    DiskState = "ready"    // all its copies are current and nothing uses it, so it can be unplugged
 	DiskInUse    DiskState = "in_use"   // its copies are current, but a run is due or the daemon reads it
 	DiskUpdating DiskState = "updating" // it is mounted and lacks a current copy
-	DiskAway     DiskState = "away"     // it is not mounted
+	DiskAway     DiskState = "away"     // it is not mounted, or its appliance sleeps
 	DiskUnknown  DiskState = "unknown"  // its appliance has not reported recently
 )
 
@@ -52,7 +52,7 @@ func isExcused(inv *inventory.Inventory, writer inventory.Task, c Copy) bool {
 	holder, _ := inv.Member(c.ID.Holder)
 	pool, _ := holder.Pool(c.PoolName)
 	isWorkedOn := pool.Complete && (pool.Busy || writer.Due)
-	return holder.Online && (c.Away || !c.Offline || isWorkedOn)
+	return inv.IsAsleep(writer) || holder.Online && (c.Away || !c.Offline || isWorkedOn)
 }
 
 // waitsForDisk reports whether p goes only to disks that may be away, and one of them has a whole copy that is not due yet.
@@ -138,6 +138,8 @@ func diskState(inv *inventory.Inventory, holder inventory.Member, tasks []invent
 		return t.Due || c.Offline // a vault that has returned awaits its check
 	}
 	switch {
+	case slices.ContainsFunc(tasks, inv.IsAsleep):
+		return DiskAway
 	case !holder.Online || now.Sub(holder.KnownAt()) > MaxReportAge:
 		return DiskUnknown
 	case slices.ContainsFunc(tasks, inv.IsAway):

@@ -30,14 +30,26 @@ func (r Report) IsUnplugged(t Task) bool {
 	return t.Target == t.Share.Appliance && !r.At.IsZero()
 }
 
-// IsAway reports whether t waits for a disk that may be unplugged.
+// IsAway reports whether t waits for a disk that may be unplugged, or for an appliance that may be off.
 func (inv *Inventory) IsAway(t Task) bool {
-	return t.Settings.MayBeAway() && t.Phase.Runs() && inv.members[t.Target].IsUnplugged(t)
+	return inv.IsAsleep(t) || t.Settings.MayBeAway() && t.Phase.Runs() && inv.members[t.Target].IsUnplugged(t)
+}
+
+// IsAsleep reports whether t waits for an appliance that may be off, for however long it has been.
+func (inv *Inventory) IsAsleep(t Task) bool {
+	target, isMember := inv.members[t.Target]
+	return t.Settings.MaySleep() && t.Phase.Runs() && isMember && !target.Online
+}
+
+// IsAsleep is like Inventory.IsAsleep for a local task.
+func (svc *Service) IsAsleep(t state.Task) bool {
+	isOtherMember := t.Target != svc.Me && svc.Members.Has(t.Target)
+	return t.MaySleep() && t.Enabled && isOtherMember && !svc.Peers.Get(t.Target).Online
 }
 
 // IsAway is like Inventory.IsAway for a local task, according to the last report of its target.
 func (svc *Service) IsAway(t state.Task) bool {
-	return t.MayBeAway() && t.Enabled && svc.ReportOf(t.Target).IsUnplugged(svc.Task(t))
+	return svc.IsAsleep(t) || t.MayBeAway() && t.Enabled && svc.ReportOf(t.Target).IsUnplugged(svc.Task(t))
 }
 
 // UnlistedDisk returns a gap if t has sent a copy to a local disk that has left the list of pools. A pool that was found

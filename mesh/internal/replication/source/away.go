@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -46,6 +47,21 @@ func (s *sending) foundDiskAway(ctx context.Context, err error) bool {
 		s.svc.Log.Debug("a target did not report", "task", s.task.Name, "err", err)
 	}
 	return s.svc.Inventory.IsAway(s.task)
+}
+
+// foundTargetAsleep reports whether a run ended only because an appliance that may sleep was switched off. That takes
+// some seconds to notice, so the target is asked once more.
+func (s *sending) foundTargetAsleep(ctx context.Context, code string) bool {
+	if !s.task.MaySleep() || s.task.Target == s.svc.Me || !contact.WasLost(state.Run{Code: code}) {
+		return false
+	}
+	if code == wire.ShuttingDown.String() {
+		return true
+	}
+	asking, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	defer cancel()
+	_, err := s.svc.Peers.Net.Query(asking, s.task.Target, wire.Query{Kind: wire.QueryPing})
+	return err != nil && ctx.Err() == nil
 }
 
 // noticeLocalDisk records the file system of a rotating disk of this appliance, or the identity of a vault. Either may

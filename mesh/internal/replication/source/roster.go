@@ -37,7 +37,7 @@ type route struct {
 	target               certs.ID
 	pool, targetDisk     btrfs.UUID
 	poolName, targetPool string
-	mayBeAway            bool
+	mayBeAway, maySleep  bool
 }
 
 // refresh reloads the tasks that changed since the last successful call.
@@ -99,7 +99,7 @@ func newRosterEntry(t state.Task, last state.Run) *rosterEntry {
 		newlyPlaced: t.Policy != "" && last.Started.IsZero(),
 		route: route{
 			target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool,
-			mayBeAway: t.MayBeAway(),
+			mayBeAway: t.MayBeAway(), maySleep: t.MaySleep(),
 		},
 		task: plan.Task{
 			Name: t.Name, Share: t.Share, ShareUUID: t.ShareUUID, PoolName: t.PoolName, Peer: t.Target,

@@ -188,7 +188,7 @@ type routeState struct {
 	peerBack    time.Time
 	peerOffline bool
 	obstacle    string // why a pool cannot be used; empty if all can
-	away        bool   // the target is a rotating disk that is unplugged
+	away        bool   // the target is a rotating disk that is unplugged, or an appliance that sleeps
 	silent      bool   // another appliance reports that the target pool hangs
 }
 
@@ -213,7 +213,8 @@ func (svc *Service) inspectRoute(r route) routeState {
 		s.peerRemoved = !svc.Members.Has(r.target)
 		s.peerOffline = s.peerBack.IsZero()
 		disk, _ := svc.Inventory.ReportOf(r.target).Pool(r.targetPool)
-		s.away = r.mayBeAway && disk.Unplugged
+		isAsleep := r.maySleep && !s.peerRemoved && !svc.Peers.Get(r.target).Online
+		s.away = isAsleep || r.mayBeAway && disk.Unplugged
 		s.silent = disk.Silent
 	}
 	return s

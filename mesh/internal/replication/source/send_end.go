@@ -217,6 +217,10 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	}
 	next, why := runs.Verdict(ctx, err)
 	failure := s.withThinning(s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why), why)
+	isAsleep := next == state.Failed && s.foundTargetAsleep(ctx, failure.Code)
+	if isAsleep { // it resumes when the target is back
+		next = state.Paused
+	}
 	rec := s.run.Record()
 	resumes := stalled(s.task.Stalled, rec, err)
 	deltaFailed := mayBeDeltaFailure(rec, err) || s.mayBeBaseFailure(ctx, err)
@@ -253,6 +257,8 @@ func (s *sending) finish(ctx context.Context, err error) error {
 		return s.waitTurn(strings.TrimSuffix(failure.Msg, "."))
 	case rec.State == state.Planned && s.foundDiskAway(ctx, err):
 		return s.waitTurn(plan.AwayReason)
+	case rec.State == state.Planned && isAsleep:
+		return s.waitTurn(plan.AsleepReason)
 	case errors.As(err, new(*awaitsRelativeError)):
 		return s.waitTurn(err.Error())
 	case errors.Is(err, errReverting) && rec.State == state.Planned:

@@ -146,6 +146,9 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	if !running && (step.Away || tree.IsAway(entry) && !step.Blocked) {
 		shown.State, shown.Reason = control.StateAway, plan.AwayReason
 		shown.Code, shown.Hints, shown.NextAt = "", nil, time.Time{}
+		if svc.Inventory.IsAsleep(t) {
+			shown.Reason = plan.AsleepReason
+		}
 	}
 	if part, pending := svc.pendingPart(t); pending {
 		shown.Phase = task.HandingOver

@@ -167,7 +167,7 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 	if !apiview.IsCompatible(p) {
 		list = append(list, apiview.IncompatibleCondition(p))
 	}
-	if p.State == control.Offline {
+	if p.State == control.Offline && !p.Away {
 		away := apiview.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)},
 			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {

@@ -35,8 +35,16 @@ func (svc *Service) mayBeAway(v pools.View) bool {
 	return allowed
 }
 
+// markAway marks the appliances that are off as their tasks allow.
+func markAway(appliances []control.Appliance, inv *inventory.Inventory, disks []health.Disk) {
+	for i, a := range appliances {
+		id, err := certs.ParseID(a.ID)
+		appliances[i].Away = err == nil && a.State == control.Offline && health.IsAwayAsPlanned(inv, disks, id)
+	}
+}
+
 // overdueDisks reports each overdue disk that this appliance writes to or holds.
-func (svc *Service) overdueDisks(disks []health.Disk, now time.Time) (list []control.Condition) {
+func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, now time.Time) (list []control.Condition) {
 	for _, d := range disks {
 		sends := slices.ContainsFunc(d.Tasks, func(t inventory.Task) bool { return t.Share.Appliance == svc.Me })
 		if !d.Overdue || (!sends && d.Holder != svc.Me) {
@@ -53,6 +61,10 @@ func (svc *Service) overdueDisks(disks []health.Disk, now time.Time) (list []con
 		if d.State == health.DiskUpdating {
 			action = "leave it plugged in until it has caught up"
 		}
+		isAsleep := slices.ContainsFunc(d.Tasks, inv.IsAsleep)
+		if isAsleep {
+			action = "switch " + holder + " on"
+		}
 		if policy := d.Tasks[0].Policy; policy != "" {
 			hints = append(hints, svc.View.On(source, shell.Command("btrmesh policy show %s", policy)))
 		}
@@ -60,6 +72,10 @@ func (svc *Service) overdueDisks(disks []health.Disk, now time.Time) (list []con
 			"disk %s:%s %s, and may be away for only %s; %s.", holder, d.Pool, history, input.SecondsText(int64(d.Allowed/time.Second)), action)
 		c.CanWait = true
 		c.Scope.Appliances = []string{holder}
+		if isAsleep {
+			c.Scope.Cause = control.CauseID{Code: codeOffline, Subject: holder}
+			c.Scope.Effect = true
+		}
 		list = append(list, c)
 	}
 	return list
@@ -70,13 +86,14 @@ func hasOnlyDisksAway(inv *inventory.Inventory, p health.Protection) bool {
 }
 
 // allDisksAway reports each source with shares that are at risk because none of their disks is there.
-// It leaves out the shares that a warning in overdue explains.
-func (svc *Service) allDisksAway(inv *inventory.Inventory, shares []health.Protection, overdue []control.Condition) (list []control.Condition) {
+// It leaves out the shares that a warning in overdue explains, or that of an offline appliance.
+func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []control.Condition) (list []control.Condition) {
 	var sources []certs.ID
 	disks := map[certs.ID][]string{}
-	for _, p := range shares {
+	missesTarget := func(t inventory.Task) bool { return inv.IsAsleep(t) && !health.IsAwayAsPlanned(inv, r.Disks, t.Target) }
+	for _, p := range r.Shares {
 		isExplained := slices.ContainsFunc(overdue, func(c control.Condition) bool { return svc.explains(c, inv, p) })
-		if isExplained || !slices.Contains(symptoms, p.Status) || !hasOnlyDisksAway(inv, p) {
+		if isExplained || !slices.Contains(symptoms, p.Status) || !hasOnlyDisksAway(inv, p) || slices.ContainsFunc(p.Tasks, missesTarget) {
 			continue
 		}
 		source := p.Share.Appliance
@@ -84,7 +101,11 @@ func (svc *Service) allDisksAway(inv *inventory.Inventory, shares []health.Prote
 			sources = append(sources, source)
 		}
 		for _, t := range p.Tasks {
-			disks[source] = append(disks[source], svc.Peers.NameOf(t.Target)+":"+t.TargetPool)
+			disk := svc.Peers.NameOf(t.Target) + ":" + t.TargetPool
+			if inv.IsAsleep(t) {
+				disk += " (switch " + svc.Peers.NameOf(t.Target) + " on)"
+			}
+			disks[source] = append(disks[source], disk)
 		}
 	}
 	for _, source := range sources {

@@ -177,6 +177,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	if r.Appliances, err = svc.View.Appliances(); err != nil {
 		return r, err
 	}
+	markAway(r.Appliances, inv, r.Disks)
 	if r.Tasks, err = svc.View.Tasks(); err != nil {
 		return r, err
 	}
@@ -201,8 +202,8 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	svc.scopeTasks(list, tasks)
 	list = append(list, svc.guardConditions(tree)...) // after withTasks, because their alerts cannot wait
 	list = append(list, svc.uniqueWorkNotes(tree)...)
-	overdue := svc.overdueDisks(r.Disks, svc.Now())
-	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r.Shares, overdue), svc.unsentParts(inv, r.Shares))
+	overdue := svc.overdueDisks(inv, r.Disks, svc.Now())
+	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv),
 		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), failedRecoveryTests(r.RecoveryTests), unknownOwners)
