@@ -63,7 +63,10 @@ func TestSleepingNAS_IsCalmUntilOverdue(t *testing.T) {
 func TestSleepingNAS_MayBeSwitchedOffDuringARun(t *testing.T) {
 	for name, switchOff := range map[string]func(*meshtest.AlertMesh){
 		"shutdown":  func(m *meshtest.AlertMesh) { m.B.Halt() },
-		"power cut": func(m *meshtest.AlertMesh) { m.Silence(m.B, true) },
+		"power cut": func(m *meshtest.AlertMesh) {
+			m.Silence(m.B, true)
+			m.B.Halt()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSleeper(t, sleepsFor(2*time.Hour), func(m *meshtest.AlertMesh) {
@@ -72,12 +75,12 @@ func TestSleepingNAS_MayBeSwitchedOffDuringARun(t *testing.T) {
 				m.A.Write("photos", map[string]string{"video": video})
 				m.A.Trigger("photos-tank", false)
 				switchOff(m)
+				m.A.WantSynced()
 				m.WantAlerts(30 * time.Minute)
 				m.A.WantQuiet()
-				m.A.WantSynced()
 
 				m.Silence(m.B, false)
-				m.B.Restart()
+				m.B.Start()
 				for range 60 {
 					time.Sleep(time.Second)
 					m.A.WantQuiet()

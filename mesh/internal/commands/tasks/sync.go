@@ -202,6 +202,8 @@ func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 		return svc.advance(one, isPlanCurrent)
 	case run.State == state.Done:
 		one.State = SyncCopied
+	case run.State != state.Failed && svc.Inventory.IsAsleep(one.Task): // a run may still be trying to reach it
+		svc.noteAbsence(one)
 	case run.State.Final():
 		one.State = SyncFailed
 	case isLive:
