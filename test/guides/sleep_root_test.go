@@ -20,6 +20,7 @@ func TestGuide_LetTheSecondNASSleep(t *testing.T) {
 	r.B.Kill(syscall.SIGKILL)
 	r.Write(r.A, "second")
 	r.Follow("maintenance.md", "While it is off")
+	r.A.Must("status", "--check")
 	r.B.Start()
 	r.A.Eventually(lab.Patience, "the copies to catch up", func() bool {
 		return lab.ReadText(t, filepath.Join(r.B.Newest("nas-a", "photos"), "beach.jpg")) == lab.Photo("second")
