@@ -76,7 +76,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(time.Minute, "guard", n.services.Guard.CatchUp),
 		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs), n.services.Space.ServeRecent, n.services.Space.ServeReliefs,
 		n.periodic(traffic.FlushInterval, "totals", n.services.Traffic.Flush),
-		n.periodic(time.Hour, "history", func(context.Context) error { return n.store.TrimRuns(runsKept) }),
+		n.atOnceAndPeriodic(time.Hour, "history", n.trimHistory),
 	} {
 		g.Go(func() error { return part(ctx) })
 	}

@@ -12,6 +12,21 @@ import (
 // minute, or about half a year at one per hour.
 const runsKept = 5000
 
+// A task that runs rarely keeps its runs for runLifetime, and its last oldRunsKept for ever.
+const (
+	runLifetime = 400 * 24 * time.Hour
+	oldRunsKept = 100
+)
+
+// trimHistory deletes old runs. Their age counts only if the clock has been steady for that long.
+func (n *Node) trimHistory(context.Context) error {
+	limits := state.HistoryLimits{Most: runsKept, Least: oldRunsKept}
+	if clock := n.services.Clock.Read(); clock.Now.Sub(clock.SteadySince) >= runLifetime {
+		limits.Oldest = clock.Now.Add(-runLifetime)
+	}
+	return n.store.TrimHistory(limits)
+}
+
 // flushInterval is how often last-seen and freshness times are stored. It is long enough to let disks
 // spin down, which takes up to an hour.
 const flushInterval = 6 * time.Hour

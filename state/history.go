@@ -115,29 +115,51 @@ func (tx *Tx) LastRun(task string) (Run, bool, error) {
 
 // TrimRuns trims the history of each task, outgoing or incoming, to its newest keep runs. It never
 // deletes an unfinished run.
-func (s *Store) TrimRuns(keep int) error {
+func (s *Store) TrimRuns(keep int) error { return s.TrimHistory(HistoryLimits{Most: keep}) }
+
+// HistoryLimits bound the runs that each task keeps.
+type HistoryLimits struct {
+	Most   int
+	Least  int       // are kept whatever their age
+	Oldest time.Time // other runs that began earlier are deleted; zero for no limit
+}
+
+// TrimHistory is like TrimRuns, and also limits the age of the runs.
+func (s *Store) TrimHistory(limits HistoryLimits) error {
 	if err := s.spaceGuard.check(); err != nil {
 		return err
 	}
 	batch := s.db.NewWriteBatch() // unlike a transaction, a batch has no size limit
 	defer batch.Cancel()
+	taskOf := func(key []byte) []byte { return key[:max(0, len(key)-numberSize)] }
 	err := s.View(func(tx *Tx) (err error) {
-		var task []byte // key prefix of the current task
-		newer := 0      // runs seen in the current task
-		for _, key := range slices.Backward(tx.keys([]byte{kindRun})) {
-			if of := key[:max(0, len(key)-numberSize)]; !bytes.Equal(of, task) {
-				task, newer = of, 0
+		for keys := tx.keys([]byte{kindRun}); len(keys) > 0; {
+			n := 1
+			for n < len(keys) && bytes.Equal(taskOf(keys[n]), taskOf(keys[0])) {
+				n++
 			}
-			if newer++; newer <= keep {
-				continue
+			for _, key := range tx.surplusRuns(keys[:n], limits) {
+				open, readErr := tx.item(keyOf(kindOpenRun, key[1:]))
+				err = errors.Join(err, readErr)
+				if open == nil && readErr == nil {
+					err = errors.Join(err, batch.Delete(key))
+				}
 			}
-			open, readErr := tx.item(keyOf(kindOpenRun, key[1:]))
-			err = errors.Join(err, readErr)
-			if open == nil && readErr == nil {
-				err = errors.Join(err, batch.Delete(key))
-			}
+			keys = keys[n:]
 		}
 		return err
 	})
 	return errors.Join(err, batch.Flush())
+}
+
+// surplusRuns returns those of the keys of one task, oldest first, that exceed the limits.
+func (tx *Tx) surplusRuns(keys [][]byte, limits HistoryLimits) [][]byte {
+	n := max(len(keys)-limits.Most, 0)
+	for ; n < len(keys)-limits.Least && !limits.Oldest.IsZero(); n++ {
+		run, _, unreadable := get[Run](tx, keys[n]) // Check reports that
+		if unreadable != nil || !run.Started.Before(limits.Oldest) {
+			break
+		}
+	}
+	return keys[:n]
 }
