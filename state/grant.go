@@ -58,6 +58,13 @@ func (g Grant) For(peer certs.ID) Grant {
 	return g
 }
 
+// Limits returns the terms of g that a replica records.
+func (g Grant) Limits() model.GrantLimits {
+	return model.GrantLimits{
+		QuotaBytes: g.QuotaBytes, MinKeep: g.MinKeep, GuardPercent: g.GuardPercent, GuardOff: g.GuardOff, ListsShares: len(g.Shares) > 0,
+	}
+}
+
 // GrantFor returns the grant that applies to a peer in a pool: its own, or else the one for all members.
 // Every decision about access and limits uses it. The transport admits only members, so it does not check membership.
 func (tx *Tx) GrantFor(peer certs.ID, pool btrfs.UUID) (Grant, bool, error) {

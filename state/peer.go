@@ -20,7 +20,7 @@ type Peer struct {
 	LimitBytes int64  `cbor:"11,keyasint,omitzero"` // total wire bytes per second to the peer; 0 for no limit
 
 	Draining bool `cbor:"20,keyasint,omitzero"` // this appliance moves its copies away from the peer
-	// Successor is the appliance that the owner chose for the copies of a drained peer. It may be zero.
+	// Successor is the appliance that the owner chose for the copies of a drained or replaced peer. It may be zero.
 	Successor certs.ID `cbor:"21,keyasint,omitzero"`
 
 	Trust Trust `cbor:"30,keyasint,omitzero"`

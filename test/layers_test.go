@@ -163,7 +163,7 @@ var serviceOrder = slices.Concat(
 	inFolder("replication", "guard", "thinning", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
 	inFolder("commands", "restore", "revert", "rollback", "recovery", "failover", "verify", "files", "space"),
-	inFolder("commands", "convert"),
+	inFolder("commands", "convert", "newdisk", "tidy"),
 	inFolder("text", "apiview", "warning", "doctor", "samba"),
 	[]string{"services"},
 )

@@ -82,6 +82,7 @@ func commands() []*cli.Command {
 		metricsCommand(),
 		exportCommand(),
 		applyCommand(),
+		tidyCommand(),
 		purgeCommand(),
 		stateCommand(),
 		generateCommand(),

@@ -35,6 +35,13 @@ var daemonDocs = map[string]commandDoc{
 			"Sizes are estimates from a few seconds of sampling. With SHARE, it lists every way to free that share's space.",
 		examples: []string{"btrmesh space", "btrmesh space photos"},
 	},
+	"tidy": {
+		summary: "Delete what ended failovers have left on this appliance",
+		details: "It deletes the read-only shares that are live on another appliance again, with their local snapshots, and the " +
+			"replicas that carried shares back. It keeps whatever is pinned or mounted. " +
+			"It deletes a share that may have the only copy of a file only if you name it.",
+		examples: []string{"sudo btrmesh tidy --dry-run"},
+	},
 	"purge": {
 		summary: "Remove all of btrmesh's data from this appliance",
 		details: "It removes the policies and grants, archives the tasks, and deletes .btrmesh with all snapshots and replicas from " +

@@ -77,8 +77,9 @@ var meshDocs = map[string]commandDoc{
 		},
 	},
 	"appliance replace": {
-		summary: "Give the replicas of a lost appliance to its successor",
-		details: "Run it on each appliance that holds such replicas. It removes OLD from the mesh. Without NEW, it prints " +
+		summary: "Let a successor take the place of a lost or reinstalled appliance",
+		details: "Run it on each appliance that exchanged copies with OLD. It removes OLD from the mesh. The successor gets its " +
+			"replicas, and the tasks that sent to OLD send to the successor. Without NEW, it prints " +
 			"an invite and waits for the successor, which may have the old name.",
 		examples: []string{"sudo btrmesh appliance replace nas-a nas-c"},
 	},
@@ -122,9 +123,10 @@ var meshDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh pool deny tank nas-a"},
 	},
 	"pool adopt": {
-		summary:  "Accept a moved or replacement disk as a pool",
-		details:  "Use it when another appliance used the disk last, or when the disk replaces a lost one.",
-		examples: []string{"sudo btrmesh pool adopt tank"},
+		summary: "Accept a moved or replacement disk as a pool",
+		details: "Use it when another appliance used the disk last, or when the disk replaces a lost one. With --copied, it compares " +
+			"each share on the disk with its newest snapshot, and says what the places will get again.",
+		examples: []string{"sudo btrmesh pool adopt tank", "sudo btrmesh pool adopt tank --copied"},
 	},
 	"pool forget": {
 		summary: "Stop waiting for a disk that will not return",
@@ -139,6 +141,13 @@ var meshDocs = map[string]commandDoc{
 		details: "The folder keeps its path and files, and needs no space for their data. Inside a share, it becomes a nested part. " +
 			"No file may be open for writing. If the command is interrupted, repeat it.",
 		examples: []string{"sudo btrmesh share convert /tank/music"},
+	},
+	"share forget": {
+		summary: "Stop copying a share, and delete its snapshots and copies here",
+		details: "It excludes the share from the policies and archives its tasks. It deletes the local snapshots, and the copies on " +
+			"this appliance's disks and vaults, apart from pinned ones. The share itself stays. " +
+			"On an appliance that holds a copy, give SHARE@SOURCE.",
+		examples: []string{"sudo btrmesh share forget downloads --dry-run"},
 	},
 	"share list": {
 		summary:  "List shares and their targets",

@@ -91,7 +91,7 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 		}
 		commands := []string{shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), ""}
 		if req.Replaces != "" {
-			grants = "The joining appliance gets the replicas and grants of the lost one."
+			grants = "The joining appliance takes the place of the lost one."
 			recovers := "    " + step.RecoverFrom(i.Code).With(step.At, at).String()
 			commands = append([]string{recovers, "", "To pair it now and recover later:", ""}, commands...)
 		}

@@ -8,12 +8,16 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 
-const flagAllMembers boolFlag = "all-members"
+const (
+	flagAllMembers boolFlag = "all-members"
+	flagCopied     boolFlag = "copied"
+)
 
 var flagGuard = newParsedFlag("guard", input.PercentOrOff)
 
@@ -38,7 +42,8 @@ func poolCommand() *cli.Command {
 		},
 		leaf{
 			name: "adopt",
-			args: grant[:1], dry: true, run: runPoolAdopt,
+			args: grant[:1], dry: true, long: true, run: runPoolAdopt,
+			flags: []cli.Flag{flagCopied.define("continue the shares that you have copied to the disk, with their history")},
 		},
 		leaf{name: "forget", args: grant[:1], dry: true, run: runPoolForget})
 }
@@ -47,6 +52,7 @@ func shareCommand() *cli.Command {
 	return group("share",
 		leaf{name: "list", flags: scopeFlags(), slow: true, run: runShareList},
 		leaf{name: "convert", args: []string{"PATH"}, dry: true, long: true, run: runShareConvert},
+		leaf{name: "forget", args: []string{"SHARE"}, dry: true, long: true, run: runShareForget},
 	)
 }
 
@@ -218,8 +224,11 @@ func runPoolDeny(s *session) error {
 }
 
 func runPoolAdopt(s *session) error {
-	req := func(dry control.Dry) control.AdoptPool { return control.AdoptPool{Pool: s.arg(0), Dry: dry} }
-	return askConfirmed(s, control.RoutePoolAdopt, req, func(p control.PoolAdoption) error {
+	req := func(dry control.Dry) control.AdoptPool {
+		return control.AdoptPool{Pool: s.arg(0), Copied: s.has(flagCopied), Dry: dry}
+	}
+	var leftOut []string
+	err := askConfirmed(s, control.RoutePoolAdopt, req, func(p control.PoolAdoption) error {
 		if p.Plan == nil { // it is in use already
 			return nil
 		}
@@ -229,9 +238,17 @@ func runPoolAdopt(s *session) error {
 		if p.Unchanged {
 			return []string{p.Appliance + " already uses pool " + p.Name + "; nothing changed."}
 		}
-		return []string{"✓ " + p.Appliance + " uses the disk at " + p.Path + " as pool " + p.Name +
-			" from now on. Its contents are unchanged."}
+		result := "✓ " + p.Appliance + " uses the disk at " + p.Path + " as pool " + p.Name + " from now on."
+		if p.Move != nil {
+			leftOut = p.Move.LeftOut()
+			return append([]string{result}, factLines(s.DiskMove(*p.Move))...)
+		}
+		return []string{result + " Its contents are unchanged."}
 	})
+	if err == nil && len(leftOut) > 0 {
+		return control.Errorf(control.CodeRestoreIncomplete, "not every share continues: %s.", btrfs.Some(leftOut))
+	}
+	return err
 }
 
 func runPoolForget(s *session) error {

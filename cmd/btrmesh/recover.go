@@ -21,7 +21,7 @@ func recoverCommand() *cli.Command {
 			flagPool.define("restore into `POOL` if there is no pool with the old name (default: the only one)"),
 			allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 			flagTest.define("rehearse the recovery from each place, and keep nothing"),
-			flagFrom.define("recover from `LOCATION`: a vault, a mounted backup disk, or the code that appliance replace prints"),
+			flagFrom.define("recover from `LOCATION`: a vault, a mounted backup disk, or the code or name of the appliance that ran appliance replace"),
 			flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
 			flagAt.define("if LOCATION is a code: `HOST[:PORT]` of the appliance that printed it, or of its gateway"),
 			credentialsFlag(),
@@ -74,14 +74,15 @@ func (s *session) showRecoveryPlan(req control.Recover) (control.Answer[control.
 }
 
 func (s *session) planAndRecover(req control.Recover, scope *control.RecoveryScope) error {
-	if len(scope.Shares) > 0 || scope.Disk != "" || scope.Vault != nil {
+	if len(scope.Shares) > 0 || scope.Disk != "" || scope.Vault != nil || scope.Sender != "" {
 		req.Scope = scope
 	}
 	a, err := s.showRecoveryPlan(req)
 	if err != nil || scope.Vault != nil {
 		return err
 	}
-	hasWork := len(a.Value.Shares) > 0 || len(a.Value.Adopts) > 0 || scope.Disk != "" // a disk that was only read may be taken over now
+	mayTakeOver := scope.Disk != "" // a disk that was only read
+	hasWork := len(a.Value.Shares) > 0 || len(a.Value.Adopts) > 0 || len(a.Value.Grants) > 0 || mayTakeOver
 	if s.dry.DryRun || !hasWork {
 		return s.unsearched(a.Value.Gaps)
 	}
@@ -99,6 +100,9 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	})
 	if err != nil || s.json {
 		return err
+	}
+	if len(a.Value.Shares) == 0 && len(a.Value.Grants) > 0 {
+		return s.say("✓ %s receives the copies of %s again.", a.Appliance, a.Value.Grants[0].Appliance)
 	}
 	if len(a.Value.Shares) == 0 && len(a.Value.Adopts) > 0 {
 		return s.say("✓ The new disk is ready for the failback. No share had to be restored.")

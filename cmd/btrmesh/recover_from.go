@@ -3,6 +3,7 @@ package main
 import (
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"btrmesh/certs"
 	"btrmesh/internal/files/ondisk"
@@ -22,7 +23,8 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	purpose, isCode := certs.PurposeOf(from)
 	isInvite := isCode && purpose == certs.ForMesh
 	isPlace := s.has(flagTest) && !isCode && !vaultLocation.MatchString(from) && !s.given(flagCredentials)
-	isVault := !isInvite && !isPlace && !s.isPoolToRead(from)
+	isMember := !s.has(flagTest) && !isCode && !strings.ContainsAny(from, ":/") && !s.hasVaultSecrets()
+	isVault := !isInvite && !isPlace && !isMember && !s.isPoolToRead(from)
 	switch {
 	case isVault && s.has(flagTest):
 		req, err := s.vaultToRecover(from)
@@ -33,9 +35,12 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	case s.hasVaultSecrets() || s.given(flagAsOf):
 		return false, control.Usage("--key-file, --credentials, --cacert and --as-of need the location of a vault in --from.")
 	case isInvite:
-		return true, s.joinAsSuccessor(from)
+		scope.Sender, err = s.joinAsSuccessor(from)
+		return true, err
 	case isPlace:
 		scope.Place = from
+	case isMember:
+		scope.Sender = from
 	default:
 		scope.Disk = from
 	}
@@ -54,32 +59,32 @@ func (s *session) isPoolToRead(location string) bool {
 // vaultLocation tells a location from the name of a place.
 var vaultLocation = regexp.MustCompile(`^(/|(s3|rest|friend):)|://`)
 
-// joinAsSuccessor pairs with the appliance that has printed a code, unless an earlier command has done so.
-func (s *session) joinAsSuccessor(code string) error {
+// joinAsSuccessor pairs with the appliance that has printed a code, unless an earlier command has done so. It returns its ID.
+func (s *session) joinAsSuccessor(code string) (string, error) {
 	if s.dry.DryRun || s.has(flagTest) {
-		return control.Usage("the copies behind a code can be seen only after pairing.").Hint("sudo btrmesh pair join CODE --at HOST")
+		return "", control.Usage("the copies behind a code can be seen only after pairing.").Hint("sudo btrmesh pair join CODE --at HOST")
 	}
 	if err := checkRequired(s.line, flagAt); err != nil {
-		return err
+		return "", err
 	}
 	invite, err := certs.ParseInviteFor(certs.ForMesh, code)
 	if err != nil {
-		return control.Usage("%v.", err)
+		return "", control.Usage("%v.", err)
 	}
 	members, err := call(s, control.RouteAppliances, control.AppliancesRequest{})
 	if err != nil {
-		return err
+		return "", err
 	}
 	for _, member := range members.Value {
 		if id, err := certs.ParseID(member.ID); err == nil && !member.Self && invite.Matches(id) {
-			return nil
+			return member.ID, nil
 		}
 	}
 	joined, err := call(s, control.RouteJoin, control.JoinMesh{Code: code, Address: s.text(flagAt)})
 	if err != nil {
-		return err
+		return "", err
 	}
-	return s.note("✓ Paired with " + joined.Value.Inviter + ".")
+	return joined.Value.InviterID, s.note("✓ Paired with " + joined.Value.Inviter + ".")
 }
 
 // vaultToRecover returns the dry run of taking over a vault, with its secrets.

@@ -208,6 +208,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteReplicaRestore, a.RestoreReplica)
 	control.Handle(s, control.RouteReplicaPromote, a.PromoteReplica)
 	control.Handle(s, control.RouteReplicaReverse, a.ReverseReplica)
+	control.Handle(s, control.RouteTidy, a.Tidy)
+	control.Handle(s, control.RouteShareForget, a.Forget)
 	control.Handle(s, control.RouteReplicaDelete, a.DeleteReplica)
 	control.Handle(s, control.RouteReplicaAcknowledge, a.AcknowledgeReplica)
 	control.Handle(s, control.RouteReplicaGuard, a.SetGuard)

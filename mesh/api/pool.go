@@ -162,20 +162,27 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 	if err != nil {
 		return control.PoolAdoption{}, err
 	}
+	if req.Copied {
+		return a.continueCopies(ctx, pool, req)
+	}
 	adoption, err := a.svc.Storage.Adopt(ctx, pool, req.DryRun)
 	if err != nil {
 		return control.PoolAdoption{}, err
 	}
-	disk := adoption.Disk
-	done := control.PoolAdoption{
-		Pool:      control.Pool{Appliance: a.Name(), Self: true, Name: pool.Name, Path: disk.Path, UUID: disk.UUID.String()},
-		Unchanged: adoption.Unchanged,
-	}
+	done := a.describeAdoption(pool, adoption)
 	if req.DryRun && !adoption.Unchanged {
-		done.Plan = req.Would("use the disk at %s as pool %s", disk.Path, pool.Name)
+		done.Plan = req.Would("use the disk at %s as pool %s", adoption.Disk.Path, pool.Name)
 		done.Plan.Facts = a.adoptionFacts(pool, adoption)
 	}
 	return done, nil
+}
+
+func (a *API) describeAdoption(pool pools.View, adoption pooladmin.Adoption) control.PoolAdoption {
+	disk := adoption.Disk
+	return control.PoolAdoption{
+		Pool:      control.Pool{Appliance: a.Name(), Self: true, Name: pool.Name, Path: disk.Path, UUID: disk.UUID.String()},
+		Unchanged: adoption.Unchanged,
+	}
 }
 
 func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []control.Fact {
@@ -194,7 +201,9 @@ func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []cont
 		facts = append(facts, control.Fact{Name: "task", Text: text})
 	}
 	if len(adoption.Tasks) > 0 {
-		facts = append(facts, control.Fact{Name: "next", Text: step.Recover().Intro("to restore all shares").String()})
+		facts = append(facts,
+			control.Fact{Name: "next", Text: step.Recover().Intro("to restore all shares").String()},
+			control.Fact{Name: "or", Text: step.AdoptCopies(pool.Name).Intro("if you have copied them to this disk").String()})
 	}
 	for _, t := range adoption.Inbound {
 		facts = append(facts, control.Fact{Name: "task", Text: t.Name + " would send all data to it again"})

@@ -7,102 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/restore"
-	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
-
-// ReplaceAppliance authorises the successor of a lost appliance.
-func (a *API) ReplaceAppliance(ctx context.Context, req control.ReplaceAppliance) (control.Replacement, error) {
-	var successor state.Peer
-	if req.Successor != "" {
-		var err error
-		if successor, err = a.resolvePeer(req.Successor); err != nil {
-			return control.Replacement{}, err
-		}
-	}
-	lost, err := a.findLost(ctx, req.Appliance, successor.ID)
-	if err != nil {
-		return control.Replacement{}, err
-	}
-	shares, err := a.svc.Recovery.Replace(ctx, lost, successor, req.DryRun)
-	if err != nil {
-		return control.Replacement{}, err
-	}
-	plan := req.Would("remove %s from the mesh and give its grants and %s to %s",
-		lost.Name, control.Count(int64(len(shares)), "replica"), cmp.Or(successor.Name, "a new appliance"))
-	return control.Replacement{
-		Appliance: lost.Name, ApplianceID: lost.ID.String(), Successor: successor.Name, Shares: shares, Plan: plan,
-	}, nil
-}
-
-// findLost resolves the whole name or the ID of a source of local replicas. It need not be a member,
-// and the successor may have the same name.
-func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (state.Peer, error) {
-	replicas, err := a.listReplicas(ctx)
-	if err != nil {
-		return state.Peer{}, err
-	}
-	var ids []string
-	var lost state.Peer
-	for _, r := range replicas {
-		id, err := certs.ParseID(r.Newest().Source) // unchanged by an earlier, perhaps interrupted replacement
-		if err != nil || r.ID.Source != successor {
-			id = r.ID.Source
-		}
-		name := a.Peers.NameOf(id)
-		if name == id.Short() {
-			name = r.SourceName
-		}
-		named := strings.EqualFold(name, given) || strings.EqualFold(r.SourceName, given) || namedByID(id.String(), given)
-		if named && id != successor && id != a.Me && !slices.Contains(ids, id.Short()) {
-			lost, ids = state.Peer{ID: id, Name: name}, append(ids, id.Short())
-		}
-	}
-	if len(ids) == 0 {
-		lost, ids = a.findOrigin(replicas, given, successor)
-	}
-	switch len(ids) {
-	case 0:
-		return lost, control.Errorf(control.CodeReplicaNotFound, "%s has no replica from %.80q that it could pass on.", a.Name(), given).
-			Fact("run this on an appliance that holds the replicas; if the successor is not paired yet, omit its name").
-			Fact("%s", step.RecoverFrom(step.Location).Intro("if the copies are in a vault, run on the successor instead")).
-			Hint("btrmesh replica list")
-	case 1:
-		return lost, nil
-	}
-	return lost, fail.AmbiguousName(given, "appliance", ids)
-}
-
-// findOrigin is like findLost for an appliance of whose shares there are only relayed copies here. It also
-// returns the IDs of all appliances that match.
-func (a *API) findOrigin(replicas []inventory.Replica, given string, successor certs.ID) (lost state.Peer, ids []string) {
-	for _, r := range replicas {
-		candidates := []certs.ID{a.svc.Holders.OriginOf(r), r.Record.Heir}
-		for _, m := range a.Peers.Others() {
-			candidates = append(candidates, m.ID)
-		}
-		for _, id := range candidates {
-			peer := state.Peer{ID: id, Name: a.Peers.NameOf(id)}
-			named := strings.EqualFold(peer.Name, given) || namedByID(id.String(), given)
-			isOther := !id.IsZero() && id != successor && id != a.Me && !slices.Contains(ids, id.Short())
-			if named && isOther && a.svc.Recovery.IsRelayedFrom(r, peer) {
-				lost = peer
-				ids = append(ids, id.Short())
-			}
-		}
-	}
-	return lost, ids
-}
 
 func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recovery.Options, error) {
 	scope := cmp.Or(req.Scope, &control.RecoveryScope{})
@@ -119,6 +32,13 @@ func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recover
 	}
 	for _, name := range scope.Shares {
 		options.Shares = append(options.Shares, strings.TrimSuffix(name, "/"))
+	}
+	if scope.Sender != "" {
+		sender, err := a.resolvePeer(scope.Sender)
+		if err != nil {
+			return recovery.Options{}, err
+		}
+		options.Sender = sender.ID
 	}
 	if scope.Vault != nil {
 		access := *scope.Vault
@@ -155,6 +75,9 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}, Restore: describePlan(plan.Plan), Blocked: plan.Blocked}
 	for _, disk := range plan.Adopts {
 		shown.Adopts = append(shown.Adopts, control.AdoptedDisk{Pool: disk.Name, Path: disk.Path})
+	}
+	for _, g := range plan.Grants {
+		shown.Grants = append(shown.Grants, control.RecoveredGrant{Grant: a.svc.View.Grant(g, nil), Pool: g.PoolName})
 	}
 	for _, gap := range plan.Plan.Gaps {
 		silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason, RetryAt: a.lockExpiry(gap)}

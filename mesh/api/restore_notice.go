@@ -164,6 +164,9 @@ func describeNotice(n restore.Notice) string {
 			n.Last.Holder, subject, restoreLastCopy(n.Last))
 	case restore.NoTask:
 		return subject + " comes from a relayed copy and gets no task; add one afterwards"
+	case restore.NoPoolToReceive:
+		return fmt.Sprintf("%s sends its copies to pool %s, which is not available here. Mount a btrfs disk with that label, and then run: %s",
+			n.Appliance, n.Pool, step.RecoverFrom(n.Appliance))
 	case restore.HolderUntrusted:
 		return fmt.Sprintf("%s is not trusted with this appliance's files, so its copies of %s do not continue. If it is your holder: %s",
 			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))

@@ -75,6 +75,8 @@ type DenyPool struct {
 // AdoptPool accepts a pool that another appliance used last, or a disk that replaces a lost one.
 type AdoptPool struct {
 	Pool string `json:"-" query:"pool"`
+	// Copied says that the owner has copied the pool's shares to the disk. They continue their history.
+	Copied bool `json:"copied,omitempty"`
 	Dry
 }
 
@@ -83,6 +85,8 @@ type PoolAdoption struct {
 	Pool
 	Unchanged bool  `json:"unchanged,omitempty"` // it was in use already
 	Plan      *Plan `json:"plan,omitempty"`
+
+	Move *DiskMove `json:"move,omitempty"` // only with AdoptPool.Copied
 }
 
 // ForgetPool archives the tasks that wait for a disk that will not return. It deletes no copy.

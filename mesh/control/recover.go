@@ -15,7 +15,9 @@ type Replacement struct {
 	Appliance   string   `json:"appliance"`
 	ApplianceID string   `json:"appliance_id"`
 	Successor   string   `json:"successor,omitempty"`
-	Shares      []string `json:"shares"` // whose replicas change hands
+	Shares      []string `json:"shares"`           // whose replicas change hands
+	Tasks       []string `json:"tasks,omitempty"`  // that send to the successor instead
+	Sender      string   `json:"sender,omitempty"` // the appliance of those tasks
 	Plan        *Plan    `json:"plan,omitempty"`
 }
 
@@ -40,6 +42,9 @@ type RecoveryScope struct {
 	Disk   string    `json:"disk,omitempty"`   // where a lost appliance's btrfs backup disk is mounted; a recovery takes it over
 	Vault  *AddVault `json:"vault,omitempty"`  // only for a preview or a test, which read it without a takeover
 	Place  string    `json:"place,omitempty"`  // only for a test: an appliance, a pool, a vault or APPLIANCE:POOL
+
+	// Sender is a member on which this appliance has replaced a target. The recovery lets it write into the pools of its tasks.
+	Sender string `json:"sender,omitempty"`
 }
 
 // RecoveryTest is the progress of a rehearsed recovery. The last item of its stream has the results.
@@ -82,6 +87,14 @@ type RecoveryPlan struct {
 	Restore *RestorePlan  `json:"restore_plan,omitempty"`
 	Adopts  []AdoptedDisk `json:"adopts,omitempty"`
 	Blocked bool          `json:"blocked,omitempty"` // there are Shares, and none can be restored
+
+	Grants []RecoveredGrant `json:"grants,omitempty"` // for RecoveryScope.Sender
+}
+
+// RecoveredGrant is the access to a pool that a recovery gives to a member.
+type RecoveredGrant struct {
+	Grant
+	Pool string `json:"pool"`
 }
 
 // NewerSnapshot is a snapshot with work that an already recovered share lacks.

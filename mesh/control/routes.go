@@ -156,6 +156,8 @@ var (
 	RouteReplicaSnapshots = Route[SnapshotsRequest, []ReplicaSnapshot]{"GET", "/v1/replicas/{replica}/snapshots", Read, "replica.snapshots"}
 	RouteReplicaRestore   = Route[RestoreReplica, RestoredShare]{"POST", "/v1/replicas/{replica}/restore", Change, "replica.restore"}
 	RouteReplicaPromote   = Route[PromoteReplica, RestoredShare]{"POST", "/v1/replicas/{replica}/promote", Change, "replica.promote"}
+	RouteTidy             = Route[Tidy, Tidied]{"POST", "/v1/tidy", Change, "tidy"}
+	RouteShareForget      = Route[Forget, Tidied]{"POST", "/v1/shares/forget", Change, "share.forget"}
 	RouteReplicaDelete    = Route[DeleteReplica, DeletedReplica]{"POST", "/v1/replicas/{replica}/delete", Change, "replica.delete"}
 	RouteReplicaReverse   = Route[ReverseReplica, ReversedReplica]{"POST", "/v1/replicas/{replica}/reverse", Change, "replica.reverse"}
 

@@ -222,8 +222,8 @@ var table = []row{
 		"only an unpaired appliance can join; to add one, create the invite on {joiner}"},
 	{CodeNameTaken, ExitConflict, "the mesh already has an appliance called {name}.\n" +
 		"hint: sudo btrmesh appliance rename {name}2\n" +
-		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost\n" +
-		"hint: " + step.InviteSuccessor("{name}").Intro("or, to take its place, run where its replicas are").Template()},
+		"hint: " + step.InviteSuccessor("{name}").Intro("or, to take its place, run on a member that exchanged copies with it").Template() + "\n" +
+		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over TCP at {tcp} ({why}), " +
 		"and its lanes are set to tcp.\n" +
 		"open that TCP port on {appliance}\nhint: sudo btrmesh appliance lanes {appliance} auto"},
@@ -232,8 +232,8 @@ var table = []row{
 		"hint: sudo btrmesh appliance lanes {appliance} auto"},
 	{CodePeerUnreachable, ExitUnreachable, "{replaced} does not answer: its address is used by another appliance, " +
 		"{other}.\n" +
-		"hint: if {replaced} was reinstalled: sudo btrmesh appliance remove {replaced} --lost\n" +
-		"hint: then pair it again: sudo btrmesh pair invite"},
+		"hint: " + step.InviteSuccessor("{replaced}").Intro("if {replaced} was reinstalled").Template() + "\n" +
+		"hint: if it is gone for good: sudo btrmesh appliance remove {replaced} --lost"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} did not answer at {tried}.\nhint: btrmesh status {appliance}"},
 	{CodePeerUnreachable, ExitUnreachable, "{address} did not answer at {tried}.\n" +
 		"is the daemon running there, and is its port open?\nif it is behind NAT in another home, it needs a gateway: btrmesh gateway --help"},
@@ -244,6 +244,7 @@ var table = []row{
 		"hint: sudo btrmesh appliance keep {appliance}"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was {gone}.\n" +
 		"hint: if that was a mistake: sudo btrmesh appliance keep {appliance}\n" +
+		"hint: " + step.InviteSuccessor("{appliance}").Intro("if it has a successor").Template() + "\n" +
 		"hint: otherwise: sudo btrmesh task disable {task} --release"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh.\nhint: btrmesh appliance list --all"},
 	{CodePeerRemoved, ExitNotAllowed, "{joiner} was {gone}.\n" +

@@ -28,6 +28,10 @@ func (v View) PartlyMounted() string {
 
 var recoverHint = step.Recover().Intro("if the old disk had your shares, this also restores them").String()
 
+func copiedHint(v View) string {
+	return step.AdoptCopies(v.Name).Intro("if you have copied your shares to the new disk").String()
+}
+
 func adoptCommand(v View) string { return step.Adopt(v.Name).String() }
 
 // mountCommand returns the command that mounts the pool, using its fstab entry if there is one.

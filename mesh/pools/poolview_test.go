@@ -107,7 +107,8 @@ func TestDecide_ConfiguredPool(t *testing.T) {
   pool tank is not mounted: another file system is at /mnt2/tank (expected aa…, found bb…)
   sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank
   to use the mounted disk instead: sudo btrmesh pool adopt tank
-  if the old disk had your shares, this also restores them: sudo btrmesh recover`},
+  if the old disk had your shares, this also restores them: sudo btrmesh recover
+  if you have copied your shares to the new disk: sudo btrmesh pool adopt tank --copied`},
 		"a share of it is there": {there: mounted("aa x /mnt2/tank"), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
   pool tank is not mounted: a different subvolume is mounted at /mnt2/tank, or .btrmesh was deleted there
   mount the original subvolume, such as the top level: sudo umount /mnt2/tank && sudo mount -o subvolid=5 UUID=aa… /mnt2/tank
@@ -186,6 +187,7 @@ func TestDecide_Discovery(t *testing.T) {
   if that fails because a disk is missing: sudo mount -o degraded UUID=bb… DIRECTORY
   if the disk at /a, for now called data-aa000000, replaces it: sudo btrmesh pool adopt data
   if the old disk had your shares, this also restores them: sudo btrmesh recover
+  if you have copied your shares to the new disk: sudo btrmesh pool adopt data --copied
   if the disk was only visiting: sudo btrmesh pool forget data
 data-aa000000 open /a`},
 		"it was unmounted": {meant: meaning("data=bb"), before: []View{{Place: Place{"data", "/b"}, UUID: disk("bb")}}, want: `data absent /b

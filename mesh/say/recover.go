@@ -17,7 +17,7 @@ import (
 func (s Style) Recovery(p control.RecoveryPlan) []string {
 	lines := []string{"Recovery plan:"}
 	switch {
-	case len(p.Shares) > 0, len(p.Adopts) > 0:
+	case len(p.Shares) > 0, len(p.Adopts) > 0, len(p.Grants) > 0:
 	case len(p.Gaps) > 0:
 		lines = []string{"Nothing to recover was found in the places that could be searched."}
 	case len(p.Warnings) > 0:
@@ -62,6 +62,9 @@ func (s Style) RecoverySteps(p control.RecoveryPlan) (lines []string) {
 func (s Style) recoveredSettings(p control.RecoveryPlan) (lines []string) {
 	for _, disk := range p.Adopts {
 		lines = append(lines, "  use the disk at "+disk.Path+" as pool "+disk.Pool+" from now on")
+	}
+	for _, g := range p.Grants {
+		lines = append(lines, "  let "+g.Appliance+" write into "+g.Pool+": "+s.Terms(&g.Grant))
 	}
 	for _, name := range p.Policies {
 		line := "  recreate policy " + name

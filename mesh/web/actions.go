@@ -62,6 +62,8 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"repair":         (*Server).repairReplica,
 	"acknowledge":    (*Server).acknowledge,
 	"delete-replica": (*Server).deleteReplica,
+	"forget-share":   (*Server).forgetShare,
+	"tidy":           (*Server).tidy,
 
 	"snapshot":        (*Server).createSnapshot,
 	"pin":             (*Server).pinSnapshot,

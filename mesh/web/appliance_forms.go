@@ -44,6 +44,11 @@ func (s *Server) revokeInvite(r *http.Request) (*form, error) {
 }
 
 func (s *Server) join(r *http.Request) (*form, error) {
+	return s.joinForm(r, func(control.Joined) string { return "" })
+}
+
+// joinForm pairs with an inviter. next returns the page that follows, or "" for the present one.
+func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*form, error) {
 	var req control.JoinMesh
 	var pasted, address string
 	pool, err := s.receiveIntoField(r, &req.ReceiveInto)
@@ -64,7 +69,9 @@ func (s *Server) join(r *http.Request) (*form, error) {
 			req.Code, req.Address = input.Invite(pasted)
 			req.Address = cmp.Or(address, req.Address)
 			joined, err := s.API.Join(ctx, req)
-			return done("Paired with %s.", joined.Inviter), err
+			result := done("Paired with %s.", joined.Inviter)
+			result.next = next(joined)
+			return result, err
 		},
 	}, err
 }

@@ -138,8 +138,11 @@ func offlineLinks(appliance string, st control.Status) []causeLink {
 			causeLink{"Fail over…", link("/", "do", "failover", "from", appliance)},
 			causeLink{"It is lost…", link("/places", "do", "replace", "lost", st.Receive[held].SourceID.String())})
 	}
-	if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Target == appliance }) {
-		links = append(links, causeLink{"Copy to another place instead…", replaceURL(appliance)})
+	isTarget := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Target == appliance })
+	if i := slices.IndexFunc(st.Appliances, func(a control.Appliance) bool { return a.Name == appliance }); isTarget && i >= 0 {
+		links = append(links,
+			causeLink{"Copy to another place instead…", replaceURL(appliance)},
+			causeLink{"It is lost…", link("/places", "do", "replace", "lost", st.Appliances[i].ID)})
 	}
 	return links
 }

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/internal/files/ondisk"
 	"btrmesh/internal/text/sharecount"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -19,11 +20,11 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 	sources, successors, err := s.replacementOptions(r.Context())
 	var req control.ReplaceAppliance
 	return &form{
-		Title: "Replace a lost appliance", Button: "Replace", Danger: true,
-		Intro: []string{"Do this on each appliance that holds its copies. You will be asked to confirm."},
+		Title: "Replace a lost or reinstalled appliance", Button: "Replace", Danger: true,
+		Intro: []string{"Do this on each appliance that exchanged copies with it. You will be asked to confirm."},
 		Fields: []*field{{
 			Name: "lost", Label: "Lost appliance", Kind: selectField, Options: sources, read: into(&req.Appliance, required),
-			Help: "Appliances that have copies here.", codes: []string{control.CodeReplicaNotFound},
+			Help: "Appliances that have copies here, or receive copies from here.", codes: []string{control.CodeReplicaNotFound},
 		}, {
 			Name: "successor", Label: "Successor", Kind: selectField, Options: successors, read: into(&req.Successor, verbatim),
 			Help: "If it is not paired yet, you get an invitation for it. It may have the old name.",
@@ -35,11 +36,7 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 			if err != nil {
 				return nil, err
 			}
-			return []string{
-				"This will remove " + would.Appliance + " from the mesh. It cannot be undone.",
-				"The copies of its " + s.style().CountShares(would.Shares) + " then belong to " +
-					cmp.Or(would.Successor, "the appliance that uses the invitation") + ", which can read them.",
-			}, nil
+			return s.replacementEffects(would), nil
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.ReplaceAppliance(ctx, req)
@@ -47,9 +44,26 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 				return s.inviteSuccessor(ctx, made)
 			}
 			lost := s.locale().Appliance(made.Appliance)
+			if len(made.Tasks) > 0 {
+				result := done("Replaced %s. Next, let %s accept the copies.", lost, made.Successor)
+				result.Hints = []string{step.RecoverFrom(made.Sender).On(made.Successor).String()}
+				return result, err
+			}
 			return done("Replaced %s. Next, choose Recover on the Places page of %s.", lost, made.Successor), err
 		},
 	}, err
+}
+
+func (s *Server) replacementEffects(would control.Replacement) []string {
+	successor := cmp.Or(would.Successor, "the appliance that uses the invitation")
+	effects := []string{"This will remove " + would.Appliance + " from the mesh. It cannot be undone."}
+	if len(would.Shares) > 0 {
+		effects = append(effects, "The copies of its "+s.style().CountShares(would.Shares)+" then belong to "+successor+", which can read them.")
+	}
+	if len(would.Tasks) > 0 {
+		effects = append(effects, "The copies that it received then go to "+successor+", with the same settings.")
+	}
+	return effects
 }
 
 func (s *Server) inviteSuccessor(ctx context.Context, removed control.Replacement) (outcome, error) {
@@ -63,24 +77,18 @@ func (s *Server) inviteSuccessor(ctx context.Context, removed control.Replacemen
 
 // joinAsSuccessor pairs with the appliance that has the copies, and leads to the plan.
 func (s *Server) joinAsSuccessor(r *http.Request) (*form, error) {
-	f, err := s.join(r)
+	f, err := s.joinForm(r, func(joined control.Joined) string { return link("/", "do", "recover", "sender", joined.InviterID) })
 	if err != nil {
 		return nil, err
 	}
 	f.Title = "Recover from another appliance"
 	f.Button = "Pair and show the plan"
-	f.Intro = []string{"On the appliance that has the copies, choose “It is lost” on the overview. That gives you the invitation."}
+	f.Intro = []string{"On the other appliance, choose “It is lost” on the overview. That gives you the invitation."}
 	f.Fields = slices.DeleteFunc(f.Fields, func(one *field) bool { return one.Name == "receive_into" })
-	join := f.submit
-	f.submit = func(ctx context.Context) (outcome, error) {
-		result, err := join(ctx)
-		result.next = link("/", "do", "recover")
-		return result, err
-	}
 	return f, nil
 }
 
-// replacementOptions lists the sources of local replicas and the possible successors. The values are
+// replacementOptions lists the sources of local replicas, the targets, and the possible successors. The values are
 // IDs, because a successor may have the name of the appliance that it replaces.
 func (s *Server) replacementOptions(ctx context.Context) (sources, successors []option, err error) {
 	replicas, err := s.API.Replicas(ctx, control.Where{})
@@ -92,17 +100,28 @@ func (s *Server) replacementOptions(ctx context.Context) (sources, successors []
 			sources = append(sources, source)
 		}
 	}
+	targets, targetsErr := s.API.ReplaceableTargets()
+	for _, target := range targets {
+		source := option{target.ID.String(), target.Name + " (" + target.ID.Short() + ")"}
+		if !slices.Contains(sources, source) {
+			sources = append(sources, source)
+		}
+	}
 	for _, a := range others {
 		successors = append(successors, option{a.ID, a.Name})
 	}
-	return sources, successors, errors.Join(err, othersErr)
+	return sources, successors, errors.Join(err, othersErr, targetsErr)
 }
 
 // adoptionsOf identifies the disks that the user agrees to adopt by submitting a plan.
 func adoptionsOf(p control.RecoveryPlan) string { return fmt.Sprint(p.Adopts) }
 
 func (s *Server) recoverShares(r *http.Request) (*form, error) {
-	req := control.Recover{Scope: &control.RecoveryScope{Disk: param(r, "disk")}}
+	return s.recoverWith(r, control.RecoveryScope{Disk: param(r, "disk"), Sender: param(r, "sender")})
+}
+
+func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*form, error) {
+	req := control.Recover{Scope: &scope}
 	fields, err := s.recoveryFields(r.Context(), &req)
 	f := &form{
 		Title: "Recover onto " + s.API.Name(), Button: "Recover", Fields: fields,
@@ -122,7 +141,11 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 		}
 		req.Scope.Adopt = r.PostFormValue(previewedParam) == adoptionsOf(p)
 		result := done("Recovered the shares. Replication resumes now.")
-		if len(p.Shares) == 0 && len(p.Adopts) > 0 {
+		switch {
+		case len(p.Shares) > 0:
+		case len(p.Grants) > 0:
+			result = done("This appliance receives the copies of %s again.", p.Grants[0].Appliance)
+		case len(p.Adopts) > 0:
 			result = done("The new disk is ready for the failback. No share had to be restored.")
 		}
 		return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, func(ctx context.Context, j *job) (outcome, error) {
@@ -147,22 +170,25 @@ func (l locale) addRecoverySteps(preview *restorePreview, p control.RecoveryPlan
 			copied = append(copied, share)
 		}
 	}
-	step := func(format string, args ...any) { preview.Steps = append(preview.Steps, fmt.Sprintf(format, args...)) }
+	add := func(format string, args ...any) { preview.Steps = append(preview.Steps, fmt.Sprintf(format, args...)) }
 	if len(present) > 0 {
-		step("Already here, and left unchanged: %s.", someNames(sharecount.Names(present, sharecount.OfRecovered)))
+		add("Already here, and left unchanged: %s.", someNames(sharecount.Names(present, sharecount.OfRecovered)))
 	}
 	if len(copied) > 0 {
-		step("Copying resumes for %s.", someNames(sharecount.Names(copied, sharecount.OfRecovered)))
+		add("Copying resumes for %s.", someNames(sharecount.Names(copied, sharecount.OfRecovered)))
 	}
 	for _, disk := range p.Adopts {
-		step("The disk at %s is used as pool %s from now on.", disk.Path, disk.Pool)
+		add("The disk at %s is used as pool %s from now on.", disk.Path, disk.Pool)
+	}
+	for _, g := range p.Grants {
+		add("%s may write into pool %s: %s.", g.Appliance, g.Pool, l.Terms(&g.Grant))
 	}
 	for _, name := range p.Policies {
 		var rule string
 		if i := slices.IndexFunc(p.PolicyRules, func(policy control.Policy) bool { return policy.Name == name }); i >= 0 {
 			rule = " " + l.describeRule(p.PolicyRules[i])
 		}
-		step("The policy %s comes back.%s", name, rule)
+		add("The policy %s comes back.%s", name, rule)
 	}
 }
 
@@ -197,7 +223,7 @@ func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*f
 func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
 	p, err := s.API.RecoveryPlan(ctx, req)
 	switch {
-	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || req.Scope.Disk != "":
+	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || len(p.Grants) > 0 || req.Scope.Disk != "":
 		return p, err
 	case len(p.Gaps) > 0:
 		return p, control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))

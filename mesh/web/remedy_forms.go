@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -25,18 +26,31 @@ func (s *Server) keepAppliance(r *http.Request) (*form, error) {
 }
 
 func (s *Server) adoptPool(r *http.Request) (*form, error) {
-	req := control.AdoptPool{Pool: param(r, "pool")}
-	would, err := s.API.AdoptPool(r.Context(), control.AdoptPool{Pool: req.Pool, Dry: dryRun})
+	req := control.AdoptPool{Pool: param(r, "pool"), Copied: param(r, "copied") != ""}
+	would, err := s.API.AdoptPool(r.Context(), control.AdoptPool{Pool: req.Pool, Copied: req.Copied, Dry: dryRun})
 	if err != nil {
 		return nil, err
 	}
-	return &form{
+	f := &form{
 		Title: "Use the present disk as pool " + req.Pool + "?", Button: "Use this disk", Intro: s.plannedEffect(would.Plan),
 		submit: func(ctx context.Context) (outcome, error) {
-			_, err := s.API.AdoptPool(ctx, req)
-			return done("The disk is now pool %s.", req.Pool), err
+			made, err := s.API.AdoptPool(ctx, req)
+			result := done("The disk is now pool %s.", req.Pool)
+			for _, share := range cmp.Or(made.Move, &control.DiskMove{}).Shares {
+				if share.Problem != "" {
+					result.Details = append(result.Details, share.Share+" does not continue: "+share.Problem)
+					result.Hints = append(result.Hints, share.Hint)
+				}
+			}
+			return result, err
 		},
-	}, nil
+	}
+	if would.Move != nil {
+		f.preview = func(context.Context) ([]control.Fact, error) {
+			return withoutHints(s.style().DiskMove(*would.Move)), nil
+		}
+	}
+	return f, nil
 }
 
 func (s *Server) forgetPool(r *http.Request) (*form, error) {

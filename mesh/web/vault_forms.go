@@ -245,6 +245,13 @@ func (s *Server) removeVault(r *http.Request) (*form, error) {
 
 // recoverFromVault takes over a vault, and leads to the form that recovers its shares.
 func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
+	others, err := s.otherAppliances(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(others, func(a control.Appliance) bool { return a.Name == param(r, "location") }) {
+		return s.recoverWith(r, control.RecoveryScope{Sender: param(r, "location")})
+	}
 	found, _ := s.API.DiskContents(r.Context(), param(r, "location")) // submitting the form reports the error
 	if found.Source(false) == ondisk.FromPool {                       // hints have one command for both
 		return s.recoverFromDisk(r)

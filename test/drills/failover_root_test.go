@@ -2,7 +2,11 @@
 
 package drills
 
-import "strings"
+import (
+	"os"
+	"slices"
+	"strings"
+)
 
 // The scripts in this file follow docs/recovery.md and docs/reference/recovery.md.
 
@@ -12,8 +16,23 @@ func (d *drill) failBackAndCleanUp() {
 	}
 	d.pastePrintedRestores()
 	d.unmountPromotedShares()
-	d.deletePromotedShares()
-	d.deleteReverseReplicas()
+	d.tidyUp()
+}
+
+// tidyUp follows docs/maintenance.md. Only a place that is away, or a part that is excluded, may keep something.
+func (d *drill) tidyUp() {
+	d.sync()
+	d.need(d.target())
+	d.do(d.source, "tidy")
+	d.do(d.target(), "tidy")
+	if slices.ContainsFunc(d.subvolumes, func(s *subvolume) bool { return s.excluded }) {
+		return
+	}
+	for _, share := range d.shares() {
+		if _, err := os.Stat(d.target().path(share)); err == nil {
+			d.fail(hintsLeadHome, "tidy has left %s on %s: %s", share, d.target().name, d.outputs[len(d.outputs)-1].output())
+		}
+	}
 }
 
 func (d *drill) deleteReverseReplicas() {

@@ -79,6 +79,9 @@ const (
 	secondFailover    trouble = "second-failover"
 	shareRetired      trouble = "share-retired"
 	promotedByHand    trouble = "promoted-by-hand"
+	diskOutgrown      trouble = "disk-outgrown"
+	targetSucceeded   trouble = "target-succeeded"
+	shareForgotten    trouble = "share-forgotten"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -94,7 +97,7 @@ var (
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
-		placeThinned, targetSleeps,
+		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten,
 	}
 )
 
@@ -109,8 +112,13 @@ type impossibility struct {
 var impossibilities = []impossibility{
 	{
 		setups:   []setup{relay, rockstor},
-		troubles: []trouble{targetReinstalled},
+		troubles: []trouble{targetReinstalled, targetSucceeded},
 		reason:   "the script reinstalls neither Rockstor nor the tasks of a relay",
+	},
+	{
+		setups:   []setup{relay, rockstor},
+		troubles: []trouble{diskOutgrown, shareForgotten},
+		reason:   "the scripts handle neither Rockstor's mounts nor the tasks of a relay",
 	},
 	{
 		setups: []setup{quickStart, btrfsDisk, relay, rockstor, mutual, namesakes},
@@ -122,7 +130,7 @@ var impossibilities = []impossibility{
 		twists: []twist{earlierFailover},
 		troubles: []trouble{
 			targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-			standInAttacked, targetReinstalled, promotedByHand,
+			standInAttacked, targetReinstalled, promotedByHand, targetSucceeded,
 		},
 		reason: "there is no second appliance",
 	},
@@ -215,5 +223,8 @@ var (
 		{quickStart, excluded, promotedByHand},
 		{quickStart, deleted, targetReinstalled},
 		{rockstor, excluded, secondFailover},
+		{threeTwoOne, clientSaves, diskOutgrown},
+		{mutual, plain, targetSucceeded},
+		{threeTwoOne, plain, shareForgotten},
 	}
 )

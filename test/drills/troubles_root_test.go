@@ -48,6 +48,9 @@ var troubleScripts = map[trouble]func(*drill){
 	secondFailover:    (*drill).failOverTwice,
 	shareRetired:      (*drill).retireShareInRockstor,
 	promotedByHand:    (*drill).recoverAfterPromotion,
+	diskOutgrown:      (*drill).moveToBiggerDisk,
+	targetSucceeded:   (*drill).succeedTarget,
+	shareForgotten:    (*drill).forgetShare,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

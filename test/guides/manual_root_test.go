@@ -125,7 +125,7 @@ func TestManual_Failover(t *testing.T) {
 			r.Write(r.B, "second")
 			r.Follow("recovery.md", "Fail back")
 			wantTree(r, r.A, "photos", "second")
-			r.Follow("reference/recovery.md", "Clean up")
+			r.Follow("maintenance.md", "Tidy up after a failback")
 			wantGone(r, r.B, "photos")
 			wantHealthy(r, r.A, "third")
 
@@ -156,7 +156,7 @@ func TestPromote_NoticeDeletesOldShare(t *testing.T) {
 		lab.MustRun(t, "bash", "-c", `sudo() { "$@"; }; `+deleteHint(r, r.A))
 		wantGone(r, r.A, "photos.old")
 		wantTree(r, r.A, "photos", "first")
-		r.Follow("reference/recovery.md", "Clean up")
+		r.Follow("maintenance.md", "Tidy up after a failback")
 	}
 }
 

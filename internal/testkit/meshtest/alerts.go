@@ -79,14 +79,28 @@ type AlertMesh struct {
 
 func WithAlertMesh(t *testing.T, test func(m *AlertMesh)) {
 	t.Helper()
+	withAlertMesh(t, 3, test)
+}
+
+// WithAlertPair is like WithAlertMesh, without C.
+func WithAlertPair(t *testing.T, test func(m *AlertMesh)) {
+	t.Helper()
+	withAlertMesh(t, 2, test)
+}
+
+func withAlertMesh(t *testing.T, size int, test func(m *AlertMesh)) {
+	t.Helper()
 	SkipIfRace(t)
 	receiver := new(AlertReceiver)
 	server := httptest.NewServer(receiver)
 	t.Cleanup(server.Close)
-	WithUncheckedCluster(t, 3, func(f *Cluster) {
-		m := &AlertMesh{Cluster: f, A: f.Nodes[0], B: f.Nodes[1], C: f.Nodes[2], receiver: receiver, URL: server.URL + "/canary"}
+	WithUncheckedCluster(t, size, func(f *Cluster) {
+		m := &AlertMesh{Cluster: f, A: f.Nodes[0], B: f.Nodes[1], receiver: receiver, URL: server.URL + "/canary"}
 		PairNodes(m.A, m.B)
-		PairNodes(m.A, m.C)
+		if size > 2 {
+			m.C = f.Nodes[2]
+			PairNodes(m.A, m.C)
+		}
 		for _, n := range f.Nodes {
 			_, err := n.AddAlertChannel(n.Ctx(), control.AddAlertChannel{Kind: "webhook", URL: m.URL})
 			n.Check(err)
@@ -119,6 +133,14 @@ func (m *AlertMesh) WantAlerts(d time.Duration, want ...string) []alert.Message 
 		m.T.Fatalf("alerts are %q, want %q:\n%+v", got, want, messages)
 	}
 	return messages
+}
+
+// DiscardAlerts forgets the alerts that have arrived.
+func (m *AlertMesh) DiscardAlerts() {
+	synctest.Wait()
+	m.receiver.Mu.Lock()
+	defer m.receiver.Mu.Unlock()
+	m.receiver.Messages = nil
 }
 
 // OnlyCause returns the one cause of m that is not a notice.

@@ -180,3 +180,51 @@ func (m *Member) TryRecoveryTest(scope control.RecoveryScope) (last control.Reco
 	}))
 	return last
 }
+
+// Reinstall gives m a new identity and an empty state. It keeps its name, its address and its disks.
+func (m *Member) Reinstall() {
+	m.T.Helper()
+	m.Halt()
+	m.Identity = m.Cluster.NewIdentity()
+	m.StateDir = m.T.TempDir()
+	m.LoseState()
+}
+
+// SucceedItself follows the manual after a reinstallation: other replaces the appliance of that name, and m recovers with the invite.
+func (m *Member) SucceedItself(other *Member) {
+	m.T.Helper()
+	replaced, err := other.ReplaceAppliance(other.Ctx(), control.ReplaceAppliance{Appliance: m.Name})
+	other.Check(err)
+	time.Sleep(time.Minute) // the policies act meanwhile
+	code, _ := other.NewInvite(control.CreateInvite{Replaces: replaced.ApplianceID})
+	joined, err := m.JoinVia(code, other)
+	m.Check(err)
+	m.MustRecover(control.RecoveryScope{Sender: joined.InviterID, Adopt: true})
+}
+
+// CopyToNewDisk swaps the disk of the pool for one to which the owner has copied the shares, outer ones first.
+func (m *Member) CopyToNewDisk(shares ...string) {
+	m.T.Helper()
+	m.Halt()
+	old := m.Fake
+	scratch := m.Volume.Scratch
+	m.Fake = m.Cluster.NewFake("tank")
+	m.Volume = NewVolume(m.Fake)
+	m.Volume.Scratch = scratch
+	m.Volume.MarkUnused()
+	for _, share := range shares {
+		files, err := old.Files(share)
+		m.Check(err)
+		m.NewShare(share, files)
+	}
+	m.Start()
+	time.Sleep(20 * time.Second)
+}
+
+// AdoptCopies runs pool adopt --copied.
+func (m *Member) AdoptCopies(dry bool) control.PoolAdoption {
+	m.T.Helper()
+	adoption, err := m.AdoptPool(m.Ctx(), control.AdoptPool{Pool: "tank", Copied: true, Dry: control.Dry{DryRun: dry}})
+	m.Check(err)
+	return adoption
+}

@@ -30,15 +30,13 @@ func WithRotation(t *testing.T, test func(r *Rotation)) {
 func WithDisks(t *testing.T, setup DiskSetup, test func(r *Rotation)) {
 	t.Helper()
 	WithAlertMesh(t, func(m *AlertMesh) {
-		r := &Rotation{AlertMesh: m, Holder: m.A, Usb1: NewVolume(m.A.Cluster.NewFake("usb1")), Usb2: NewVolume(m.A.Cluster.NewFake("usb2"))}
+		r := &Rotation{AlertMesh: m, Holder: m.A}
 		if setup.Remote {
 			r.Holder = m.B
 		}
-		r.Usb1.Scratch, r.Usb2.Scratch = m.A.Volume.Scratch, m.A.Volume.Scratch
-		r.Holder.Halt()
-		r.Holder.USB, r.Holder.usb2, r.Holder.AutoPools = r.Usb1, r.Usb2, setup.Found
-		r.Holder.Start()
-		time.Sleep(20 * time.Second)
+		r.Holder.AutoPools = setup.Found
+		disks := r.Holder.AddDisks()
+		r.Usb1, r.Usb2 = disks[0], disks[1]
 		for _, pool := range []string{"usb1", "usb2"} {
 			if setup.Remote {
 				_, err := m.B.AllowPool(m.B.Ctx(), control.AllowPool{Pool: pool, Appliance: "nas-a"})
@@ -63,4 +61,14 @@ func (r *Rotation) Targets() []string {
 func (r *Rotation) PlugIn(disk *Volume) {
 	disk.Unmount(nil)
 	time.Sleep(11 * time.Second)
+}
+
+// AddDisks restarts m with the mounted pools usb1 and usb2.
+func (m *Member) AddDisks() [2]*Volume {
+	m.Halt()
+	m.USB, m.usb2 = NewVolume(m.Cluster.NewFake("usb1")), NewVolume(m.Cluster.NewFake("usb2"))
+	m.USB.Scratch, m.usb2.Scratch = m.Volume.Scratch, m.Volume.Scratch
+	m.Start()
+	time.Sleep(20 * time.Second)
+	return [2]*Volume{m.USB, m.usb2}
 }

@@ -88,6 +88,9 @@ func FailBack(from string, shares ...string) Step { return of(Failback, from, sh
 // Adopt accepts the disk that is mounted in the place of a pool.
 func Adopt(pool string) Step { return of(Adoption, "", pool) }
 
+// AdoptCopies accepts a disk to which the owner has copied the shares of a pool, and continues them.
+func AdoptCopies(pool string) Step { return Adopt(pool).Switch(Copied, true) }
+
 // InviteSuccessor prints an invite for the appliance that replaces a lost one.
 func InviteSuccessor(lost string) Step { return of(Replacement, "", lost) }
 

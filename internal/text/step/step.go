@@ -31,6 +31,7 @@ type Option string
 const (
 	AllowMissing Option = "--allow-missing"
 	SkipDamaged  Option = "--skip-damaged"
+	Copied       Option = "--copied"
 	DryRun       Option = "--dry-run"
 	Yes          Option = "--yes"
 	Pool         Option = "--pool"

@@ -21,6 +21,7 @@ import (
 	"btrmesh/mesh/internal/commands/gateways"
 	"btrmesh/mesh/internal/commands/hosting"
 	"btrmesh/mesh/internal/commands/manifest"
+	"btrmesh/mesh/internal/commands/newdisk"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/commands/recovery"
@@ -31,6 +32,7 @@ import (
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/space"
 	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/commands/tidy"
 	"btrmesh/mesh/internal/commands/verify"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -117,6 +119,8 @@ type Set struct {
 	Rollbacks  *rollback.Service
 	Recovery   *recovery.Service
 	Failover   *failover.Service
+	NewDisk    *newdisk.Service
+	Tidy       *tidy.Service
 	Files      *files.Service
 	Doctor     *doctor.Service
 	Roster     *roster.Service
@@ -209,7 +213,7 @@ func New(a Appliance) *Set {
 	s.Policies = policy.New(policy.Deps{
 		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage, Keys: a.Machine.Keys,
 		Me: a.Me, Name: a.Name, Started: a.Started, Store: a.Store, Pools: a.Pools, Peers: a.Peers, Contact: s.Contact,
-		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks,
+		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks, Limits: a.Limits,
 	})
 	s.Space = space.New(space.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Contact: s.Contact,
@@ -253,7 +257,7 @@ func New(a Appliance) *Set {
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members, Peers: a.Peers,
 		Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations,
-		Holders: s.Holders, Trusts: s.Policies.Trusts, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
+		Holders: s.Holders, Policies: s.Policies, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
 		Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
 	})
 	s.Failover = failover.New(failover.Deps{
@@ -261,6 +265,14 @@ func New(a Appliance) *Set {
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Holders: s.Holders, Source: s.Source, Tasks: s.Tasks,
 		Storage: s.Storage, Keys: a.Machine.Keys, Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
 		Recovery: s.Recovery,
+	})
+	s.NewDisk = newdisk.New(newdisk.Deps{
+		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log,
+		Inventory: s.Inventory, Tasks: s.Tasks, Policies: s.Policies, Storage: s.Storage, Restores: s.Restores,
+	})
+	s.Tidy = tidy.New(tidy.Deps{
+		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Peers: a.Peers, Runs: a.Runs, Now: a.Now,
+		Inventory: s.Inventory, Tasks: s.Tasks, Policies: s.Policies, Reverts: s.Reverts, Recovery: s.Recovery,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Limits: a.Limits, Restores: s.Restores,

@@ -29,6 +29,8 @@ var unsimulated = map[string]string{
 	"RouteRecoveryPreview":  "only reads; it is a POST because it may carry a key",
 	"RouteVaultRekey":       "changes only the key files of a vault",
 	"RoutePoolForget":       "does what RouteTaskArchive does, for a source disk that visits; the simulation has none",
+	"RouteTidy":             "deletes whole shares, which the oracle takes for a loss; the drills cover it",
+	"RouteShareForget":      "only combines policy edit, task archive, task disable --release and replica delete",
 	"RouteInviteRevoke":     "ends an invite that nobody has used",
 	"RouteShareConvert":     "the simulated pools have no plain folders, leases or open files; the drills and package btrfs test it",
 }

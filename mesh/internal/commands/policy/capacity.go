@@ -134,6 +134,25 @@ func usablePools(info wire.Info) []placement.Pool {
 	return usable
 }
 
+// RoomIn returns the bytes that this appliance can still write into a pool, or nil for a vault or a pool that cannot be asked.
+func (svc *Service) RoomIn(ctx context.Context, place state.PolicyTarget) *int64 {
+	if model.IsVault(place.Pool) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	defer cancel()
+	info, err := svc.Contact.InfoOf(ctx, state.Peer{ID: place.Appliance, Name: svc.Peers.NameOf(place.Appliance)})
+	if err != nil {
+		svc.Log.Debug("a member did not report its pools", "err", err)
+	}
+	for _, pool := range usablePools(info) {
+		if pool.Name == place.Pool {
+			return &pool.Room
+		}
+	}
+	return nil
+}
+
 // KnownSize returns the size that a share had when it last needed a place for a copy, or 0. It reads no disk.
 func (svc *Service) KnownSize(share btrfs.UUID) int64 {
 	svc.mu.Lock()

@@ -25,6 +25,7 @@ import (
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -40,6 +41,7 @@ type Deps struct {
 	Store   *state.Store
 	Pools   *pools.Set
 	Peers   *peers.Set
+	Limits  *runs.Limits
 	Contact *contact.Service
 	Log     *slog.Logger
 	WakeUp  func()           // makes the scheduler plan again

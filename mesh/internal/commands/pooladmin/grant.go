@@ -93,6 +93,17 @@ func (svc *Service) Allow(pool pools.View, peer state.Peer, terms Terms, dry boo
 	return result, nil
 }
 
+// Regrant stores the grant that an earlier installation gave to the appliance with the given name.
+func (svc *Service) Regrant(pool pools.View, appliance string, g state.Grant) error {
+	g.Pool = pool.UUID
+	g.Given = svc.Now()
+	if err := svc.Store.Update(func(tx *state.Tx) error { return tx.PutGrant(g) }); err != nil {
+		return fmt.Errorf("store the grant for %s: %w", appliance, err)
+	}
+	event.GrantGiven(appliance, pool.Name, int64(g.QuotaBytes)).Publish(svc.Log)
+	return nil
+}
+
 // Denied is the result of Deny.
 type Denied struct {
 	Withdrawn   *state.Grant // nil if there was no grant

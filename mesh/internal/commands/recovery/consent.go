@@ -52,7 +52,7 @@ func (svc *Service) witnessesOf(s *lostShare) ([]*restore.Shelf, error) {
 
 func (svc *Service) trustsHolder(at *restore.Shelf) (bool, error) {
 	holder := at.Copy.ID.Holder
-	trusted, err := svc.Trusts(holder)
+	trusted, err := svc.Policies.Trusts(holder)
 	if err != nil {
 		return false, fmt.Errorf("read the trust in %s: %w", holder.Short(), err)
 	}

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -20,40 +21,80 @@ import (
 // Delete deletes a replica that no task needs. It reports whether it is the
 // last copy of a share. btrfs frees the space within about a minute.
 func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (isLastCopy bool, err error) {
+	return svc.DeleteTogether(ctx, []inventory.Replica{r}, dry)
+}
+
+// DeleteTogether is like Delete for several replicas in one pool. It deletes none if one is needed or protected.
+func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Replica, dry bool) (isLastCopy bool, err error) {
 	asked := svc.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {
 		return false, err
 	}
-	if err := svc.neededBy(r, inv, asked); err != nil {
-		return false, err
+	var doomed []inventory.Copy
+	for _, r := range replicas {
+		if err := svc.neededBy(r, inv, asked); err != nil {
+			return false, err
+		}
+		doomed = append(doomed, svc.Inventory.Describe(r, asked))
 	}
-	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, replicas[0].ID.Pool, replicas[0].Pool.Name)
 	if err != nil {
 		return false, err
 	}
 	defer leave()
-	snapshots := svc.Catalog.In(pool)
-	doomed := []inventory.Copy{svc.Inventory.Describe(r, asked)}
-	deletion, err := snapshots.PlanReplicaDeletion(ctx, r.Replica, func(share btrfs.UUID) bool {
+	deletions, err := svc.planDeletions(ctx, pool, replicas, func(share btrfs.UUID) bool {
 		return health.ConfirmedElsewhere(inv, share, doomed, asked)
 	})
 	if err != nil {
 		return false, err
 	}
-	if refusal := deletion.Refusal(); refusal != nil {
-		return false, catalog.Explain(r.Address, refusal)
-	}
-	isLastCopy = slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
+	isLastCopy = slices.ContainsFunc(deletions, func(deletion catalog.Plan) bool {
+		return slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
+	})
 	if dry {
 		return isLastCopy, nil
 	}
-	if err := snapshots.DeleteReplica(ctx, deletion); err != nil {
-		return false, catalog.Explain(r.Address, err)
+	for i, r := range replicas {
+		if err := svc.Catalog.In(pool).DeleteReplica(ctx, deletions[i]); err != nil {
+			return false, catalog.Explain(r.Address, err)
+		}
+		event.ReplicaDeleted(r.Name, r.Pool.Name, int64(len(r.Snapshots))).Publish(svc.Log)
+		if err := svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) }); err != nil {
+			return false, err
+		}
 	}
-	event.ReplicaDeleted(r.Name, r.Pool.Name, int64(len(r.Snapshots))).Publish(svc.Log)
-	return isLastCopy, svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })
+	return isLastCopy, nil
+}
+
+// CheckUnprotected returns the error of DeleteTogether for a protected snapshot, whether or not a task needs the replicas.
+func (svc *Service) CheckUnprotected(ctx context.Context, replicas []inventory.Replica) error {
+	pool, leave, err := svc.Pools.Writable(ctx, replicas[0].ID.Pool, replicas[0].Pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	_, err = svc.planDeletions(ctx, pool, replicas, func(btrfs.UUID) bool { return true })
+	return err
+}
+
+// planDeletions returns a plan for each replica. It fails if a snapshot is protected.
+func (svc *Service) planDeletions(
+	ctx context.Context, pool *pools.Pool, replicas []inventory.Replica, elsewhere catalog.Evidence,
+) ([]catalog.Plan, error) {
+	var deletions []catalog.Plan
+	for _, r := range replicas {
+		deletion, err := svc.Catalog.In(pool).PlanReplicaDeletion(ctx, r.Replica, elsewhere)
+		if err != nil {
+			return nil, err
+		}
+		if refusal := deletion.Refusal(); refusal != nil {
+			return nil, catalog.Explain(r.Address, refusal)
+		}
+		deletions = append(deletions, deletion)
+	}
+	return deletions, nil
 }
 
 // neededBy returns an error that names what still needs a replica: a task that

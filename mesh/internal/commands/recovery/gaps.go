@@ -5,10 +5,12 @@ import (
 	"errors"
 	"slices"
 
+	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -20,6 +22,7 @@ func (svc *Service) noteGaps(ctx context.Context, p *recoveryPlan, known []state
 	for _, gap := range p.finder.AllGaps() {
 		switch {
 		case gap.Appliance == svc.Name() && slices.ContainsFunc(adopted, func(v pools.View) bool { return v.Name == gap.Pool }):
+		case svc.isSendersOwnPlace(gap, p.options.Sender):
 		case svc.isAwayAndContinued(gap, known) && !p.dependsOn(gap):
 			p.note(restore.Notice{Kind: restore.DiskAway, Appliance: gap.Appliance, Pool: gap.Pool})
 		default:
@@ -42,6 +45,17 @@ func (p *recoveryPlan) noteCaveats(c vaultpool.Caveats) {
 	if len(c.Absent) > 0 {
 		p.note(restore.Notice{Kind: restore.AbsentFromVault, Pool: c.Vault, Names: c.Absent})
 	}
+}
+
+// isSendersOwnPlace reports whether a gap is a disk or vault of the sender that has had only the sender's own copies.
+func (svc *Service) isSendersOwnPlace(gap model.Gap, sender certs.ID) bool {
+	if sender.IsZero() || gap.Appliance != svc.Peers.NameOf(sender) {
+		return false
+	}
+	report := svc.Inventory.ReportOf(sender)
+	sendsThere := func(t inventory.Task) bool { return t.Target == sender && t.TargetPool == gap.Pool }
+	isOfAnother := func(c inventory.Copy) bool { return c.PoolName == gap.Pool && c.ID.Source != sender }
+	return slices.ContainsFunc(report.Tasks, sendsThere) && !slices.ContainsFunc(report.Copies, isOfAnother)
 }
 
 // isAwayAndContinued reports whether a gap is a rotating or unlisted disk that this appliance has already written to.

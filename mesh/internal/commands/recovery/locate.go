@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
 var errNameTaken = errors.New("another share has its name")
@@ -135,7 +136,11 @@ func (svc *Service) findPresent(ctx context.Context, p *recoveryPlan, s *lostSha
 }
 
 func nameTaken(by btrfs.Share) error {
-	return fmt.Errorf("%w; rename or delete %s, or move its files away so that it is recovered in place", errNameTaken, by.Path)
+	return fmt.Errorf("%w; %s", errNameTaken, makeRoom(by))
+}
+
+func makeRoom(namesake btrfs.Share) string {
+	return "rename or delete " + namesake.Path + ", or move its files away so that it is recovered in place"
 }
 
 // replacementOf returns the disk that a recovery offers to adopt for an unusable pool: an unused one in its place, one whose
@@ -199,12 +204,13 @@ func (svc *Service) lookAt(ctx context.Context, v pools.View) (pool *pools.Pool,
 	return pool, func() { _ = pool.Close() }, nil // it was only read
 }
 
-// poolsToAdopt returns the pools that need their replacementOf, for a planned share or for a failback.
+// poolsToAdopt returns the pools that need their replacementOf, for a planned share, a failback or a grant.
 func (svc *Service) poolsToAdopt(ctx context.Context, p *recoveryPlan) []pools.View {
 	return seq.Filter(svc.Pools.List(), func(v pools.View) bool {
 		_, isReplaced := svc.replacementOf(ctx, v)
 		receivesShare := slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.pool.Name == v.Name })
-		return isReplaced && (receivesShare || slices.Contains(p.vacated, v.UUID))
+		receivesCopies := slices.ContainsFunc(p.grants, func(g state.Grant) bool { return g.PoolName == v.Name })
+		return isReplaced && (receivesShare || receivesCopies || slices.Contains(p.vacated, v.UUID))
 	})
 }
 

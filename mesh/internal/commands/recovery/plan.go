@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
@@ -27,6 +28,7 @@ type Options struct {
 	Accept restore.Tolerance
 	Shares []string // only these, in this order; none means all
 	Adopt  bool     // the owner consents to Rebuild.Adopts
+	Sender certs.ID // a member whose copies this appliance receives again, or zero
 
 	// At most one of these is set.
 	Disk  string             // the mount point of a lost appliance's backup disk
@@ -40,7 +42,7 @@ func (o Options) identity() string {
 	if o.Vault != nil {
 		vault = o.Vault.Location
 	}
-	return fmt.Sprintf("%q %v %q %q %q %q", o.Pool, o.Accept, o.Shares, o.Disk, vault, o.Place)
+	return fmt.Sprintf("%q %v %q %q %q %q %s", o.Pool, o.Accept, o.Shares, o.Disk, vault, o.Place, o.Sender)
 }
 
 // Rebuild is the work that remains to rebuild this appliance. It is derived from the holders, the pools and
@@ -49,6 +51,7 @@ type Rebuild struct {
 	Shares   []PlannedShare // outer before nested
 	Policies []state.Policy // as they will be stored
 	Adopts   []pools.Place  // the disks that become pools first
+	Grants   []state.Grant  // for Options.Sender
 	Plan     restore.Plan
 	Notices  []restore.Notice
 	Blocked  bool // there are Shares, and none can be restored
@@ -75,6 +78,7 @@ type recoveryPlan struct {
 	postponed []*lostShare                   // that the owner has not named
 	vacated   []btrfs.UUID                   // the pools whose shares are left out, because a failback brings them back
 	blocked   []blockedShare                 // on the disk that the options name
+	grants    []state.Grant                  // without their Pool, which an adoption may change
 	notices   []restore.Notice
 	gaps      []model.Gap
 	policies  []state.Policy // the stored ones
@@ -125,7 +129,7 @@ func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) 
 	if err != nil {
 		return Rebuild{}, err
 	}
-	shown := Rebuild{Policies: policies, Plan: p.describe(), Notices: append(p.notices, untrustedHolders(p.shares)...)}
+	shown := Rebuild{Policies: policies, Grants: p.grants, Plan: p.describe(), Notices: append(p.notices, untrustedHolders(p.shares)...)}
 	shown.Blocked = p.isBlocked()
 	for _, v := range svc.poolsToAdopt(ctx, p) {
 		disk, _ := svc.replacementOf(ctx, v)
@@ -214,10 +218,13 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 	if err := svc.planVanished(ctx, p, table); err != nil {
 		return err
 	}
+	if err := svc.planGrants(ctx, p); err != nil {
+		return err
+	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if len(p.shares) == 0 && p.endVisit == nil {
+	if len(p.shares) == 0 && p.endVisit == nil && p.options.Sender.IsZero() {
 		if err := svc.noteUnclaimedDisks(ctx, p); err != nil {
 			return err
 		}

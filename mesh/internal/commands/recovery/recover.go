@@ -93,6 +93,9 @@ type recovering struct {
 var errOuterFailed = errors.New("the share around it was not recovered")
 
 func (r *recovering) run(ctx context.Context) error {
+	if err := r.giveGrants(ctx); err != nil {
+		return err
+	}
 	var recovered, failed []*lostShare
 	for _, s := range r.plan.shares {
 		if s.isPartOfAny(failed) {
@@ -132,11 +135,11 @@ func (r *recovering) run(ctx context.Context) error {
 	return r.shortfall(ctx, failed)
 }
 
-// isBlocked reports whether p has shares, and can restore none of them.
+// isBlocked reports whether p has shares, can restore none of them, and has no other work.
 func (p *recoveryPlan) isBlocked() bool {
 	failing := seq.Filter(p.shares, func(s *lostShare) bool { return s.problem != nil })
 	canProceed := func(s *lostShare) bool { return s.problem == nil && !s.isPartOfAny(failing) }
-	return len(failing) > 0 && !slices.ContainsFunc(p.shares, canProceed)
+	return len(failing) > 0 && len(p.grants) == 0 && !slices.ContainsFunc(p.shares, canProceed)
 }
 
 // refusal returns the error for a blocked plan.
@@ -192,13 +195,17 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 	return restore.WithGaps(e, r.plan.gaps).Hint(r.repetition(ctx, failed).Intro("to continue").String())
 }
 
-// checkAdopted fails if the owner has not consented to a new disk that a failback needs.
+// checkAdopted fails if the owner has not consented to a disk that a failback or a grant needs.
 func (r *recovering) checkAdopted(ctx context.Context) error {
 	left := r.poolsToAdopt(ctx, r.plan)
 	if len(left) == 0 {
 		return nil
 	}
-	return control.Errorf(control.CodeRestoreIncomplete, "the new disk of pool %s needs your consent before a failback.", left[0].Name).
+	problem := "the new disk of pool %s needs your consent before a failback."
+	if len(r.plan.grants) > 0 {
+		problem = "the disk of pool %s needs your consent before it receives copies."
+	}
+	return control.Errorf(control.CodeRestoreIncomplete, problem, left[0].Name).
 		Hint(r.repetition(ctx, nil).Intro("to use it").String())
 }
 
@@ -208,7 +215,11 @@ func (r *recovering) repetition(ctx context.Context, failed []*lostShare) step.S
 		return slices.ContainsFunc(failed, func(s *lostShare) bool { return control.AsError(s.problem).Code == code })
 	}
 	given := r.plan.options
-	return step.RecoverFrom(given.Disk, given.Shares...).With(step.Pool, given.Pool).
+	from := given.Disk
+	if len(r.plan.grants) > 0 {
+		from = r.Peers.NameOf(given.Sender)
+	}
+	return step.RecoverFrom(from, given.Shares...).With(step.Pool, given.Pool).
 		Switch(step.Yes, len(r.poolsToAdopt(ctx, r.plan)) > 0).
 		Switch(step.AllowMissing, given.Accept.Missing || failedWith(control.CodePartMissing)).
 		Switch(step.SkipDamaged, given.Accept.Damage || failedWith(control.CodeSnapshotDamaged))

@@ -19,18 +19,44 @@ import (
 	"btrmesh/state"
 )
 
-// Replace removes a lost appliance from the mesh and, unless successor is zero, passes on its local replicas and
-// the grants for their pools. The successor may also read the relayed copies of its shares. Replace returns the names
-// of the replicas. Repeating it completes an interrupted call.
-func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dryRun bool) ([]string, error) {
+// Replaced names what passes from a lost appliance to its successor.
+type Replaced struct {
+	Replicas []string
+	Tasks    []string // that send to it, without the archived ones
+}
+
+// Replace removes a lost appliance from the mesh. Unless successor is zero, that appliance takes its place in both directions:
+// it gets the local replicas with the grants for their pools, and becomes the target of the tasks and policies. It may also
+// read the relayed copies of the lost shares. Repeating Replace completes an interrupted call.
+func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dryRun bool) (Replaced, error) {
 	done, err := svc.replacing.Take(ctx, btrfs.UUID{})
 	if err != nil {
-		return nil, err
+		return Replaced{}, err
 	}
 	defer done()
 	if err := svc.checkLost(ctx, lost); err != nil {
-		return nil, err
+		return Replaced{}, err
 	}
+	defer svc.Inventory.Expire()
+	var replaced Replaced
+	if replaced.Replicas, err = svc.replaceSource(ctx, lost, successor, dryRun); err != nil {
+		return Replaced{}, err
+	}
+	if successor.ID == svc.Me {
+		return replaced, nil
+	}
+	if !dryRun && !successor.ID.IsZero() {
+		// A failover that ends with its stand-in must not wait for the successor.
+		if err := svc.Tasks.ResumeSupersededNow(ctx); err != nil {
+			return Replaced{}, err
+		}
+	}
+	replaced.Tasks, err = svc.Policies.ReplaceTarget(ctx, lost.ID, successor, dryRun || successor.ID.IsZero())
+	return replaced, err
+}
+
+// replaceSource removes the lost appliance and passes on its replicas. It returns their names.
+func (svc *Service) replaceSource(ctx context.Context, lost, successor state.Peer, dryRun bool) ([]string, error) {
 	all, err := svc.Inventory.ListInPools(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list replicas: %w", err)
@@ -72,7 +98,7 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 			return nil, err
 		}
 	}
-	return names, svc.Tasks.PassFailovers(ctx, lost.ID, successor)
+	return names, nil
 }
 
 // deleteIfEmpty makes way for an inherited replica, if the successor has only copied an empty share of that name.

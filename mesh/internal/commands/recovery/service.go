@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
@@ -53,8 +54,7 @@ type Deps struct {
 	Storage    *pooladmin.Service
 	Restores   *restore.Service
 	Reverts    *revert.Service
-	// Trusts reports whether the owner consents to copies on another member.
-	Trusts func(member certs.ID) (bool, error)
+	Policies   *policy.Service
 }
 
 // Service is safe for concurrent use.

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/advice"
@@ -107,7 +108,12 @@ func (svc *Service) findVanished(ctx context.Context, pool *pools.Pool, t state.
 		return s, nil
 	}
 	s.vacant, err = revert.IsEmpty(ctx, pool, found.Subvolume)
-	if !s.vacant {
+	switch {
+	case s.vacant:
+	case t.Pool != pool.UUID || found.Record.OnFormerDisk:
+		s.problem = fmt.Errorf("%w. If you have copied the share there, run %s. Otherwise %s",
+			errNameTaken, step.AdoptCopies(pool.Name), makeRoom(found.Subvolume))
+	default:
 		s.problem = nameTaken(found.Subvolume)
 	}
 	return s, err

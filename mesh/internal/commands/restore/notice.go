@@ -54,6 +54,7 @@ const (
 	SecondReplica // Last gets no task, because another one sends Share to its place
 	NoTask
 	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
+	NoPoolToReceive // Appliance sends its copies to Pool, which cannot be used
 
 	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a Work
 	PartIsNewer       // the snapshot lacks Part

@@ -1,56 +1,24 @@
 package revert
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path"
 	"slices"
-	"syscall"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/pools"
 )
 
 // IsEmpty reports whether a writable share has nothing but directories.
 func IsEmpty(ctx context.Context, pool *pools.Pool, share btrfs.Share) (bool, error) {
-	root, err := pool.OpenUUID(share.UUID)
-	if err != nil {
-		return false, fmt.Errorf("open %s: %w", share.Name, err)
-	}
-	defer root.Close() //nolint:errcheck // opened for reading
-	hasFile, err := containsFile(ctx, root)
-	if err != nil {
-		return false, fmt.Errorf("read %s: %w", share.Name, err)
-	}
-	return !hasFile && !share.ReadOnly, nil
-}
-
-func containsFile(ctx context.Context, dir *os.File) (bool, error) {
-	entries, err := dir.ReadDir(0)
-	if err := cmp.Or(err, context.Cause(ctx)); err != nil {
-		return false, err
-	}
-	for _, entry := range entries {
-		if !entry.IsDir() {
-			return true, nil
-		}
-		inner, err := btrfs.OpenBeneath(dir, entry.Name(), os.O_RDONLY|syscall.O_DIRECTORY)
-		if err != nil {
-			return false, err
-		}
-		found, err := containsFile(ctx, inner)
-		if err := errors.Join(err, inner.Close()); err != nil || found {
-			return found, err
-		}
-	}
-	return false, nil
+	hasFiles, err := shares.HasFiles(ctx, pool, share)
+	return err == nil && !hasFiles && !share.ReadOnly, err
 }
 
 // Fill carries out an order in the vacant share with its name, whose tasks must be stored.

@@ -3,11 +3,9 @@ package tasks
 import (
 	"context"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -98,59 +96,4 @@ func (svc *Service) StandDown(subvolume btrfs.UUID, heir certs.ID) error {
 	}
 	svc.WakeUp()
 	return err
-}
-
-// PassFailovers gives a successor the role of a lost appliance in the open failovers. The shares that stand in for it are sent
-// to the successor, and those for which it stood in are expected back from there.
-func (svc *Service) PassFailovers(ctx context.Context, lost certs.ID, successor state.Peer) error {
-	table, err := state.Read(svc.Store, shares.Read)
-	if err != nil {
-		return err
-	}
-	if _, err := svc.Inventory.Ask(ctx, svc.Me); err != nil { // for the copies that the stand-in has sent back
-		return err
-	}
-	open := sharetree.Of(svc.Inventory.Current()).OpenFailovers(svc.Me, lost)
-	passed := seq.Filter(table.Tasks, func(t state.Task) bool {
-		hasLeft := slices.ContainsFunc(open, func(l sharetree.Link) bool { return l.Name == t.Name })
-		return t.Target == lost && (hasLeft || table.Of(t).Home == lost)
-	})
-	if len(passed) == 0 || successor.ID == svc.Me {
-		return nil
-	}
-	info, err := svc.Contact.InfoOf(ctx, successor)
-	if err != nil { // the runs report a pool that it lacks
-		svc.Log.Warn("pools of the successor not listed", "peer", successor.Name, "err", err)
-	}
-	defer svc.WakeUp()
-	_, err = svc.changeAll(passed, false, func(tx *state.Tx, all []state.Task) error {
-		for i := range all {
-			t := &all[i]
-			t.Target = successor.ID
-			t.TargetDisk = btrfs.UUID{}
-			if len(info.Pools) == 1 {
-				t.TargetPool = info.Pools[0].Name
-			}
-			if table.Of(*t).Home != lost { // its base still shows which changes the stand-in never had
-				continue
-			}
-			forgetRuns(t)
-			if err := shares.SetHome(tx, t, successor.ID); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return err
-}
-
-// forgetRuns prepares t for a target that has none of its snapshots.
-func forgetRuns(t *state.Task) {
-	t.Base = btrfs.UUID{}
-	t.LastCommitted = ""
-	t.CommittedAt = time.Time{}
-	t.FreshAt = time.Time{}
-	t.Failures = 0
-	t.FailedRun = 0
-	t.NextTry = time.Time{}
 }

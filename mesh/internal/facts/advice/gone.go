@@ -66,11 +66,16 @@ func (a Adviser) IsLostWithDisk(p health.Protection) bool {
 // ForLostDisk returns the steps that a share that IsLostWithDisk has in common with the others. If the disk is the same,
 // the owner may have deleted it on purpose: Rockstor deletes a share only after its snapshots.
 func (a Adviser) ForLostDisk(p health.Protection) []step.Step {
-	steps := []step.Step{a.on(p.Share.Appliance, step.Recover())}
-	if p.MainTask().Absence.SameDisk {
-		steps = append(steps, a.archive(p))
+	t := p.MainTask()
+	recovery := a.on(p.Share.Appliance, step.Recover())
+	switch {
+	case t.Absence.SameDisk:
+		return []step.Step{recovery, a.archive(p)}
+	case t.Absence.MayBeCopied:
+		return []step.Step{a.on(p.Share.Appliance, step.AdoptCopies(t.PoolName)).Remark("if you have copied it to this disk"), recovery}
+	default:
+		return []step.Step{recovery}
 	}
-	return steps
 }
 
 // archive returns the step that archives the tasks of a deleted share, and of the parts that went with it.

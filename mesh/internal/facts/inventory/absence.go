@@ -30,8 +30,9 @@ type Absence struct {
 	SameDisk bool  `json:"same_disk,omitempty"` // the pool is still the file system that had the share
 
 	// These are set only if an unrelated share has its name.
-	RestoreAs string `json:"restore_as,omitempty"` // a free name for a restored copy
-	Swap      Swap   `json:"swap,omitzero"`        // zero unless a copy with its last state exists, and can take its place
+	MayBeCopied bool   `json:"may_be_copied,omitempty"` // the disk is new, and that share is not empty
+	RestoreAs   string `json:"restore_as,omitempty"`    // a free name for a restored copy
+	Swap        Swap   `json:"swap,omitzero"`           // zero unless a copy with its last state exists, and can take its place
 }
 
 // Swap has the paths for putting a restored copy in the place of an unrelated share.
@@ -55,6 +56,11 @@ func (svc *Service) absenceOf(
 	}
 	if namesake.UUID.IsZero() {
 		return absence, nil
+	}
+	if !absence.SameDisk && absence.Cause == Lost {
+		if absence.MayBeCopied, err = shares.HasFiles(ctx, pool, namesake); err != nil {
+			return Absence{}, err
+		}
 	}
 	absence.RestoreAs = namesake.Name + freeSuffix(listed, namesake.Name, "-restored")
 	if !canMove(namesake) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/runs"
@@ -154,6 +155,9 @@ func (svc *Service) restoreTests() []control.Condition {
 // and confuses histories.
 const maxClockOffset = time.Minute
 
+// minReinstallTime is how long a target is offline before its warning offers to replace it.
+const minReinstallTime = time.Hour
+
 // applianceConditions reports that an appliance is removed, incompatible or offline, or that
 // its clock differs.
 func applianceConditions(p control.Appliance, now time.Time, zone *time.Location) (list []control.Condition) {
@@ -172,6 +176,9 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
 			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
+		}
+		if p.Receives > 0 && !p.LastSeenAt.IsZero() && now.Sub(p.LastSeenAt) >= minReinstallTime {
+			away.Hints = append(away.Hints, step.InviteSuccessor(p.Name).Intro("if it is lost or was reinstalled").String())
 		}
 		list = append(list, away)
 	}

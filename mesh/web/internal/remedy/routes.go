@@ -37,6 +37,8 @@ var routes = []route{
 	{"notice dismiss", Dismiss, "/?do=dismiss&code={1}&subject={2}"},
 	{"notice list", "See dismissed notices", "/doctor"},
 	{"version", "See the appliances", "/appliances"},
+	{"share forget", "Forget the share…", "/shares?do=forget-share&share={1}"},
+	{"tidy", "Tidy up…", "/places?do=tidy&shares={*}"},
 	{"share list", "See the shares", "/shares"},
 	{"share convert", "Turn it into a share…", "/?do=convert&folder={1}"},
 	{"protect --policy", "Protect…", "/?do=protect&to={to}&every={every}&policy={policy}"},
@@ -87,6 +89,7 @@ var routes = []route{
 	{"pair", "See the appliances", "/appliances"},
 
 	{"pool allow", "Change the access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
+	{"pool adopt --copied", "Continue the copied shares…", "/?do=adopt&pool={1}&copied=yes"},
 	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
 	{"pool forget", "Forget the disk…", "/?do=forget-pool&pool={1}"},
 	{"pool list", "See the places", "/places"},

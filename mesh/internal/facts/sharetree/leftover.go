@@ -1,0 +1,69 @@
+package sharetree
+
+import (
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
+)
+
+// LiveTwin returns the share of another appliance that has the ID of s and is in use, or nil.
+func (s *Share) LiveTwin() *Share {
+	for _, other := range s.tree.shares {
+		isTwin := other.ID == s.ID && !s.ID.IsZero() && other.Appliance != s.Appliance
+		if isTwin && len(other.Tasks) > 0 && !other.IsArchived() && other.IsInUse() {
+			return other
+		}
+	}
+	return nil
+}
+
+// Leftovers returns the whole shares of an appliance that have left for good, and are live on another. Of some, only local
+// snapshots remain. A share that waits for its failback is not among them.
+func (tree *Tree) Leftovers(on certs.ID) []*Share {
+	return Outermost(seq.Filter(tree.On(on), func(s *Share) bool {
+		hasGoneHome := !s.Home.IsZero() && s.Role == shares.HandedOver
+		isPartOfLiveShare := s.Parent != nil && !s.Parent.HasMoved()
+		remains := !s.IsGone() || slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
+		return (hasGoneHome || s.Role == shares.Copy) && remains && !isPartOfLiveShare && s.LiveTwin() != nil
+	}))
+}
+
+// HeirOfCarrier returns the share to which c has carried the work of a stand-in back, or nil. That share is beside c, and in use.
+func (tree *Tree) HeirOfCarrier(c inventory.Copy) *Share {
+	if writer, _ := tree.Writer(c.Route()); writer.Phase.Runs() || c.ID.Source == c.ID.Holder || c.ShareID.IsZero() {
+		return nil
+	}
+	for _, s := range tree.On(c.ID.Holder) {
+		tookOver := slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return !t.TookOver.IsZero() })
+		hasComeFromIt := tookOver || (s.PromotedFrom != nil && s.PromotedFrom.ID == c.ID)
+		if s.ID == c.ShareID && hasComeFromIt && len(s.Tasks) > 0 && s.IsInUse() && s.Home.IsZero() {
+			return s
+		}
+	}
+	return nil
+}
+
+// HasLeftovers reports whether an appliance has a share or a replica that only an ended failover needed.
+func (tree *Tree) HasLeftovers(on certs.ID) bool {
+	isCarrier := func(c inventory.Copy) bool { return c.ID.Holder == on && tree.HeirOfCarrier(c) != nil }
+	return len(tree.Leftovers(on)) > 0 || slices.ContainsFunc(tree.Copies(), isCarrier)
+}
+
+// LivesOn reports whether s has sent its last state, and a copy of another subvolume is proven to continue that.
+func (s *Share) LivesOn() bool {
+	return slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool {
+		return t.HasSentLast() && s.tree.IsSuperseded(s.Subvolume, t.BasePosition)
+	})
+}
+
+// IsSuperseded reports whether an intact copy of another subvolume covers a state of the given one.
+func (tree *Tree) IsSuperseded(subvolume btrfs.UUID, state model.Position) bool {
+	return slices.ContainsFunc(tree.Copies(), func(c inventory.Copy) bool {
+		return c.Share != subvolume && c.State == inventory.Intact && !c.Offline && tree.Covers(c, state)
+	})
+}

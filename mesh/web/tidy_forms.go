@@ -1,0 +1,74 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+func (s *Server) tidy(r *http.Request) (*form, error) {
+	var shares []string
+	if named := param(r, sharesParam); named != "" {
+		shares = strings.Split(named, "\n")
+	}
+	f, err := s.tidyingForm(r.Context(), "Tidied up "+s.API.Name()+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
+		return s.API.Tidy(ctx, control.Tidy{Shares: shares, Dry: dry})
+	})
+	if err != nil {
+		return nil, err
+	}
+	f.Title = "Delete what ended failovers have left?"
+	f.Button = "Tidy up"
+	return f, nil
+}
+
+func (s *Server) forgetShare(r *http.Request) (*form, error) {
+	share := param(r, "share")
+	f, err := s.tidyingForm(r.Context(), "Forgot "+share+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
+		return s.API.Forget(ctx, control.Forget{Share: share, Dry: dry})
+	})
+	if err != nil {
+		return nil, err
+	}
+	f.Title = "Forget " + share + "?"
+	f.Button = "Forget it"
+	f.Intro = append(f.Intro, "The share itself is not deleted.")
+	return f, nil
+}
+
+// tidyingForm shows the dry run of a job that deletes leftovers, and asks for the name of the appliance.
+func (s *Server) tidyingForm(
+	ctx context.Context, success string, run func(context.Context, control.Dry) (control.Tidied, error),
+) (*form, error) {
+	would, err := run(ctx, dryRun)
+	if err != nil {
+		return nil, err
+	}
+	f := &form{Danger: true, Intro: []string{"There is nothing to delete."}}
+	if would.ChangesAnything() {
+		f.Intro = []string{"This cannot be undone."}
+		f.Fields = []*field{confirmation(would.Appliance)}
+	}
+	for _, fact := range withoutHints(say.Tidying(would)) {
+		f.Intro = append(f.Intro, sentence(fact.Name+" "+fact.Text))
+	}
+	f.submit = func(ctx context.Context) (outcome, error) {
+		made, err := run(ctx, control.Dry{DryRun: !would.ChangesAnything()})
+		result := outcome{Notice: success, Hints: made.Next.Commands(), next: "/shares"}
+		for _, kept := range made.Kept {
+			result.Details = append(result.Details, "Kept "+say.Leftover(kept)+": "+kept.Reason)
+			result.Hints = append(result.Hints, kept.Hints...)
+		}
+		return result, err
+	}
+	return f, nil
+}
+
+// withoutHints omits the facts that are commands.
+func withoutHints(facts []control.Fact) []control.Fact {
+	return seq.Filter(facts, func(fact control.Fact) bool { return fact.Name != "hint" })
+}

@@ -1,0 +1,130 @@
+package failover
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func tidyUp(m *meshtest.Member, shares ...string) control.Tidied {
+	m.T.Helper()
+	before, err := m.Fake.Dump()
+	m.Check(err)
+	would, err := m.Tidy(m.Ctx(), control.Tidy{Shares: shares, Dry: control.Dry{DryRun: true}})
+	m.Check(err)
+	if after, _ := m.Fake.Dump(); len(after) < len(before) {
+		m.T.Errorf("the dry run changed %d subvolumes to %d", len(before), len(after))
+	}
+	done, err := m.Tidy(m.Ctx(), control.Tidy{Shares: shares})
+	m.Check(err)
+	if len(done.Deleted) != len(would.Deleted) || len(done.Kept) != len(would.Kept) {
+		m.T.Errorf("the dry run was %+v, and the result is %+v", would, done)
+	}
+	return done
+}
+
+func TestTidy_DeletesWhatAFailbackLeaves(t *testing.T) {
+	for _, first := range []string{"nas-a", "nas-b"} {
+		t.Run(first, func(t *testing.T) {
+			meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+				moveAndReturn(a, b)
+				order := []*meshtest.Member{a, b}
+				if first == b.Name {
+					order = []*meshtest.Member{b, a}
+				}
+				if done := tidyUp(order[0]); len(done.Kept) > 0 || len(done.Next.Commands()) != 1 {
+					t.Errorf("the result is %+v", done)
+				}
+				if done := tidyUp(order[1]); len(done.Kept) > 0 || done.Next != nil {
+					t.Errorf("the result is %+v", done)
+				}
+				a.WantReplicas("")
+				b.WantReplicas("docs photos photos/raw")
+				for _, share := range []string{"docs", "photos", "photos/raw"} {
+					b.WantNoShare(share)
+				}
+				if left := b.SnapshotsOf(); len(left) > 0 {
+					t.Errorf("nas-b keeps the snapshots %+v", left)
+				}
+				if tidyUp(a).ChangesAnything() || tidyUp(b).ChangesAnything() {
+					t.Error("a repetition has changed something")
+				}
+				time.Sleep(settling)
+				a.WantQuiet()
+				b.WantQuiet()
+
+				moveAndReturn(a, b)
+				a.WantFile("photos/raw", "two", "good")
+				time.Sleep(settling)
+				a.WantQuiet()
+				b.WantQuiet()
+			})
+		})
+	}
+}
+
+func TestTidy_LeavesAnOpenFailoverAlone(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Grant(b)
+		for _, advance := range []func(){
+			func() { a.HandOverAll(b) },
+			func() { b.Succeeds(b.TryFailover(a)) },
+			func() { b.Write("docs", map[string]string{"later": "work"}); b.WantSynced() },
+			func() { b.HandOverAll(a) },
+		} {
+			advance()
+			for _, m := range []*meshtest.Member{a, b} {
+				if done := tidyUp(m); done.ChangesAnything() {
+					t.Fatalf("the result is %+v", done)
+				}
+			}
+		}
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("docs", "later", "work")
+	})
+}
+
+func TestTidy_KeepsWorkOfAnUndoneFailoverUnlessNamed(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		b.Succeeds(b.TryFailover(a))
+		b.Write("docs", map[string]string{"test": "only here"})
+		b.Succeeds(b.TryUndoFailover(a))
+		time.Sleep(settling)
+		a.WantSynced()
+
+		if done := tidyUp(b); len(done.Kept) == 0 || !strings.Contains(done.Kept[0].Reason, "nowhere else") {
+			t.Errorf("the result is %+v", done)
+		}
+		b.WantFile("docs", "test", "only here")
+		if done := tidyUp(b, "docs"); len(done.Deleted) == 0 || !done.Deleted[0].LastCopy {
+			t.Errorf("the result is %+v", done)
+		}
+		b.WantNoShare("docs")
+		b.WantFile("photos/raw", "two", "good")
+	})
+}
+
+func TestTidy_KeepsAShareWithAnUnknownSubvolume(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		moveAndReturn(a, b)
+		b.NewShare("photos/scans", map[string]string{"page": "only here"})
+		tidyUp(b)
+		b.WantFile("photos/scans", "page", "only here")
+		b.WantNoShare("docs")
+	})
+}
+
+func TestTidy_NeedsAnAnswerFromTheHome(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		moveAndReturn(a, b)
+		time.Sleep(settling)
+		a.Halt()
+		time.Sleep(settling)
+		if done := tidyUp(b); done.ChangesAnything() || len(done.Kept) != 2 {
+			t.Errorf("the result is %+v", done)
+		}
+	})
+}

@@ -1,0 +1,87 @@
+package protect
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/mesh/control"
+)
+
+func forget(m *meshtest.Member, share string, dry bool) control.Tidied {
+	m.T.Helper()
+	done, err := m.Forget(m.Ctx(), control.Forget{Share: share, Dry: control.Dry{DryRun: dry}})
+	m.Check(err)
+	return done
+}
+
+func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		a.WantSynced()
+		_, err := b.Forget(b.Ctx(), control.Forget{Share: "photos@nas-a"})
+		meshtest.WantError(t, err, control.CodeReplicaNeeded, "share forget photos")
+		_, err = a.Forget(a.Ctx(), control.Forget{Share: "photos/raw"})
+		meshtest.WantError(t, err, control.CodeUsage, "part of photos")
+
+		before := a.MustExport()
+		would := forget(a, "photos", true)
+		if a.MustExport() != before {
+			t.Error("the dry run changed the configuration")
+		}
+		done := forget(a, "photos", false)
+		if len(done.Deleted) != 2 || len(would.Deleted) != 2 || len(done.Tasks) != 4 || len(done.Policies) != 2 {
+			t.Errorf("the dry run was %+v, and the result is %+v", would, done)
+		}
+		if next := done.Next.Commands(); !slices.Equal(next, []string{"next, on nas-b: sudo btrmesh share forget photos@nas-a"}) {
+			t.Errorf("the next steps are %q", next)
+		}
+		forget(b, "photos@nas-a", false)
+
+		time.Sleep(10 * time.Minute)
+		a.WantSynced()
+		a.WantTasks("docs-nas-b docs-usb")
+		a.WantFile("photos/raw", "two", "good")
+		b.WantReplicas("docs")
+		replicas, err := a.Replicas(a.Ctx(), control.Where{})
+		a.Check(err)
+		if len(replicas) != 1 || replicas[0].Share != "docs" || len(a.SnapshotsOf()) != 1 {
+			t.Errorf("nas-a keeps %+v and %+v", replicas, a.SnapshotsOf())
+		}
+		a.WantQuiet()
+		b.WantQuiet()
+		if forget(a, "photos", false).ChangesAnything() {
+			t.Error("a repetition has changed something")
+		}
+
+		a.MustProtect(control.SetPolicy{}, "photos")
+		a.WantSynced()
+	})
+}
+
+func TestForgetShare_KeepsPinnedSnapshots(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		name := b.NewestName(a, "docs")
+		_, err := b.PinSnapshot(b.Ctx(), control.PinSnapshot{Share: "docs@nas-a", Snapshot: name})
+		b.Check(err)
+		forget(a, "docs", false)
+		if done := forget(b, "docs@nas-a", false); len(done.Deleted) > 0 || len(done.Kept) != 1 {
+			t.Errorf("the result is %+v", done)
+		}
+		b.WantFile(b.NewestPath("docs@nas-a"), "letter", "good")
+	})
+}
+
+func TestForgetShare_SaysThatADeletedShareHasNoOtherCopy(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.DeleteShares("docs")
+		forget(a, "docs", false)
+		if would := forget(b, "docs@nas-a", true); len(would.Deleted) != 1 || !would.Deleted[0].LastCopy {
+			t.Errorf("the dry run is %+v", would)
+		}
+		time.Sleep(10 * time.Minute)
+		a.WantQuiet()
+	})
+}
