@@ -95,7 +95,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	if place.isAll() {
 		requireOneDisk(ended, result.Copies)
 	} else {
-		failAway(result.Copies)
+		a.failAway(result.Copies)
 	}
 	result.Copies = append(result.Copies, planned...)
 	if !req.DryRun {

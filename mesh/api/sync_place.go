@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
@@ -86,11 +87,16 @@ func errNothingSent(place string) error {
 		Hint("btrmesh task list").Hint(shell.Command("to start: sudo btrmesh protect --to %s", place))
 }
 
-// failAway fails the copies whose disk is away. The owner has asked for that very disk.
-func failAway(copies []control.SyncCopy) {
+// failAway fails the copies whose place is away. The owner has asked for that very place.
+func (a *API) failAway(copies []control.SyncCopy) {
 	for i, c := range copies {
-		if c.Result == control.ResultAway {
+		switch {
+		case c.Result != control.ResultAway:
+		case strings.HasPrefix(c.Place, a.Name()+":"):
 			copies[i].Error = control.Errorf(control.CodePoolAbsent, "the disk is not mounted.").Hint("plug it in and mount it, then repeat the command")
+		default:
+			copies[i].Error = control.Errorf(control.CodePoolAbsent, "its appliance is off, or the disk is not mounted there.").
+				Hint("bring it back, then repeat the command")
 		}
 	}
 }

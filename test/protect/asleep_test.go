@@ -2,6 +2,7 @@ package protect
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,7 +63,7 @@ func TestSleepingNAS_IsCalmUntilOverdue(t *testing.T) {
 
 func TestSleepingNAS_MayBeSwitchedOffDuringARun(t *testing.T) {
 	for name, switchOff := range map[string]func(*meshtest.AlertMesh){
-		"shutdown":  func(m *meshtest.AlertMesh) { m.B.Halt() },
+		"shutdown": func(m *meshtest.AlertMesh) { m.B.Halt() },
 		"power cut": func(m *meshtest.AlertMesh) {
 			m.Silence(m.B, true)
 			m.B.Halt()
@@ -141,4 +142,24 @@ func TestSleepingNAS_GetsNoDefaultFromADisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSleepingNAS_IsCalmBesideAVault(t *testing.T) {
+	withSleeper(t, sleepsFor(time.Hour), func(m *meshtest.AlertMesh) {
+		m.A.MustAddVault("usb")
+		m.A.MustProtect(meshtest.HourlyTo("usb"))
+		m.A.WantSynced()
+		m.B.Halt()
+		m.WantAlerts(45 * time.Minute)
+		m.A.WantQuiet()
+		meshtest.WantProtection("safe safe", m.A)
+
+		err := m.A.Sync(m.A.Ctx(), control.SyncShares{To: "nas-b"}, func(progress control.Sync) error {
+			if progress.Done && (progress.Error == nil || !strings.Contains(progress.Error.Text(), "appliance is off")) {
+				t.Errorf("the sync has %+v", progress)
+			}
+			return nil
+		})
+		m.A.Check(err)
+	})
 }

@@ -98,11 +98,22 @@ func (p Protection) IntactCopies() int {
 }
 
 // CurrentCopies counts the appliances and vaults that confirm an intact, current copy.
-func (p Protection) CurrentCopies() int {
+func (p Protection) CurrentCopies() int { return p.countHolders(Copy.IsCurrent) }
+
+// meetsGoal reports whether c is current, or in a place that the policy of the goal allows to be away.
+func (p Protection) meetsGoal(c Copy) bool {
+	isWrittenForGoal := func(t inventory.Task) bool {
+		return t.Route() == c.Route() && t.Policy == p.Goal.Policy && t.Settings.AwayMode != task.AwayWarn
+	}
+	return c.IsCurrent() || (c.Excused && c.IsWhole() && slices.ContainsFunc(p.Tasks, isWrittenForGoal))
+}
+
+// countHolders counts the appliances and vaults with a copy that matches.
+func (p Protection) countHolders(matches func(Copy) bool) int {
 	holders := map[state.PolicyTarget]bool{}
 	for _, c := range p.Copies {
 		counts := c.ID.Holder != p.Share.Appliance || p.Goal.Local || p.Goal.Wanted == 0
-		if counts && c.IsCurrent() {
+		if counts && matches(c) {
 			holders[state.PolicyTarget{Appliance: c.ID.Holder, Pool: c.PoolName}.Holder()] = true
 		}
 	}
@@ -287,7 +298,7 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 		return Incomplete, Degraded
 	case severity == OK && len(p.Uncovered) > 0:
 		return Uncovered, Degraded
-	case status == Safe && p.CurrentCopies() < p.Goal.Wanted, status == Away && p.Goal.IsShort():
+	case status == Safe && p.countHolders(p.meetsGoal) < p.Goal.Wanted, status == Away && p.Goal.IsShort():
 		return TooFewCopies, Degraded
 	default:
 		return status, severity
