@@ -26,7 +26,11 @@ func NotThinned(full *control.Error, why model.Unthinned) *control.Error {
 	if !isKnown {
 		return full
 	}
-	return withArg(full, control.ArgAddendum, "It was not thinned "+reason+".")
+	explained := withArg(full, control.ArgAddendum, "It was not thinned "+reason+".")
+	if why == model.ThinAlarm { // the usual hints delete the history that a rollback may need
+		return control.Errorf(full.Code, "%s", explained.Msg).Hint("deal with the alarm first: btrmesh status")
+	}
+	return explained
 }
 
 // OfferThinning adds the hint to thin to the error about a full place. policy is empty unless one maintains the task.
