@@ -54,6 +54,7 @@ func TestDoubt_WarnsOnlyAboutLikelyMistakes(t *testing.T) {
 func TestInvite_Wrapped(t *testing.T) {
 	for _, text := range []string{
 		"bm1-ab\r\ncd --at=nas:1", "sudo btrmesh pair join --at nas:1 \\\n 'bm1-abcd'", "> btrmesh pair join bm1-a\n> bcd --at nas:1 --receive-into POOL",
+		"sudo btrmesh recover --from bm1-ab\ncd --at nas:1",
 	} {
 		if code, address := Invite(text); code != "bm1-abcd" || address != "nas:1" {
 			t.Errorf("%q = %q, %q", text, code, address)

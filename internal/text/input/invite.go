@@ -23,8 +23,11 @@ func Invite(text string) (code, address string) {
 		if !attached && len(words) > 0 {
 			value, words = words[0], words[1:]
 		}
-		if flag == "--at" {
+		switch flag {
+		case "--at":
 			address = value
+		case "--from": // of recover
+			rest = append(rest, value)
 		}
 	}
 	code = strings.Join(rest, " ")
