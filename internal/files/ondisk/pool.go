@@ -22,10 +22,9 @@ type Pool struct{ Dir string }
 
 // Owner is an appliance that has replicas or its set-up in a pool.
 type Owner struct {
-	ID       certs.ID
-	Name     string   // as of its newest snapshot; empty if it has no replica
-	Shares   []string // of its replicas
-	HasSetup bool
+	ID     certs.ID
+	Name   string   // as of its newest snapshot; empty if it has no replica
+	Shares []string // of its replicas
 }
 
 // Owners lists the appliances by name. It reads every replica, which is why Inspect leaves it to the caller.
@@ -57,7 +56,6 @@ func (p *Pool) Owners(ctx context.Context) ([]Owner, error) {
 		}
 		owner := owners[id]
 		owner.ID = id
-		owner.HasSetup = true
 		owners[id] = owner
 	}
 	return slices.SortedFunc(maps.Values(owners), func(a, b Owner) int { return cmp.Or(cmp.Compare(a.Name, b.Name), a.ID.Compare(b.ID)) }), nil
