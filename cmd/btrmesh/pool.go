@@ -259,9 +259,13 @@ func runPoolForget(s *session) error {
 		}
 		return s.confirm("pool", p.Pool, append([]string{"This will " + p.Plan.Would + "."}, factLines(p.Plan.Facts)...)...)
 	}, func(p control.ForgottenPool) []string {
+		result := "✓ Forgot pool " + p.Pool + ", and archived " + control.Count(int64(len(p.Archived)), "task") + ". Their copies stay."
 		if p.Unchanged {
-			return []string{"No task waits for pool " + p.Pool + "; nothing changed."}
+			result = "No task waits for pool " + p.Pool + "; nothing changed."
 		}
-		return []string{"✓ Forgot pool " + p.Pool + ", and archived " + control.Count(int64(len(p.Archived)), "task") + ". Their copies stay."}
+		if p.Warning != "" {
+			return []string{result, "Warning: " + p.Warning + "."}
+		}
+		return []string{result}
 	})
 }

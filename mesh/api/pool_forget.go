@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/pools"
 )
 
 // ForgetPool stops waiting for a disk that will not return.
@@ -18,6 +19,9 @@ func (a *API) ForgetPool(ctx context.Context, req control.ForgetPool) (control.F
 	for _, t := range archived {
 		done.Archived = append(done.Archived, t.Name)
 		done.Shares = append(done.Shares, t.Share)
+	}
+	if slices.ContainsFunc(a.Engine.Pools.Want, func(at pools.Place) bool { return at.Name == req.Pool }) {
+		done.Warning = "status reports pool " + req.Pool + " as missing until you remove it from the daemon's configuration"
 	}
 	slices.Sort(done.Shares)
 	done.Shares = slices.Compact(done.Shares)

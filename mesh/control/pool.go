@@ -102,6 +102,8 @@ type ForgottenPool struct {
 	Shares    []string `json:"shares,omitempty"`    // that those tasks copied from the pool or to it
 	Unchanged bool     `json:"unchanged,omitempty"` // it was forgotten already
 	Plan      *Plan    `json:"plan,omitempty"`
+
+	Warning string `json:"warning,omitempty"` // if the configuration still names the pool
 }
 
 // GrantChange is the response to AllowPool and DenyPool. Name prefixes are expanded.

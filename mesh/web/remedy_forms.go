@@ -60,6 +60,9 @@ func (s *Server) forgetPool(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	intro := append(s.plannedEffect(would.Plan), "No copy is deleted. If the disk had your own shares and has died, choose Recover instead.")
+	if would.Warning != "" {
+		intro = append(intro, sentence(would.Warning))
+	}
 	return &form{
 		Title: "Forget the disk of pool " + pool + "?", Button: "Forget the disk", Danger: true, Intro: intro, Fields: []*field{confirmation(pool)},
 		submit: func(ctx context.Context) (outcome, error) {
