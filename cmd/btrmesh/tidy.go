@@ -15,23 +15,32 @@ func tidyCommand() *cli.Command {
 
 func runTidy(s *session) error {
 	req := func(dry control.Dry) control.Tidy { return control.Tidy{Shares: s.args(), Dry: dry} }
-	return askConfirmed(s, control.RouteTidy, req, s.confirmTidying, func(t control.Tidied) []string {
+	confirm := func(t control.Tidied) error { return s.confirmTidying(t, "appliance", t.Appliance) }
+	return askConfirmed(s, control.RouteTidy, req, confirm, func(t control.Tidied) []string {
 		return tidyingLines(t, "✓ Tidied up "+t.Appliance+".")
 	})
 }
 
 func runShareForget(s *session) error {
 	req := func(dry control.Dry) control.Forget { return control.Forget{Share: s.arg(0), Dry: dry} }
-	return askConfirmed(s, control.RouteShareForget, req, s.confirmTidying, func(t control.Tidied) []string {
+	confirm := func(t control.Tidied) error { return s.confirmTidying(t, "share", s.arg(0)) }
+	var isRefused bool
+	err := askConfirmed(s, control.RouteShareForget, req, confirm, func(t control.Tidied) []string {
+		isRefused = !t.ChangesAnything() && len(t.Kept) > 0
 		return tidyingLines(t, "✓ Forgot "+s.arg(0)+" on "+t.Appliance+".")
 	})
+	if err == nil && isRefused {
+		return control.Errorf(control.CodeSnapshotProtected, "the rest of %s cannot be deleted now.", s.arg(0))
+	}
+	return err
 }
 
-func (s *session) confirmTidying(t control.Tidied) error {
+// confirmTidying shows the plan, and asks for the name of a share or an appliance.
+func (s *session) confirmTidying(t control.Tidied, noun, name string) error {
 	if t.Plan == nil { // it would change nothing
 		return nil
 	}
-	return s.confirm("appliance", t.Appliance, append([]string{"This will permanently " + t.Plan.Would + ":"}, factLines(t.Plan.Facts)...)...)
+	return s.confirm(noun, name, append([]string{"This will permanently " + t.Plan.Would + ":"}, factLines(t.Plan.Facts)...)...)
 }
 
 func tidyingLines(t control.Tidied, success string) []string {

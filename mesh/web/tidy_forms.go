@@ -15,7 +15,7 @@ func (s *Server) tidy(r *http.Request) (*form, error) {
 	if named := param(r, sharesParam); named != "" {
 		shares = strings.Split(named, "\n")
 	}
-	f, err := s.tidyingForm(r.Context(), "Tidied up "+s.API.Name()+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
+	f, err := s.tidyingForm(r.Context(), s.API.Name(), "Tidied up "+s.API.Name()+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
 		return s.API.Tidy(ctx, control.Tidy{Shares: shares, Dry: dry})
 	})
 	if err != nil {
@@ -28,7 +28,7 @@ func (s *Server) tidy(r *http.Request) (*form, error) {
 
 func (s *Server) forgetShare(r *http.Request) (*form, error) {
 	share := param(r, "share")
-	f, err := s.tidyingForm(r.Context(), "Forgot "+share+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
+	f, err := s.tidyingForm(r.Context(), share, "Forgot "+share+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
 		return s.API.Forget(ctx, control.Forget{Share: share, Dry: dry})
 	})
 	if err != nil {
@@ -40,9 +40,9 @@ func (s *Server) forgetShare(r *http.Request) (*form, error) {
 	return f, nil
 }
 
-// tidyingForm shows the dry run of a job that deletes leftovers, and asks for the name of the appliance.
+// tidyingForm shows the dry run of a job that deletes leftovers, and has the owner type a name.
 func (s *Server) tidyingForm(
-	ctx context.Context, success string, run func(context.Context, control.Dry) (control.Tidied, error),
+	ctx context.Context, name, success string, run func(context.Context, control.Dry) (control.Tidied, error),
 ) (*form, error) {
 	would, err := run(ctx, dryRun)
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *Server) tidyingForm(
 	f := &form{Danger: true, Intro: []string{"There is nothing to delete."}}
 	if would.ChangesAnything() {
 		f.Intro = []string{"This cannot be undone."}
-		f.Fields = []*field{confirmation(would.Appliance)}
+		f.Fields = []*field{confirmation(name)}
 	}
 	for _, fact := range withoutHints(say.Tidying(would)) {
 		f.Intro = append(f.Intro, sentence(fact.Name+" "+fact.Text))

@@ -128,3 +128,36 @@ func TestTidy_NeedsAnAnswerFromTheHome(t *testing.T) {
 		}
 	})
 }
+
+func TestTidy_WaitsForTheFailbackAfterAnOutage(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Grant(b)
+		a.Halt()
+		time.Sleep(settling)
+		b.Succeeds(b.TryFailover(a))
+		b.Write("docs", map[string]string{"later": "work"})
+		a.Start()
+		time.Sleep(20 * time.Second)
+		b.HandOverAll(a)
+		for _, m := range []*meshtest.Member{a, b} {
+			if done := tidyUp(m, "docs"); done.ChangesAnything() || len(done.Kept) > 0 || done.Next != nil {
+				t.Errorf("the result is %+v", done)
+			}
+		}
+		_, err := a.Forget(a.Ctx(), control.Forget{Share: "docs@nas-b"})
+		meshtest.WantError(t, err, control.CodeReplicaNeeded, "handed docs over")
+		a.Succeeds(a.TryFailback(b))
+		a.WantFile("docs", "later", "work")
+	})
+}
+
+func TestTidy_CompletesAnInterruptedDeletion(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		moveAndReturn(a, b)
+		b.DeleteShares("photos/raw", "photos")
+		tidyUp(b)
+		if left := b.SnapshotsOf(); len(left) > 0 {
+			t.Errorf("nas-b keeps the snapshots %+v", left)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package protect
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,14 +64,19 @@ func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 
 func TestForgetShare_KeepsPinnedSnapshots(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		name := b.NewestName(a, "docs")
-		_, err := b.PinSnapshot(b.Ctx(), control.PinSnapshot{Share: "docs@nas-a", Snapshot: name})
+		name := b.NewestName(a, "photos/raw")
+		_, err := b.PinSnapshot(b.Ctx(), control.PinSnapshot{Share: "photos/raw@nas-a", Snapshot: name})
 		b.Check(err)
-		forget(a, "docs", false)
-		if done := forget(b, "docs@nas-a", false); len(done.Deleted) > 0 || len(done.Kept) != 1 {
+		forget(a, "photos", false)
+		if done := forget(b, "photos@nas-a", false); len(done.Deleted) > 0 || !strings.Contains(done.Kept[0].Reason, "photos/raw@nas-a") {
 			t.Errorf("the result is %+v", done)
 		}
-		b.WantFile(b.NewestPath("docs@nas-a"), "letter", "good")
+		b.WantFile(b.NewestPath("photos@nas-a"), "one", "good")
+
+		a.Write("photos", map[string]string{"later": "new"})
+		a.MustProtect(control.SetPolicy{}, "photos")
+		a.WantSynced()
+		b.WantFile(b.NewestPath("photos@nas-a"), "later", "new")
 	})
 }
 

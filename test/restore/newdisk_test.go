@@ -47,6 +47,9 @@ func TestAdoptCopied_ContinuesTheHistory(t *testing.T) {
 					t.Errorf("the plan is %+v", plan)
 				}
 				a.AdoptCopies(false)
+				if hints := a.HintsWith("--full"); len(hints) > 0 {
+					t.Errorf("an earlier refusal is still shown: %q", hints)
+				}
 				a.WantSynced()
 				wantIncremental(a, b, "photos-nas-b")
 				time.Sleep(2 * time.Minute)

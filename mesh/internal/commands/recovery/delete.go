@@ -84,17 +84,21 @@ func (svc *Service) planDeletions(
 	ctx context.Context, pool *pools.Pool, replicas []inventory.Replica, elsewhere catalog.Evidence,
 ) ([]catalog.Plan, error) {
 	var deletions []catalog.Plan
+	var protected error
 	for _, r := range replicas {
 		deletion, err := svc.Catalog.In(pool).PlanReplicaDeletion(ctx, r.Replica, elsewhere)
 		if err != nil {
 			return nil, err
 		}
 		if refusal := deletion.Refusal(); refusal != nil {
-			return nil, catalog.Explain(r.Address, refusal)
+			protected = catalog.Explain(r.Address, refusal)
+			if refusal.Objection != catalog.SetPinned { // otherwise another replica has the pin
+				break
+			}
 		}
 		deletions = append(deletions, deletion)
 	}
-	return deletions, nil
+	return deletions, protected
 }
 
 // neededBy returns an error that names what still needs a replica: a task that

@@ -2,7 +2,6 @@ package tasks
 
 import (
 	"fmt"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/facts/shares"
@@ -46,13 +45,30 @@ func (svc *Service) continueTask(tx *state.Tx, c Continuation) error {
 	if !c.Lineage.IsZero() { // a run may have taken a copy by btrfs send for another share
 		shares.SetLineage(&t, c.Lineage)
 	}
-	if c.NeedsFullRun && !t.FullRequested {
-		t.FullRequested = true
-		t.FullByRestore = true
+	if c.NeedsFullRun {
+		expectFullRun(&t)
 	}
-	t.NextTry = time.Time{}
+	forgetFailures(&t)
 	if t.Enabled {
 		t.RunRequested = svc.Now()
 	}
 	return tx.PutTask(t)
+}
+
+// ForgetBase notes that a stopped task has lost its local snapshots. If it is ever enabled again, it sends everything.
+func (svc *Service) ForgetBase(name string) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(name, func(t *state.Task) {
+			t.Base = btrfs.UUID{}
+			expectFullRun(t)
+		})
+	})
+}
+
+// expectFullRun lets the next run of t send everything, without accepting an unrelated share.
+func expectFullRun(t *state.Task) {
+	if !t.FullRequested && !t.LocalOnly {
+		t.FullRequested = true
+		t.FullByRestore = true
+	}
 }

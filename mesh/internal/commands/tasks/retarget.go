@@ -44,7 +44,7 @@ func (svc *Service) Retarget(changes []Retargeting, successor certs.ID) error {
 			}
 			t.Target = successor
 			t.TargetPool = change.Pool
-			t.NextTry = time.Time{}
+			forgetFailures(&t)
 			if err := tx.PutTask(t); err != nil {
 				return err
 			}
@@ -60,6 +60,12 @@ func forgetRuns(t *state.Task) {
 	t.LastCommitted = ""
 	t.CommittedAt = time.Time{}
 	t.FreshAt = time.Time{}
+}
+
+// forgetFailures ends the warning and the retry delay of a task, after a command has removed their cause.
+func forgetFailures(t *state.Task) {
 	t.Failures = 0
 	t.FailedRun = 0
+	t.FailingSince = time.Time{}
+	t.NextTry = time.Time{}
 }

@@ -39,7 +39,8 @@ func (svc *Service) Failovers(ctx context.Context, names []string, dry bool) (Re
 	job := failoverJob{Service: svc, tree: tree, asked: asked, names: names, dry: dry}
 	var result Result
 	for _, whole := range tree.Leftovers(svc.Me) {
-		if !job.selects(whole) {
+		isUnplugged := !svc.Pools.Of(whole.Pool, whole.PoolName).IsOpen() && len(names) == 0
+		if !job.selects(whole) || isUnplugged {
 			continue
 		}
 		if err := job.deleteShare(ctx, whole, &result); err != nil {
@@ -95,6 +96,9 @@ func (j failoverJob) deleteShare(ctx context.Context, whole *sharetree.Share, re
 	item := Item{Kind: Share, Name: whole.Name, Pool: pool.Name}
 	if len(subvolumes) == 0 {
 		item.Kind = Snapshots
+		if remaining, err := j.releaseSnapshots(ctx, pool, whole, true); err != nil || len(remaining) == 0 {
+			return err
+		}
 	}
 	if item.LastCopy, err = j.mayHaveUniqueFiles(ctx, pool, whole, subvolumes); err != nil {
 		return err

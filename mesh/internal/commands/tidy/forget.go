@@ -41,7 +41,7 @@ func (svc *Service) Forget(ctx context.Context, name string, dry bool) (Result, 
 	}
 	switch {
 	case len(own) == 0:
-		return svc.forgetCopies(ctx, sets, name, dry)
+		return svc.forgetCopies(ctx, tree, sets, name, dry)
 	case slices.ContainsFunc(own, func(s *sharetree.Share) bool { return s.Address() != own[0].Address() }):
 		var addresses []string
 		for _, s := range own {
@@ -53,7 +53,7 @@ func (svc *Service) Forget(ctx context.Context, name string, dry bool) (Result, 
 }
 
 // forgetCopies deletes the copies of another appliance's share.
-func (svc *Service) forgetCopies(ctx context.Context, sets []copySet, name string, dry bool) (Result, error) {
+func (svc *Service) forgetCopies(ctx context.Context, tree *sharetree.Tree, sets []copySet, name string, dry bool) (Result, error) {
 	sets = seq.Filter(sets, func(set copySet) bool {
 		root := set[0]
 		return slices.Contains([]string{root.ShareName(), root.ShareName() + "@" + root.From, root.Name, root.Address}, name)
@@ -71,11 +71,8 @@ func (svc *Service) forgetCopies(ctx context.Context, sets []copySet, name strin
 	}
 	var result Result
 	for _, set := range sets {
-		root := set[0]
-		if writer, _ := svc.Inventory.Current().Writer(root.Route()); writer.Phase.Runs() && writer.Kind.OfShare() {
-			return Result{}, control.Errorf(control.CodeReplicaNeeded, "%s still copies %s here.", root.From, root.ShareName()).
-				Hint(shell.Command("to stop only this copy, on %s: sudo btrmesh task archive %s", root.From, writer.Name)).
-				Hint(shell.Command("to stop all its copies, on %s: sudo btrmesh share forget %s", root.From, writer.ShareName))
+		if err := checkUnused(tree, set[0]); err != nil {
+			return Result{}, err
 		}
 		item, err := svc.deleteCopy(ctx, set, dry)
 		if err != nil {
@@ -84,6 +81,22 @@ func (svc *Service) forgetCopies(ctx context.Context, sets []copySet, name strin
 		result.Items = append(result.Items, item)
 	}
 	return result, nil
+}
+
+// checkUnused fails if the source of a replica still sends to it, or has handed its share over to it.
+func checkUnused(tree *sharetree.Tree, r inventory.Replica) error {
+	writer, _ := tree.Writer(r.Route())
+	c, _ := tree.Copy(r.Route())
+	switch {
+	case writer.Phase.InHandover() && tree.HeirOfCarrier(c) == nil:
+		return control.Errorf(control.CodeReplicaNeeded, "%s has handed %s over, and this copy has its last state.", r.From, r.ShareName()).
+			Hint("btrmesh status")
+	case writer.Phase.Runs() && writer.Kind.OfShare():
+		return control.Errorf(control.CodeReplicaNeeded, "%s still copies %s here.", r.From, r.ShareName()).
+			Hint(shell.Command("to stop only this copy, on %s: sudo btrmesh task archive %s", r.From, writer.Name)).
+			Hint(shell.Command("to stop all its copies, on %s: sudo btrmesh share forget %s", r.From, writer.ShareName))
+	}
+	return nil
 }
 
 // forgetOwn is Forget for a share of this appliance.
@@ -124,7 +137,7 @@ func (svc *Service) forgetOwn(ctx context.Context, whole *sharetree.Share, sets 
 		case c.ID.Holder != svc.Me:
 			result.noteElsewhere(c.ID.Holder)
 		case c.Offline && c.Share == whole.Subvolume:
-			away := control.Errorf(control.CodePoolAbsent, "it cannot be reached. Repeat the command when it is back.")
+			away := control.Errorf(control.CodePoolAbsent, "it cannot be reached; forget the share again when it is back.")
 			result.Items = append(result.Items, Item{Kind: Copy, Name: whole.Name, Pool: c.PoolName, Kept: away})
 		}
 	}
@@ -150,7 +163,7 @@ func checkForgettable(s *sharetree.Share) error {
 	return nil
 }
 
-// stop excludes a share from the policies, archives its tasks, and waits until their runs have ended.
+// stop excludes a share from the policies, archives its tasks, and prepares them for the loss of their snapshots.
 func (svc *Service) stop(ctx context.Context, whole *sharetree.Share, tasks []inventory.Task, dry bool, result *Result) (err error) {
 	if !whole.IsGone() { // a later share of that name should be copied
 		if result.Policies, err = svc.Policies.Exclude(ctx, placement.Share{Name: whole.Name, PoolName: whole.PoolName}, dry); err != nil {
@@ -163,16 +176,24 @@ func (svc *Service) stop(ctx context.Context, whole *sharetree.Share, tasks []in
 		}
 		result.Tasks = append(result.Tasks, t.Name)
 	}
+	if dry {
+		return nil
+	}
 	isRunning := func(t inventory.Task) bool {
 		_, isLive := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
 		return isLive
 	}
 	const pollInterval = 100 * time.Millisecond
-	for !dry && slices.ContainsFunc(tasks, isRunning) {
+	for slices.ContainsFunc(tasks, isRunning) {
 		select {
 		case <-time.After(pollInterval):
 		case <-ctx.Done():
 			return context.Cause(ctx)
+		}
+	}
+	for _, t := range tasks {
+		if err := svc.Tasks.ForgetBase(t.Name); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -100,7 +100,7 @@ func (svc *Service) survey(ctx context.Context) (*sharetree.Tree, error) {
 func (svc *Service) releaseSnapshots(ctx context.Context, pool *pools.Pool, whole *sharetree.Share, dry bool) ([]Item, error) {
 	var deleted, kept []btrfs.UUID // of the outermost subvolume
 	var refusal error
-	for _, part := range whole.WithParts() {
+	for _, part := range slices.Backward(whole.WithParts()) { // the outer snapshots go last, because they show that the share lives on
 		for _, reported := range part.Tasks {
 			t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(reported.Name) })
 			if err != nil {
@@ -110,7 +110,7 @@ func (svc *Service) releaseSnapshots(ctx context.Context, pool *pools.Pool, whol
 			if err != nil {
 				return nil, fmt.Errorf("list the snapshots of %s: %w", t.Name, err)
 			}
-			if protected := plan.Refusal(); protected != nil && refusal == nil {
+			if protected := plan.Refusal(); protected != nil && (refusal == nil || protected.Objection != catalog.SetPinned) {
 				refusal = catalog.Explain(t.Name, protected)
 			}
 			for _, item := range plan.Items {

@@ -9,27 +9,38 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/state/task"
 )
 
 // LiveTwin returns the share of another appliance that has the ID of s and is in use, or nil.
 func (s *Share) LiveTwin() *Share {
 	for _, other := range s.tree.shares {
 		isTwin := other.ID == s.ID && !s.ID.IsZero() && other.Appliance != s.Appliance
-		if isTwin && len(other.Tasks) > 0 && !other.IsArchived() && other.IsInUse() {
+		if isTwin && other.isCurrent() {
 			return other
 		}
 	}
 	return nil
 }
 
-// Leftovers returns the whole shares of an appliance that have left for good, and are live on another. Of some, only local
-// snapshots remain. A share that waits for its failback is not among them.
+// isCurrent reports whether s is copied and in use, and no failback has yet to replace its state.
+func (s *Share) isCurrent() bool {
+	return len(s.Tasks) > 0 && !s.IsArchived() && s.IsInUse() && !slices.ContainsFunc(s.Links(), Link.hasYielded)
+}
+
+// hasYielded reports whether the replica of l is promoted, and the share of l has not taken that state back.
+func (l Link) hasYielded() bool {
+	replica, _ := l.Replica()
+	return l.Phase == task.TargetPromoted || (replica.State == inventory.Promoted && l.TookOver != replica.Promotion.Subvolume)
+}
+
+// Leftovers returns the whole shares of an appliance that have left for good, and are live on another. Some may have been
+// deleted. A share that waits for its failback is not among them.
 func (tree *Tree) Leftovers(on certs.ID) []*Share {
 	return Outermost(seq.Filter(tree.On(on), func(s *Share) bool {
 		hasGoneHome := !s.Home.IsZero() && s.Role == shares.HandedOver
 		isPartOfLiveShare := s.Parent != nil && !s.Parent.HasMoved()
-		remains := !s.IsGone() || slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
-		return (hasGoneHome || s.Role == shares.Copy) && remains && !isPartOfLiveShare && s.LiveTwin() != nil
+		return (hasGoneHome || s.Role == shares.Copy) && !isPartOfLiveShare && s.LiveTwin() != nil
 	}))
 }
 
@@ -41,17 +52,20 @@ func (tree *Tree) HeirOfCarrier(c inventory.Copy) *Share {
 	for _, s := range tree.On(c.ID.Holder) {
 		tookOver := slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return !t.TookOver.IsZero() })
 		hasComeFromIt := tookOver || (s.PromotedFrom != nil && s.PromotedFrom.ID == c.ID)
-		if s.ID == c.ShareID && hasComeFromIt && len(s.Tasks) > 0 && s.IsInUse() && s.Home.IsZero() {
+		if s.ID == c.ShareID && hasComeFromIt && s.Home.IsZero() && s.isCurrent() {
 			return s
 		}
 	}
 	return nil
 }
 
-// HasLeftovers reports whether an appliance has a share or a replica that only an ended failover needed.
+// HasLeftovers reports whether an appliance has a share or a replica that only an ended failover needed, and whose work lives on.
 func (tree *Tree) HasLeftovers(on certs.ID) bool {
-	isCarrier := func(c inventory.Copy) bool { return c.ID.Holder == on && tree.HeirOfCarrier(c) != nil }
-	return len(tree.Leftovers(on)) > 0 || slices.ContainsFunc(tree.Copies(), isCarrier)
+	isSpareShare := func(s *Share) bool { return !s.IsGone() && s.LivesOn() }
+	isSpareCopy := func(c inventory.Copy) bool {
+		return c.ID.Holder == on && tree.HeirOfCarrier(c) != nil && tree.IsSuperseded(c.Share, tree.Position(c))
+	}
+	return slices.ContainsFunc(tree.Leftovers(on), isSpareShare) || slices.ContainsFunc(tree.Copies(), isSpareCopy)
 }
 
 // LivesOn reports whether s has sent its last state, and a copy of another subvolume is proven to continue that.
