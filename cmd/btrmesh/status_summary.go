@@ -120,12 +120,10 @@ func firstStep(st control.Status) []string {
 // stepsOfLoneAppliance returns the ways to a first copy, the best one first.
 func stepsOfLoneAppliance(st control.Status) []string {
 	steps := each(say.ProtectHints(st.Destinations), func(hint string) string { return "protect all shares: " + hint })
-	for _, d := range slices.Backward(st.Destinations) {
-		recoveries := each(d.Vaults, func(dir string) string {
-			return step.RecoverFrom(dir).Intro("get the shares of a lost appliance back").String()
-		})
-		steps = append(recoveries, steps...)
-	}
+	recoveries := each(st.FoundVaults, func(dir string) string {
+		return step.RecoverFrom(dir).Intro("get the shares of a lost appliance back").String()
+	})
+	steps = append(recoveries, steps...)
 	if len(steps) == 0 {
 		steps = []string{"mount a disk, then: sudo btrmesh protect --to MOUNT-POINT"}
 	}

@@ -43,30 +43,27 @@ func unusedVaultNotes(st control.Status) (notes []control.Condition) {
 	return notes
 }
 
-// withForeignVaults adds the vaults of other appliances to the disks among destinations. It reads each disk once.
-func (a *API) withForeignVaults(ctx context.Context, destinations []control.Destination) []control.Destination {
+// foreignVaults returns the directories of other appliances' vaults on the disks among destinations. It reads each disk once.
+func (a *API) foreignVaults(ctx context.Context, destinations []control.Destination) (dirs []string) {
 	hosted := a.svc.Hosting.Directories()
 	for _, disk := range a.svc.VaultJobs.LocalDisks() {
-		i := slices.IndexFunc(destinations, func(d control.Destination) bool { return d.Kind == control.DestinationDisk && d.To == disk.Path })
-		if i < 0 {
+		if !slices.ContainsFunc(destinations, func(d control.Destination) bool { return d.Kind == control.DestinationDisk && d.To == disk.Path }) {
 			continue
 		}
 		for _, v := range a.svc.VaultJobs.InspectOnce(ctx, disk).Vaults {
 			if v.IsForeign() && !slices.Contains(hosted, v.Dir) {
-				destinations[i].Vaults = append(destinations[i].Vaults, v.Dir)
+				dirs = append(dirs, v.Dir)
 			}
 		}
 	}
-	return destinations
+	return dirs
 }
 
-// foreignVaultNotes offers a recovery from the vaults that withForeignVaults has found.
-func foreignVaultNotes(destinations []control.Destination) (notes []control.Condition) {
-	for _, d := range destinations {
-		for _, dir := range d.Vaults {
-			hints := step.Hints(step.RecoverFrom(dir).Intro("if its appliance is lost"))
-			notes = append(notes, apiview.Condition("vault.found", dir, control.Note, hints, "%s holds the vault of another appliance.", dir))
-		}
+// foreignVaultNotes offers a recovery from the vaults that foreignVaults has found.
+func foreignVaultNotes(dirs []string) (notes []control.Condition) {
+	for _, dir := range dirs {
+		hints := step.Hints(step.RecoverFrom(dir).Intro("if its appliance is lost"))
+		notes = append(notes, apiview.Condition("vault.found", dir, control.Note, hints, "%s holds the vault of another appliance.", dir))
 	}
 	return notes
 }

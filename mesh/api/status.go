@@ -133,7 +133,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	shares := a.sharesWith(ctx, st.Send)
 	st.Destinations = a.destinationsBeside(shares)
 	if len(st.Send) == 0 { // it may be the successor of a lost appliance
-		st.Destinations = a.withForeignVaults(ctx, st.Destinations)
+		st.FoundVaults = a.foreignVaults(ctx, st.Destinations)
 	}
 	vaults, err := a.knownVaults()
 	if err != nil {
@@ -158,7 +158,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
-		a.frozenNotes(ctx), unusedVaultNotes(st), foreignVaultNotes(st.Destinations), noHistory)
+		a.frozenNotes(ctx), unusedVaultNotes(st), foreignVaultNotes(st.FoundVaults), noHistory)
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {

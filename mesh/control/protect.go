@@ -46,7 +46,4 @@ type Destination struct {
 	Kind       DestinationKind `json:"kind"`
 	Pool       string          `json:"pool,omitempty"`        // empty for a disk
 	FileSystem string          `json:"file_system,omitempty"` // of a disk
-
-	// Vaults lists the directories of other appliances' vaults on a disk. Only the status of an appliance without tasks has them.
-	Vaults []string `json:"vaults,omitempty"`
 }

@@ -20,6 +20,8 @@ type Status struct {
 
 	Disks        []Disk        `json:"disks,omitempty"` // those that may be away
 	Destinations []Destination `json:"destinations,omitempty"`
+	// FoundVaults lists the directories of other appliances' vaults on the mounted disks, if this appliance has no tasks.
+	FoundVaults []string `json:"found_vaults,omitempty"`
 
 	RecoveryTests []LastRecoveryTest `json:"recovery_tests,omitempty"` // of the places that this appliance has tested
 
