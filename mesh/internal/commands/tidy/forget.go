@@ -87,8 +87,9 @@ func (svc *Service) forgetCopies(ctx context.Context, tree *sharetree.Tree, sets
 func checkUnused(tree *sharetree.Tree, r inventory.Replica) error {
 	writer, _ := tree.Writer(r.Route())
 	c, _ := tree.Copy(r.Route())
+	link, isOfShare := tree.LinkOf(writer)
 	switch {
-	case writer.Phase.InHandover() && tree.HeirOfCarrier(c) == nil:
+	case isOfShare && link.IsInHandover() && tree.HeirOfCarrier(c) == nil:
 		return control.Errorf(control.CodeReplicaNeeded, "%s has handed %s over, and this copy has its last state.", r.From, r.ShareName()).
 			Hint("btrmesh status")
 	case writer.Phase.Runs() && writer.Kind.OfShare():
