@@ -11,8 +11,8 @@ as_admin() { setpriv --reuid $ADMIN --regid $ADMIN --clear-groups "${BTRMESH_SOC
 # keys_in SHARE moves the state directory of a stopped daemon into a share, under a name that comparisons skip.
 keys_in() { mv "$BTRMESH_STATE" "$POOL/$1/.btrmesh" && ln -s "$POOL/$1/.btrmesh" "$BTRMESH_STATE"; }
 
-# plug DISK makes it appear in the directory "disk", and unplug removes it.
-plug() { mkdir -p disk && mount --bind "$1" disk; }
+# plug mounts a new disk at the directory "disk" and nowhere else, and unplug removes it.
+plug() { truncate -s 512M disk.img && mkfs.btrfs -q disk.img >/dev/null && mkdir disk && mount -o loop disk.img disk; }
 unplug() { umount --lazy disk; }
 
 # shares SUBVOLUME... creates subvolumes with the version 1.
