@@ -70,13 +70,20 @@ func (a *appliance) stop() error {
 
 // run runs a btrmesh CLI command against the daemon.
 func (a *appliance) run(ctx context.Context, args ...string) error {
+	_, err := a.output(ctx, args...)
+	return err
+}
+
+// output is like run, and returns the command's standard output.
+func (a *appliance) output(ctx context.Context, args ...string) ([]byte, error) {
 	var messages bytes.Buffer
 	cmd := exec.CommandContext(ctx, a.config.Program, append([]string{"--socket", a.config.Socket()}, args...)...)
 	cmd.Stderr = &messages
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%s: btrmesh %s: %w: %s", a.name, strings.Join(args, " "), err, messages.String())
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: btrmesh %s: %w: %s", a.name, strings.Join(args, " "), err, messages.String())
 	}
-	return nil
+	return out, nil
 }
 
 // join adds a to b's mesh and allows b to replicate into a's pool.

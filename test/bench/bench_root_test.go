@@ -132,3 +132,8 @@ func TestVault_CleansUp(t *testing.T) {
 	wantRows(t, "vault -runs 1 -scale 0.04 -only shares", "\nsync 2 changed shares ", " restic ", "\nrecover 2 shares ")
 	wantRows(t, "vault -runs 1 -scale 0.01 -only rollback", "\nroll back 10 runs ")
 }
+
+//test:long
+func TestLarge_ChecksEveryJobAndCleansUp(t *testing.T) {
+	wantRows(t, "large -runs 1 -scale 0.005", "\nrestore SHARE --since ", "\npage: the rollback form ", "\nfailback ", "\nsync of one changed file ")
+}

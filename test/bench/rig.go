@@ -91,8 +91,7 @@ func (r *rig) keep(ctx context.Context, n int) error {
 	if err := r.from.run(ctx, "task", "edit", shareName, "--keep-target", "last="+strconv.Itoa(n)); err != nil {
 		return err
 	}
-	pattern := filepath.Join(r.to.pool, btrfs.DirName, "replicas", r.from.name, shareName, "*Z")
-	held, err := filepath.Glob(pattern)
+	held, err := r.held()
 	if err != nil {
 		return err
 	}
@@ -102,9 +101,26 @@ func (r *rig) keep(ctx context.Context, n int) error {
 		}
 	}
 	return waitFor(ctx, time.Minute, fmt.Sprintf("the target holds %d snapshots", n), func() (bool, error) {
-		held, err := filepath.Glob(pattern)
+		held, err := r.held()
 		return len(held) == n, err
 	})
+}
+
+// held returns the paths of the target's snapshots, oldest first.
+func (r *rig) held() ([]string, error) {
+	return filepath.Glob(filepath.Join(r.to.pool, btrfs.DirName, "replicas", r.from.name, shareName, "*Z"))
+}
+
+// newestReplica returns the path of the target's newest snapshot.
+func (r *rig) newestReplica() (string, error) {
+	held, err := r.held()
+	if err != nil {
+		return "", err
+	}
+	if len(held) == 0 {
+		return "", errors.New("the target has no snapshot")
+	}
+	return filepath.Join(held[len(held)-1], "data"), nil
 }
 
 // cpuTimes is the CPU time of the two daemons, in user and kernel mode.
@@ -157,6 +173,11 @@ func peakMemory(pid int) (int64, error) {
 	var kib int64
 	_, err = fmt.Sscan(value, &kib)
 	return kib << 10, err
+}
+
+// resetPeakMemory sets the peak of a process to its present size; see proc_pid_clear_refs(5).
+func resetPeakMemory(pid int) error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)
 }
 
 func pause(ctx context.Context, d time.Duration) error {

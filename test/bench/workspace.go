@@ -1,11 +1,15 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/image"
@@ -83,6 +87,35 @@ func (f *volume) open(mount, options string) error {
 	}
 	f.root, err = os.Open(mount)
 	return err
+}
+
+// settle flushes the file system, and waits until the kernel has removed the deleted subvolumes.
+func (f *volume) settle(ctx context.Context) error {
+	return waitFor(ctx, 10*time.Minute, "deleted subvolumes are gone", func() (bool, error) {
+		if err := runTool(ctx, "btrfs", "filesystem", "sync", f.pool.Path()); err != nil { // also wakes the cleaner
+			return false, err
+		}
+		deleted, err := exec.CommandContext(ctx, "btrfs", "subvolume", "list", "-d", f.pool.Path()).Output()
+		if err != nil {
+			return false, fmt.Errorf("list deleted subvolumes: %w", err)
+		}
+		return len(deleted) == 0, f.pool.SyncFS()
+	})
+}
+
+// reads returns the number of read requests that the volume's loop device has completed.
+func (f *volume) reads(ctx context.Context) (int64, error) {
+	device, err := exec.CommandContext(ctx, "findmnt", "--noheadings", "--output", "SOURCE", f.pool.Path()).Output()
+	if err != nil {
+		return 0, fmt.Errorf("find the device of %s: %w", f.pool.Path(), err)
+	}
+	stat, err := os.ReadFile(filepath.Join("/sys/block", filepath.Base(strings.TrimSpace(string(device))), "stat"))
+	if err != nil {
+		return 0, err
+	}
+	var reads int64
+	_, err = fmt.Sscan(string(stat), &reads)
+	return reads, err
 }
 
 // close unmounts and removes the image.
