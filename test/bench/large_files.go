@@ -13,9 +13,12 @@ import (
 )
 
 const (
-	filesPerFolder   = 100
-	numberedFileSize = 3000 // bytes; too large to be stored inline
-	changedFiles     = 10
+	filesPerFolder = 100
+	changedFiles   = 10
+
+	// Tiny files keep the set-up short. One larger file in each folder fills a vault's packs, which decide its memory.
+	tinyFileBytes  = 200
+	firstFileBytes = 150_000
 )
 
 // numberedFile is a file whose path and content follow from its number.
@@ -30,7 +33,11 @@ func (f numberedFile) content(version int) []byte {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], uint64(f))
 	binary.LittleEndian.PutUint64(seed[8:], uint64(version))
-	data := make([]byte, numberedFileSize)
+	size := tinyFileBytes
+	if f%filesPerFolder == 0 {
+		size = firstFileBytes
+	}
+	data := make([]byte, size)
 	_, _ = rand.NewChaCha8(seed).Read(data) // always fills data, never fails
 	return data
 }
