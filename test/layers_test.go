@@ -81,6 +81,7 @@ var layers = map[string][]string{
 	"internal/machine/caller":    {},
 	"internal/support/jitter":    {},
 	"internal/support/stall":     {},
+	"internal/support/throttle":  {},
 	"internal/support/wallclock": {},
 	"internal/text/step":         {},
 	"internal/text/shell":        {},
@@ -283,7 +284,8 @@ func TestLayers(t *testing.T) {
 		// Any package may use these.
 		allowed = append(allowed, "internal/text/step",
 			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
-			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/text/glossary", "internal/machine/caller", "internal/machine/rockstor")
+			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/support/throttle",
+			"internal/text/glossary", "internal/machine/caller", "internal/machine/rockstor")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/text/fail", "internal/text/input", "internal/text/setting", "internal/text/sharecount", "state/task")
 		}

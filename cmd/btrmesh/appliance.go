@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -170,31 +169,6 @@ func runApplianceLanes(s *session) error {
 		return []string{
 			"✓ data to " + c.Appliance + " will use only " + c.Lanes + ", starting with the next run.",
 			shell.Command("  Undo: sudo btrmesh appliance lanes %s auto", c.Appliance),
-		}
-	})
-}
-
-func runApplianceLimit(s *session) error {
-	rate, wrong := input.Rate("the limit", s.arg(1))
-	wrong = cmp.Or(wrong, warnOfDoubt(s.line, "bwlimit", s.arg(1)))
-	if wrong != nil {
-		return withUsage(s.line, control.AsError(wrong))
-	}
-	req := control.SetLimit{Appliance: s.arg(0), LimitBytesPerSecond: rate, Dry: s.dry}
-	return ask(s, control.RouteApplianceLimit, req, func(c control.LineChange) []string {
-		limit, acts := s.Limit(c.LimitBytesPerSecond), "."
-		if c.Runs > 0 {
-			acts = ". Applied to " + control.Count(c.Runs, "active run") + "."
-		}
-		switch {
-		case c.Unchanged:
-			return []string{"the limit to " + c.Appliance + " is already " + limit + "."}
-		case c.LimitBytesPerSecond == nil:
-			return []string{"✓ removed the bandwidth limit to " + c.Appliance + acts}
-		}
-		return []string{
-			"✓ total bandwidth to " + c.Appliance + " is limited to " + limit + acts,
-			shell.Command("  Undo: sudo btrmesh appliance limit %s off", c.Appliance),
 		}
 	})
 }

@@ -43,6 +43,11 @@ var vaultDocs = map[string]commandDoc{
 			"A check that finds nothing ends the warning about earlier findings.",
 		examples: []string{"sudo btrmesh vault check usb --read-data"},
 	},
+	"vault limit": {
+		summary:  "Limit the total bandwidth to a vault",
+		details:  "RATE is in bytes per second and is shared by all runs.",
+		examples: []string{"sudo btrmesh vault limit usb 5M"},
+	},
 	"vault prune": {
 		summary:  "Reclaim the space of deleted snapshots",
 		details:  "The daemon does this every day, and when the vault is full. It waits for the runs that are in progress.",

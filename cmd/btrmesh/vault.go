@@ -38,6 +38,7 @@ func vaultCommand() *cli.Command {
 			flags: []cli.Flag{flagKeyFile.define("read the new key from `FILE`, or create FILE with one; this confirms the key")},
 		},
 		leaf{name: "list", run: runVaultList},
+		leaf{name: "limit", args: []string{"NAME", "RATE|off"}, dry: true, run: runVaultLimit},
 		leaf{name: "sheet", args: []string{"NAME"}, run: runVaultSheet},
 		leaf{
 			name: "check", args: []string{"NAME"}, long: true, run: runVaultCheck,
@@ -167,6 +168,9 @@ func runVaultList(s *session) error {
 	var notes []string
 	titles := []string{"=NAME", "LOCATION", "=STATE", ">SHARES", ">SNAPSHOTS", ">DAMAGED", ">STORED", ">FREE", ">CHECKED"}
 	t := newTable(titles, a.Value, func(v control.Vault) row {
+		if v.LimitBytesPerSecond != nil {
+			notes = append(notes, "Total bandwidth to vault "+v.Name+" is limited to "+s.Limit(v.LimitBytesPerSecond)+".")
+		}
 		for _, w := range v.Warnings {
 			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints, func(hint string) string { return "  hint: " + hint }))
 		}

@@ -95,6 +95,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteVaultAdd, a.AddVault)
 	control.Handle(s, control.RouteVaultConfirm, a.ConfirmVault)
 	control.Handle(s, control.RouteVaultRekey, a.RekeyVault)
+	control.Handle(s, control.RouteVaultLimit, a.LimitVault)
 	control.Handle(s, control.RouteVaultSheet, a.VaultSheet)
 	control.HandleStream(s, control.RouteVaultCheck, a.CheckVault)
 	control.HandleStream(s, control.RouteVaultPrune, a.PruneVault)

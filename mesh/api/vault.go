@@ -241,6 +241,23 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 	return change, nil
 }
 
+// LimitVault limits the total bandwidth to a vault. It also applies to active runs.
+func (a *API) LimitVault(_ context.Context, req control.LimitVault) (control.VaultChange, error) {
+	v, err := a.findVault(req.Vault)
+	if err != nil {
+		return control.VaultChange{}, err
+	}
+	old := v.State().LimitBytesPerSecond
+	if err := a.svc.VaultJobs.SetLimit(v, req.LimitBytesPerSecond, req.DryRun); err != nil {
+		return control.VaultChange{}, err
+	}
+	change := control.VaultChange{Known: true, Unchanged: old == req.LimitBytesPerSecond}
+	change.Plan = req.Would("set the bandwidth limit for vault %s to %s instead of %s",
+		v.Name(), control.IEC.Limit(req.LimitBytesPerSecond), control.IEC.Limit(old))
+	change.Vault, err = a.showVault(v)
+	return change, err
+}
+
 // CheckVault checks and repairs a vault. It continues if the client disconnects.
 func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(control.Operation) error) error {
 	v, err := a.findVault(req.Vault)

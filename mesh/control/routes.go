@@ -65,6 +65,7 @@ var (
 	RouteVaultAdd     = Route[AddVault, VaultChange]{"POST", "/v1/vaults", Change, "vault.add"}
 	RouteVaultConfirm = Route[ConfirmVault, VaultChange]{"POST", "/v1/vaults/{vault}/confirm", Change, "vault.confirm"}
 	RouteVaultRekey   = Route[RekeyVault, VaultChange]{"POST", "/v1/vaults/{vault}/rekey", Change, "vault.rekey"}
+	RouteVaultLimit   = Route[LimitVault, VaultChange]{"POST", "/v1/vaults/{vault}/limit", Change, "vault.limit"}
 	RouteVaultSheet   = Route[VaultRequest, VaultSheet]{"GET", "/v1/vaults/{vault}/sheet", Change, "vault.sheet"}
 	RouteVaultCheck   = Route[CheckVault, Operation]{"POST", "/v1/vaults/{vault}/check", Change, "vault.check"}
 	RouteVaultPrune   = Route[PruneVault, Operation]{"POST", "/v1/vaults/{vault}/prune", Change, "vault.prune"}

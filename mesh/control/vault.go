@@ -38,6 +38,8 @@ type Vault struct {
 	Confirmed bool       `json:"confirmed"`
 	ReadData  bool       `json:"read_data"` // scheduled checks read all of its data
 
+	LimitBytesPerSecond *int64 `json:"limit_bytes_per_second,omitempty"` // for all tasks together; nil: off
+
 	Shares           []string `json:"shares"`
 	Snapshots        int64    `json:"snapshots"`
 	DamagedSnapshots int64    `json:"damaged_snapshots"`
@@ -116,6 +118,13 @@ type ConfirmVault struct {
 type RekeyVault struct {
 	Vault string `json:"-" query:"vault"`
 	Key   string `json:"key,omitempty"` // the new one; empty: one is generated, and the old one works until ConfirmVault
+	Dry
+}
+
+// LimitVault limits the total traffic to a vault, in bytes per second. 0 removes the limit.
+type LimitVault struct {
+	Vault               string `json:"-" query:"vault"`
+	LimitBytesPerSecond int64  `json:"limit_bytes_per_second"`
 	Dry
 }
 

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"btrmesh/certs"
+	"btrmesh/internal/support/throttle"
 	"btrmesh/state"
 	"btrmesh/stream/transfer"
 )
@@ -32,13 +33,7 @@ func (l *Limits) of(key any) *rate.Limiter {
 
 // SetRate sets a limit in bytes per second; 0 means unlimited.
 func SetRate(r *rate.Limiter, bytesPerSecond int64) {
-	limit := rate.Inf
-	if bytesPerSecond > 0 {
-		limit = rate.Limit(bytesPerSecond)
-	}
-	if r.Limit() != limit {
-		r.SetLimit(limit)
-	}
+	throttle.Set(r, bytesPerSecond)
 }
 
 // BytesOf converts a limit to bytes per second; 0 means unlimited.
@@ -74,9 +69,5 @@ func (l *Limits) Between(peer certs.ID, task string) []*rate.Limiter {
 
 // LowestBetween returns the lowest of the limits of Between in bytes per second; 0 means unlimited.
 func (l *Limits) LowestBetween(peer certs.ID, task string) int64 {
-	lowest := rate.Inf
-	for _, limiter := range l.Between(peer, task) {
-		lowest = min(lowest, limiter.Limit())
-	}
-	return BytesOf(lowest)
+	return throttle.Limits(l.Between(peer, task)).Lowest()
 }

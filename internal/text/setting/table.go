@@ -49,8 +49,9 @@ var All = []Setting{{
 	check: checkLimit, show: showLimit,
 	Inputs: []Input{{
 		Name: "bwlimit", Read: readLimit, Text: func(s task.Settings) string { return input.SizeText(s.LimitBytesPerSecond) },
-		usage: "limit network traffic to `RATE` bytes per second (500K, 5M), or off",
-		Label: "Bandwidth limit", Help: "For example 500K, 10 MB/s or 100 Mbit/s.",
+		usage: "limit each task to `RATE` bytes per second (500K, 5M), or off",
+		Label: "Bandwidth limit",
+		Help:  "To limit all shares together, use “Limit speed” under Places. This limit is for each share, for example 500K or 10 MB/s.",
 	}},
 }, {
 	Name: "window", Kind: Bound, fields: []string{"Window", "OutsideBytesPerSecond"},

@@ -48,6 +48,7 @@ type Info struct {
 // of this package's errors where one applies, and never contain a secret.
 type Backend interface {
 	// Save stores a file atomically and durably. It replaces a file of the same name, which may be damaged.
+	// Each attempt reads content through throttle.Upload, so it may take hours. Only a lack of progress is a time-out.
 	Save(ctx context.Context, h Handle, content []byte) error
 	// Load fills buf with the bytes from offset on, bypassing any cache that could hide damage. The error wraps
 	// io.ErrUnexpectedEOF if the file is too short. It must not touch buf after it has returned.

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -62,7 +63,7 @@ func (d *Dir) Save(ctx context.Context, h Handle, content []byte) error {
 			return err
 		}
 		temp := name + tempMarker + rand.Text()
-		err := writeFile(root, temp, content)
+		err := writeFile(ctx, root, temp, content)
 		if err == nil {
 			err = root.Rename(temp, name)
 		}
@@ -284,12 +285,12 @@ func readDirectory(ctx context.Context, root *os.Root, name string, visit func(n
 	return ctx.Err()
 }
 
-func writeFile(root *os.Root, name string, content []byte) error {
+func writeFile(ctx context.Context, root *os.Root, name string, content []byte) error {
 	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(content)
+	err = writePaced(ctx, file, bytes.NewReader(content), int64(len(content)))
 	if err == nil {
 		err = file.Sync()
 		bypassCache(file)

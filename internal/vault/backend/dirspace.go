@@ -33,7 +33,7 @@ func (d *Dir) Reserve(ctx context.Context, size int64) error {
 		if info, err := root.Stat(reserveName); err == nil && info.Size() >= size {
 			return nil
 		}
-		err := fillReserve(root, size)
+		err := fillReserve(ctx, root, size)
 		// A mount of object storage cannot append to a file.
 		isWriteOnce := errors.Is(err, unix.EPERM) || errors.Is(err, unix.ESPIPE) || errors.Is(err, errors.ErrUnsupported)
 		if !isWriteOnce {
@@ -42,24 +42,24 @@ func (d *Dir) Reserve(ctx context.Context, size int64) error {
 		if err := removeFile(root, reserveName); err != nil {
 			return err
 		}
-		return fillReserve(root, size)
+		return fillReserve(ctx, root, size)
 	})
 }
 
-func fillReserve(root *os.Root, size int64) error {
+func fillReserve(ctx context.Context, root *os.Root, size int64) error {
 	file, err := root.OpenFile(reserveName, os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
 	if err != nil {
 		return err
 	}
-	return errors.Join(extend(file, size), file.Close())
+	return errors.Join(extend(ctx, file, size), file.Close())
 }
 
-func extend(file *os.File, size int64) error {
+func extend(ctx context.Context, file *os.File, size int64) error {
 	end, err := file.Seek(0, io.SeekEnd)
 	if err != nil || end >= size {
 		return err
 	}
-	if _, err := io.CopyN(file, rand.Reader, size-end); err != nil {
+	if err := writePaced(ctx, file, rand.Reader, size-end); err != nil {
 		return err
 	}
 	return file.Sync()

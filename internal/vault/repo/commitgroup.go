@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/format"
 )
 
@@ -105,6 +106,7 @@ func (g *commitGroup) await(ctx context.Context, s *Reader, own *change) (isStor
 }
 
 func storeChanges(ctx context.Context, s *Reader, changes []*change) error {
+	ctx = throttle.WithOnly(ctx, s.repo.options.Limit) // the limit of one session must not delay the others
 	u := newUploader(s)
 	var uploads errgroup.Group
 	uploads.SetLimit(parallelUploads)
@@ -150,6 +152,15 @@ func mergeChanges(changes []*change) []*outgoingPack {
 // storage. Sessions that start at that point can share their packs. It must precede Commit.
 func (w *Writer) OnShare(notify func()) { w.onShare = notify }
 
+// sharedChangeLimit returns the size of the largest change that a session may pass to its round. The round does not
+// obey the session's own limits, so the change must be too small to be a burst.
+func sharedChangeLimit(limits throttle.Limits) int64 {
+	if bytesPerSecond := limits.Lowest(); bytesPerSecond > 0 {
+		return min(bytesPerSecond/4, maxSharedChange)
+	}
+	return maxSharedChange
+}
+
 // share stores the saved blobs through the round if they are few. Unless it reports true, the Writer must store them itself.
 func (w *Writer) share(ctx context.Context) (isStored bool, err error) {
 	if err := w.turn.take(ctx); err != nil {
@@ -164,11 +175,8 @@ func (w *Writer) share(ctx context.Context) (isStored bool, err error) {
 			size += pack.size
 		}
 	}
-	if w.uploader.hasBegun || size > maxSharedChange {
+	if w.uploader.hasBegun || size > sharedChangeLimit(throttle.Of(ctx)) {
 		return false, nil
-	}
-	if err := w.uploader.pace.admit(ctx, int(size)); err != nil {
-		return false, err
 	}
 	if !w.round.commits.add(own) {
 		return false, nil

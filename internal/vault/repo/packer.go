@@ -14,11 +14,16 @@ const (
 	treePackSize = 4 << 20  // a cold cache fetches these whole
 	maxPackBlobs = 10_000
 	smallBuffer  = 1 << 20 // a pack that outgrows this gets its full size at once
+
+	// Below slowRate bytes per second, smaller packs keep each request short, and an interruption wastes less time.
+	slowRate     = 2 << 20
+	slowPackSize = 4 << 20
 )
 
 // packer assembles one pack.
 type packer struct {
 	kind    format.BlobType
+	isSlow  bool // see slowRate
 	body    []byte
 	entries []format.Entry
 	size    int64 // of the blobs and their header entries
@@ -27,6 +32,9 @@ type packer struct {
 func (p *packer) limit() int64 {
 	if p.kind == format.TreeBlob {
 		return treePackSize - format.EmptyPackSize
+	}
+	if p.isSlow {
+		return slowPackSize - format.EmptyPackSize
 	}
 	return packSize - format.EmptyPackSize
 }

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )
@@ -24,6 +26,8 @@ type Options struct {
 	Host string
 	// Now returns the time. The default is time.Now.
 	Now func() time.Time
+	// Limit paces the uploads of all sessions together. It may be nil. A session also obeys the limits of its context.
+	Limit *rate.Limiter
 	// Visitor makes the Repository change nothing in the storage. It neither takes nor honours locks, and only Read works.
 	Visitor bool
 	// ExpectsSession, if it is set and reports true, keeps the lock of a round after its last session. Its owner must

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/format"
 )
 
@@ -27,6 +28,7 @@ func (r *Repository) Write(ctx context.Context, work func(context.Context, *Writ
 }
 
 func (r *Repository) session(ctx context.Context, purpose access, work func(context.Context, *Reader) error) (err error) {
+	ctx = throttle.With(ctx, r.options.Limit)
 	if err := r.gate.enter(ctx, purpose.isExclusive()); err != nil {
 		return err
 	}

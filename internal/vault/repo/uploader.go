@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/format"
 )
 
@@ -26,7 +27,6 @@ const (
 // uploader stores the packs of a Writer in the background and indexes them. A failure ends the session.
 type uploader struct {
 	session  *Reader
-	pace     pace
 	queue    chan *outgoingPack
 	buffers  bufferPool
 	sent     []*outgoingPack // uploads that may be running; guarded by the Writer's turn
@@ -78,8 +78,9 @@ func (u *uploader) serve(ctx context.Context) {
 	}
 }
 
-func (u *uploader) newPack(kind format.BlobType) *outgoingPack {
-	pack := &outgoingPack{packer: packer{kind: kind}, uploaded: make(chan struct{})}
+func (u *uploader) newPack(ctx context.Context, kind format.BlobType) *outgoingPack {
+	limit := throttle.Of(ctx).Lowest()
+	pack := &outgoingPack{packer: packer{kind: kind, isSlow: limit > 0 && limit < slowRate}, uploaded: make(chan struct{})}
 	if kind == format.DataBlob {
 		pack.body = u.buffers.take()
 	}
@@ -122,9 +123,6 @@ func (u *uploader) stopped() error {
 }
 
 func (u *uploader) upload(ctx context.Context, p *outgoingPack) error {
-	if err := u.pace.admit(ctx, int(p.size)+format.EmptyPackSize); err != nil {
-		return err
-	}
 	pack, _, err := u.session.repo.savePack(ctx, &p.packer)
 	if err != nil {
 		return err

@@ -59,11 +59,6 @@ func (w *Writer) run(ctx context.Context, work func(context.Context, *Writer) er
 // Polynomial returns the parameter with which all writers of this repository cut files into blobs.
 func (w *Writer) Polynomial() chunker.Pol { return w.repo.config.Polynomial }
 
-// Limit makes the session call wait before each upload of a pack, of up to 16 MiB. Calls may be concurrent.
-func (w *Writer) Limit(wait func(ctx context.Context, bytes int) error) {
-	w.uploader.pace.wait.Store(&wait)
-}
-
 // Stats returns the totals so far.
 func (w *Writer) Stats() Stats {
 	return Stats{NewBlobs: w.newBlobs.Load(), RawBytes: w.rawBytes.Load(), StoredBytes: w.storedBytes.Load()}
@@ -138,7 +133,7 @@ func (w *Writer) place(ctx context.Context, entry format.Entry, sealed []byte) e
 		}
 	}
 	if w.open[slot] == nil {
-		w.open[slot] = w.uploader.newPack(entry.Type)
+		w.open[slot] = w.uploader.newPack(ctx, entry.Type)
 	}
 	w.unindexed.add(w.open[slot], entry, sealed)
 	w.newBlobs.Add(1)

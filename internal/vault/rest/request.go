@@ -16,6 +16,7 @@ import (
 	"time"
 	"unicode"
 
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
 )
 
@@ -79,9 +80,15 @@ func (c *Client) attempt(ctx context.Context, r request, read func(*http.Respons
 	at := *c.config.URL
 	at.Path += r.path
 	at.RawQuery = r.query.Encode()
-	sent, err := http.NewRequestWithContext(ctx, r.method, at.String(), bytes.NewReader(r.body))
+	sent, err := http.NewRequestWithContext(ctx, r.method, at.String(), http.NoBody)
 	if err != nil {
 		return err
+	}
+	if len(r.body) > 0 {
+		newBody := func() io.ReadCloser { return io.NopCloser(throttle.Upload(ctx, bytes.NewReader(r.body))) }
+		sent.ContentLength = int64(len(r.body))
+		sent.Body = newBody()
+		sent.GetBody = func() (io.ReadCloser, error) { return newBody(), nil }
 	}
 	maps.Copy(sent.Header, r.header)
 	if len(r.body) >= askFirstAbove {

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"btrmesh/internal/support/throttle"
 )
 
 const (
@@ -93,7 +95,7 @@ func (x *exchange) send(connections http.RoundTripper, request *http.Request) (*
 	if request.Body != nil {
 		upload := &requestBody{source: request.Body, dog: dog}
 		defer func() { _ = upload.Close() }()
-		request.Body = upload
+		request.Body = io.NopCloser(throttle.Upload(ctx, upload))
 	}
 	response, err := connections.RoundTrip(request)
 	if err != nil {

@@ -195,7 +195,7 @@ func New(a Appliance) *Set {
 	s.View = apiview.New(apiview.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Limits: a.Limits, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
-		Pools: a.Pools,
+		Pools: a.Pools, Vaults: s.Vaults,
 	})
 	s.Snapshots = snapshots.New(snapshots.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,

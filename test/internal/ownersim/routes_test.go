@@ -27,6 +27,7 @@ var unsimulated = map[string]string{
 	"RouteApplianceRename":  "the oracle recognises senders by the names on the disks",
 	"RouteApplianceKeep":    "resolves disputed removals and cloned keys, which need more than three members",
 	"RouteRecoveryPreview":  "only reads; it is a POST because it may carry a key",
+	"RouteVaultLimit":       "changes only the speed of uploads",
 	"RouteVaultRekey":       "changes only the key files of a vault",
 	"RoutePoolForget":       "does what RouteTaskArchive does, for a source disk that visits; the simulation has none",
 	"RouteTidy":             "deletes whole shares, which the oracle takes for a loss; the drills cover it",

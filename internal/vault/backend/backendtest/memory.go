@@ -2,6 +2,7 @@
 package backendtest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
 )
 
@@ -186,6 +188,9 @@ func (m *Memory) RollBack(earlier *Memory) {
 
 // Save implements backend.Backend.
 func (m *Memory) Save(ctx context.Context, h backend.Handle, content []byte) error {
+	if _, err := io.Copy(io.Discard, throttle.Upload(ctx, bytes.NewReader(content))); err != nil {
+		return err
+	}
 	return m.request(ctx, Save, h, func() error {
 		m.counts.Saves++
 		if int64(len(content)) > m.free() {

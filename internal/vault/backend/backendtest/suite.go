@@ -11,8 +11,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
 )
 
@@ -26,6 +28,7 @@ func Suite(t *testing.T, open func(t *testing.T) backend.Backend) {
 		"Replace":   testReplace,
 		"List":      testList,
 		"Cancelled": testCancelled,
+		"Throttled": testThrottled,
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })
@@ -146,4 +149,15 @@ func testCancelled(t *testing.T, b backend.Backend) {
 	expect(t, "save", b.Save(ctx, h, []byte("content")), context.Canceled)
 	expect(t, "load", b.Load(ctx, h, 0, make([]byte, 1)), context.Canceled)
 	expect(t, "list", b.List(ctx, backend.Pack, func(backend.Info) error { return nil }), context.Canceled)
+}
+
+func testThrottled(t *testing.T, b backend.Backend) {
+	t.Helper()
+	const content = "passes the throttle"
+	var sent atomic.Int64
+	h := handleOf(backend.Pack, content)
+	expect(t, "save", b.Save(throttle.WithObserver(t.Context(), sent.Store), h, []byte(content)), nil)
+	if got := sent.Load(); got != int64(len(content)) {
+		t.Errorf("%d bytes passed throttle.Upload, want %d", got, len(content))
+	}
 }

@@ -18,7 +18,6 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
@@ -53,7 +52,7 @@ func (svc *Service) download(
 	defer svc.Catalog.InUse.Acquire(wanted.Local)()
 	download := vaultpool.Download{Snapshot: wanted.Local}
 	if !operation.IsUnlimited(ctx) {
-		download.Pace = vaultjobs.Pace(svc.Limits.Task(order.Replica.Task.Name))
+		download.Limits = append(v.RestoreLimits(wanted.Received), svc.Limits.Task(order.Replica.Task.Name))
 	}
 	spec := specFor(v, wanted.Received, order)
 	begun, err := checkpointOf(ctx, order.Into, spec)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
@@ -78,6 +79,19 @@ func (svc *Service) checkName(name string) error {
 	if svc.IsAppliance(name) {
 		return control.Errorf(control.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name)
 	}
+	return nil
+}
+
+// SetLimit limits the total bandwidth to a vault, also for active runs; 0 removes the limit.
+func (svc *Service) SetLimit(v *vaultpool.Vault, bytesPerSecond int64, dry bool) error {
+	if err := setting.CheckRate("limit", bytesPerSecond); err != nil || dry {
+		return err
+	}
+	if err := v.Update(func(s *vaultpool.State) { s.LimitBytesPerSecond = bytesPerSecond }); err != nil {
+		return err
+	}
+	svc.Log.Info("transfer settings changed", "vault", v.Name(), "bytes_per_second", bytesPerSecond)
+	svc.Vaults.RequestAttention() // for the manifest
 	return nil
 }
 

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/snapshot/model"
@@ -133,7 +131,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	got, err := s.storeOrReclaim(ctx, vaultpool.Upload{
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
 		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
-		Pace: Pace(s.svc.Limits.Task(s.task.Name)), Progress: u.Progress, Waiting: u.Waiting,
+		Limit: s.svc.Limits.Task(s.task.Name), Progress: u.Progress, Waiting: u.Waiting,
 	}, u.Thin)
 	isFull := errors.Is(err, backend.ErrFull)
 	if isFull || err == nil {
@@ -241,17 +239,4 @@ func (s *Session) indexed(r state.Replica, newest receive.Received, asOf time.Ti
 		r.Called = t.Share
 	}
 	return r
-}
-
-// Pace returns a function that waits until a limit allows a number of bytes.
-func Pace(limit *rate.Limiter) func(context.Context, int) error {
-	return func(ctx context.Context, bytes int) error {
-		const step = 16 << 10 // below the burst of every limit, and small enough for a change of the rate to apply soon
-		for ; bytes > 0 && limit.Limit() != rate.Inf; bytes -= step {
-			if err := limit.WaitN(ctx, min(bytes, step)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
 }

@@ -219,6 +219,7 @@ func (s *Set) inherit(ctx context.Context, req Request, state State, found conte
 	state.ID = found.id
 	state.Epoch = found.manifest.Epoch + 1
 	state.ReadAt = state.CreatedAt // a recovery must not wait behind a full read
+	state.LimitBytesPerSecond = found.manifest.LimitBytesPerSecond
 	state.Inherited = found.inheritance(s.placeOf(req.Name))
 	staging, err := s.stage(req)
 	if err != nil {

@@ -35,6 +35,8 @@ type manifest struct {
 	Records map[string]json.RawMessage `json:"records,omitempty"` // of the catalog
 
 	Differing differing `json:"differing,omitempty"`
+
+	LimitBytesPerSecond int64 `json:"limit_bytes_per_second,omitempty"` // see State
 }
 
 // differing holds the notes of the snapshots that verification found to be unlike their source, by local UUID. No check of
@@ -69,6 +71,7 @@ func (m manifest) isNewerThan(other manifest) bool {
 func (v *Vault) manifestOf(setup Setup) (manifest, format.ID, error) {
 	m := manifest{
 		Owner: v.set.Me, OwnerName: v.set.Name(), Vault: v.name, Epoch: v.State().Epoch, Setup: setup, Records: map[string]json.RawMessage{},
+		LimitBytesPerSecond: v.State().LimitBytesPerSecond,
 	}
 	v.mu.Lock()
 	records := maps.Clone(v.records)

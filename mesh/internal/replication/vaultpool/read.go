@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backup"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/tree"
@@ -42,7 +43,16 @@ func (v *Vault) openTree(ctx context.Context, r *repo.Reader, local btrfs.UUID) 
 type Download struct {
 	Snapshot btrfs.UUID // local UUID
 	Base     btrfs.UUID // local UUID of a snapshot that the receiver has; zero for a full stream
-	Pace     func(ctx context.Context, bytes int) error
+	Limits   throttle.Limits
+}
+
+// RestoreLimits returns the vault's limits for the download of a snapshot. A snapshot that came with the vault has none,
+// because an inherited limit must not slow down a recovery.
+func (v *Vault) RestoreLimits(of receive.Received) throttle.Limits {
+	if of.Received.Before(v.State().CreatedAt) {
+		return nil
+	}
+	return throttle.Limits{v.limit}
 }
 
 // WriteStream writes a snapshot as a send stream.
@@ -56,9 +66,7 @@ func (v *Vault) writeStream(ctx context.Context, w io.Writer, d Download, from s
 		return err
 	}
 	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
-		if d.Pace != nil {
-			r.LimitReads(d.Pace)
-		}
+		r.LimitReads(d.Limits.Wait)
 		if err := r.CacheTrees(ctx, s.Tree); err != nil {
 			return err
 		}

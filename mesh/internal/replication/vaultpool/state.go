@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/s3"
@@ -22,6 +23,8 @@ type State struct {
 	ID       format.ID `json:"id"` // of the repository
 	Location Location  `json:"location"`
 	ReadData bool      `json:"read_data,omitempty"` // scheduled checks may download everything from a bucket
+
+	LimitBytesPerSecond int64 `json:"limit_bytes_per_second,omitempty"` // for all tasks together; 0: none
 
 	CACert   string     `json:"cacert,omitempty"`   // PEM certificates to trust for its server
 	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // see pools.View
@@ -123,6 +126,7 @@ func (v *Vault) Update(change func(*State)) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.state = changed
+	throttle.Set(v.limit, changed.LimitBytesPerSecond)
 	return nil
 }
 

@@ -8,8 +8,11 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backup"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
@@ -29,7 +32,7 @@ type Upload struct {
 	Reread   bool       // every file must be read
 	Setup    Setup      // for the manifest
 
-	Pace     func(ctx context.Context, bytes int) error
+	Limit    *rate.Limiter                      // of the task; may be nil
 	Progress func(readBytes, storedBytes int64) // may be called concurrently
 	Waiting  func()                             // see repo.Writer.OnShare
 }
@@ -37,8 +40,7 @@ type Upload struct {
 // Store writes a snapshot into the vault and reads part of it back. If it is interrupted, the next call reuses
 // the data that has arrived.
 func (v *Vault) Store(ctx context.Context, u Upload) (stored receive.Received, err error) {
-	err = v.write(ctx, func(ctx context.Context, w *repo.Writer) error {
-		w.Limit(u.Pace)
+	err = v.write(throttle.With(ctx, u.Limit), func(ctx context.Context, w *repo.Writer) error {
 		// A snapshot must not reach the vault before the settings that a recovery needs for it.
 		if err := errors.Join(v.noteWritten(), v.saveManifest(ctx, w, u.Setup)); err != nil {
 			return err

@@ -12,8 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/recoverykey"
@@ -27,6 +30,7 @@ type Vault struct {
 	dir     string
 	key     recoverykey.Key
 	storage backend.Backend
+	limit   *rate.Limiter // follows State.LimitBytesPerSecond
 
 	instance  uint64        // differs each time that a vault is loaded
 	edits     atomic.Uint64 // counts the snapshots whose facts have changed since
@@ -95,7 +99,7 @@ func (s *Set) newVault(name, dir string, state State, key recoverykey.Key, stora
 		set: s, name: name, dir: dir, key: key, storage: storage, state: state, instance: rand.Uint64(),
 		probing: newTurn(), saving: newTurn(), changing: newTurn(), opening: newTurn(),
 		snapshots: map[btrfs.UUID]snapshot{}, records: map[string][]byte{}, ignored: map[format.ID]bool{},
-		counted: map[string]countedTree{},
+		counted: map[string]countedTree{}, limit: throttle.New(state.LimitBytesPerSecond),
 	}
 }
 
@@ -166,7 +170,7 @@ func await(ctx context.Context, turn chan struct{}) (done func(), err error) {
 }
 
 func (v *Vault) options() repo.Options {
-	return repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Host: v.set.Name(), Now: v.set.Now, ExpectsSession: v.isHeld}
+	return repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Host: v.set.Name(), Now: v.set.Now, ExpectsSession: v.isHeld, Limit: v.limit}
 }
 
 // open returns the repository, which stays open from its first use.

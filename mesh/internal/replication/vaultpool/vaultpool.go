@@ -161,6 +161,15 @@ func (s *Set) OfPool(pool string) (*Vault, error) {
 	return v, nil
 }
 
+// LimitOf returns the bandwidth limit of the vault with a pool name in bytes per second, or 0 if there is none.
+func (s *Set) LimitOf(pool string) int64 {
+	name, isVault := model.VaultOf(pool)
+	if v := s.Named(name); isVault && v != nil {
+		return v.State().LimitBytesPerSecond
+	}
+	return 0
+}
+
 // put adds a vault, and replaces any of the same name.
 func (s *Set) put(v *Vault) {
 	s.drop(v.name)

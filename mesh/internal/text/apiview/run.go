@@ -1,6 +1,7 @@
 package apiview
 
 import (
+	"cmp"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -43,12 +44,21 @@ func (svc *Service) Run(rec state.Run) control.Run {
 		if rate := live.Applied.Rate(time.Now(), rec.AppliedBytes); rate > 0 {
 			shown.BytesPerSecond = &rate
 		}
-		if limit := svc.Limits.Lowest(rec); limit > 0 && rec.Side == state.Send {
+		if limit := svc.limitOf(rec); limit > 0 && rec.Side == state.Send {
 			shown.LimitBytesPerSecond = &limit
 			shown.AtLimit = live.Line.Rate(time.Now(), rec.DataBytes) >= 0.8*float64(limit) // at this rate the limit is the bottleneck
 		}
 	}
 	return shown
+}
+
+// limitOf returns the lower of the limits of a run's task and place in bytes per second; 0 means unlimited.
+func (svc *Service) limitOf(rec state.Run) int64 {
+	limit := svc.Limits.Lowest(rec)
+	if ofVault := svc.Vaults.LimitOf(rec.Pool); ofVault > 0 {
+		return min(cmp.Or(limit, ofVault), ofVault)
+	}
+	return limit
 }
 
 // latestRecord returns the stored record of a run, or that of the live run if it is more recent. The end of a run

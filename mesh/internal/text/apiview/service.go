@@ -10,12 +10,13 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/inventory"
-	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
+	membership "btrmesh/mesh/member"
 )
 
 // Deps are the dependencies of a Service.
@@ -38,6 +39,7 @@ type Deps struct {
 
 	Inventory *inventory.Service
 	Pools     *pools.Set
+	Vaults    *vaultpool.Set
 }
 
 // Service renders the state of an appliance. It reads no pool and asks no peer.

@@ -1,0 +1,43 @@
+package web
+
+import (
+	"context"
+	"net/http"
+
+	"btrmesh/internal/text/input"
+	"btrmesh/mesh/control"
+)
+
+func (s *Server) limitVault(v control.Vault) *form {
+	return limitForm("vault "+v.Name, v.LimitBytesPerSecond, func(ctx context.Context, limit int64) error {
+		_, err := s.API.LimitVault(ctx, control.LimitVault{Vault: v.Name, LimitBytesPerSecond: limit})
+		return err
+	})
+}
+
+func (s *Server) limitAppliance(r *http.Request) (*form, error) {
+	a, err := s.API.ShowAppliance(r.Context(), control.ApplianceRequest{Appliance: param(r, "appliance")})
+	if err != nil {
+		return nil, err
+	}
+	return limitForm(a.Name, a.LimitBytesPerSecond, func(ctx context.Context, limit int64) error {
+		_, err := s.API.SetLimit(ctx, control.SetLimit{Appliance: a.Name, LimitBytesPerSecond: limit})
+		return err
+	}), nil
+}
+
+// limitForm asks for the bandwidth limit of a whole place.
+func limitForm(place string, current *int64, save func(ctx context.Context, bytesPerSecond int64) error) *form {
+	var limit int64
+	return &form{
+		Title: "Limit the speed to " + place, Button: "Save",
+		Intro: []string{"All shares together stay within this limit. It also applies to the copies that are running."},
+		Fields: []*field{{
+			Name: "bwlimit", Label: "Bandwidth limit", Value: input.SizeText(orZero(current)), Default: "off",
+			Help: "For example 500K, 10 MB/s or 100 Mbit/s.", read: into(&limit, input.Rate), codes: []string{control.CodeBadRate},
+		}},
+		submit: func(ctx context.Context) (outcome, error) {
+			return done("Saved the limit for %s.", place), save(ctx, limit)
+		},
+	}
+}
