@@ -36,7 +36,7 @@ var layers = map[string][]string{
 		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/files/browse", "internal/snapshot/nesting", "mesh/alert", "mesh/control",
 		"mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state",
 		"stream", "stream/transfer", "stream/wire", "internal/vault/recoverykey", "internal/vault/repo", "internal/gateway",
-		"internal/files/ondisk",
+		"internal/files/ondisk", "internal/files/filetree", "internal/files/foldersize",
 	},
 	"mesh/control":  {"btrfs", "certs", "state/task"},
 	"mesh/discover": {"certs"},
@@ -97,6 +97,7 @@ var layers = map[string][]string{
 	"internal/text/glossary":    {},
 	"internal/text/sharecount":  {"btrfs", "mesh/control"},
 	"internal/files/filetree":   {"btrfs"},
+	"internal/files/foldersize": {"btrfs"},
 	"internal/files/ondisk":     {"btrfs", "btrfs/receive", "certs", "internal/vault/backend", "internal/vault/format", "internal/vault/repo"},
 	"internal/files/browse": {
 		"btrfs", "btrfs/receive", "certs", "internal/files/filetree", "internal/snapshot/nesting", "mesh/control", "state/task",
@@ -182,6 +183,7 @@ var foundation = []string{
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
 	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway", "internal/files/ondisk",
+	"internal/files/foldersize",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.
@@ -236,7 +238,7 @@ var owners = map[string][]string{
 	"golang.org/x/sys/unix": {
 		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/files/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
-		"internal/vault/backend", "internal/vault/repo", "internal/testkit/ptytest", "btrfs/internal/alias",
+		"internal/vault/backend", "internal/vault/repo", "internal/testkit/ptytest", "btrfs/internal/alias", "internal/files/foldersize",
 	},
 }
 

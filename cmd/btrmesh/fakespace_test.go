@@ -1,15 +1,23 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"time"
 
 	"btrmesh/mesh/control"
 )
 
+const gib = 1 << 30
+
 // registerSpace answers for an appliance with a full pool, a replica on nas-b, and an unplugged disk.
 func registerSpace(s *control.Server) {
-	const gib = 1 << 30
-	control.Handle(s, control.RouteSpace, func(ctx context.Context, _ control.SpaceRequest) ([]control.PoolSpace, error) {
+	registerMeasurements(s)
+	control.Handle(s, control.RouteSpace, func(ctx context.Context, req control.SpaceRequest) ([]control.PoolSpace, error) {
+		if req.Share != "" {
+			live := control.SpaceUse{Name: req.Share, Kind: control.UseShare, UsedBytes: 4 * gib}
+			return []control.PoolSpace{{Appliance: "nas-a", Self: true, Pool: "tank", Uses: []control.SpaceUse{live}}, fakeVaultSpace(req.Share)}, nil
+		}
 		control.NoteSilence(ctx, control.Silence{Appliance: "nas-c", Reason: "it is offline"})
 		old := control.SpaceOption{
 			Action: "delete_old", FreesBytes: 20 * gib, Text: "9 snapshots of photos@nas-a before 2026-11-02 00:00",
@@ -36,5 +44,30 @@ func registerSpace(s *control.Server) {
 			Losses: []control.PurgeLoss{{Kind: "last_copy", Pool: "tank", Subject: "vm@nas-b", Snapshot: "20261102T000000Z"}},
 			Error:  control.Errorf(control.CodePoolAbsent, "the purge leaves out 1 pool.").Fact("pool usb is not mounted"),
 		}, nil
+	})
+}
+
+func fakeVaultSpace(share string, held ...control.SpaceHold) control.PoolSpace {
+	use := control.SpaceUse{Name: share, Kind: control.UseReplica, Snapshots: 9, UsedBytes: 5 * gib, HeldBy: held}
+	return control.PoolSpace{Appliance: "nas-a", Self: true, Pool: "vault/usb", StoredBytes: new(int64(5 * gib)), Uses: []control.SpaceUse{use}}
+}
+
+// registerMeasurements measures only the share docs.
+func registerMeasurements(s *control.Server) {
+	control.HandleStream(s, control.RouteSpaceFolders, func(_ context.Context, req control.MeasureFolders, send func(control.FolderSizes) error) error {
+		if req.Share != "docs" {
+			return control.Fail(control.CodeReadOnlyUser)
+		}
+		part := control.FileSum{Bytes: gib, Files: 1}
+		return cmp.Or(send(control.FolderSizes{Total: part}), send(control.FolderSizes{
+			Folder: ".", Total: control.FileSum{Bytes: 4 * gib, Files: 8}, MeasuredAt: time.Now(), Direct: part,
+			Largest: []control.FolderSize{{FileSum: control.FileSum{Bytes: 3 * gib, Files: 7}, Path: "old scans", HasSubfolders: true}},
+		}))
+	})
+	control.Handle(s, control.RouteSpaceVault, func(_ context.Context, req control.MeasureVault) (control.VaultSpace, error) {
+		if req.Share != "docs" {
+			return control.VaultSpace{}, control.Errorf(control.CodeVaultLocked, "vault usb is locked.")
+		}
+		return control.VaultSpace{Measured: true, PoolSpace: fakeVaultSpace(req.Share, control.SpaceHold{Reason: "newest", Bytes: 3 * gib})}, nil
 	})
 }

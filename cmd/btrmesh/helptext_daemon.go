@@ -32,8 +32,10 @@ var daemonDocs = map[string]commandDoc{
 		group:   groupEveryDay,
 		summary: "Show what uses the space, and how to free it",
 		details: "It covers the local pools and the copies that other appliances keep for this one, and needs no quotas. " +
-			"Sizes are estimates from a few seconds of sampling. With SHARE, it lists every way to free that share's space.",
-		examples: []string{"btrmesh space", "btrmesh space photos"},
+			"Sizes are estimates from a few seconds of sampling. With SHARE, it lists every way to free that share's space. " +
+			"On a terminal, it then measures the history in each vault and the largest folders of SHARE, which takes longer. " +
+			"A script gets those with --vault and --folder.",
+		examples: []string{"btrmesh space", "btrmesh space photos", "sudo btrmesh space photos --folder ."},
 	},
 	"tidy": {
 		summary: "Delete what ended failovers have left on this appliance",

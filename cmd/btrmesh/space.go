@@ -2,17 +2,27 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
 
+const (
+	flagSpaceFolder textFlag = "folder"
+	flagSpaceVault  textFlag = "vault"
+)
+
 func spaceCommand() *cli.Command {
-	return leaf{name: "space", args: []string{"[SHARE]"}, slow: true, run: runSpace}.command()
+	return leaf{name: "space", args: []string{"[SHARE]"}, slow: true, run: runSpace, flags: []cli.Flag{
+		flagSpaceFolder.define("show only the largest folders in `PATH`, relative to SHARE; . is its top"),
+		flagSpaceVault.define("show only the newest files and the history in `VAULT`"),
+	}}.command()
 }
 
 // placedUse is a row of the piped output.
@@ -22,15 +32,57 @@ type placedUse struct {
 }
 
 func runSpace(s *session) error {
+	if err := cmp.Or(s.rejectEmpty(flagSpaceFolder), s.rejectEmpty(flagSpaceVault)); err != nil {
+		return err
+	}
+	switch {
+	case s.given(flagSpaceFolder) && s.given(flagSpaceVault):
+		return control.Usage("--folder cannot be used with --vault.")
+	case s.given(flagSpaceFolder) && s.arg(0) == "":
+		return control.Usage("--folder needs the name of a share.")
+	case s.given(flagSpaceFolder):
+		return s.showFolders(s.arg(0), s.text(flagSpaceFolder))
+	case s.given(flagSpaceVault):
+		return s.showVault(s.text(flagSpaceVault))
+	}
 	a, err := call(s, control.RouteSpace, control.SpaceRequest{Share: s.arg(0)})
 	if err != nil {
 		return err
 	}
-	if s.json || !s.out.terminal || len(a.Value) == 0 {
+	if s.json || !s.out.terminal || len(a.Value) == 0 { // a script must not wait for a walk
 		return s.list(a.Head, a.Raw, s.spaceTable(a.Value), "No pools found.")
 	}
-	for i, pool := range a.Value {
-		text := s.poolSpace(pool, s.arg(0) != "")
+	if err := s.showPlaces(a.Value); err != nil {
+		return err
+	}
+	if err := s.note(each(a.Silent, func(one control.Silence) string { return say.Silence(one, a.Time) })...); err != nil {
+		return err
+	}
+	if s.arg(0) == "" || !slices.ContainsFunc(a.Value, hasLiveShare) {
+		return nil
+	}
+	if err := s.print("\n"); err != nil {
+		return err
+	}
+	return s.noteUnmeasured("The largest folders", s.showFolders(s.arg(0), "."))
+}
+
+func hasLiveShare(p control.PoolSpace) bool {
+	return slices.ContainsFunc(p.Uses, func(u control.SpaceUse) bool { return u.Kind == control.UseShare })
+}
+
+// showPlaces prints pools and vaults on a terminal. It measures each vault when its turn comes.
+func (s *session) showPlaces(places []control.PoolSpace) error {
+	for i, place := range places {
+		text := s.poolSpace(place)
+		if vault, isVault := model.VaultOf(place.Pool); isVault && len(place.Uses) > 0 {
+			a, err := s.measureVault(vault)
+			if err == nil {
+				text = s.vaultSpace(a.Value)
+			} else if err := s.noteUnmeasured("The newest files and the history in vault "+vault, err); err != nil {
+				return err
+			}
+		}
 		if i > 0 {
 			text = "\n" + text
 		}
@@ -38,7 +90,40 @@ func runSpace(s *session) error {
 			return err
 		}
 	}
-	return s.note(each(a.Silent, func(one control.Silence) string { return say.Silence(one, a.Time) })...)
+	return nil
+}
+
+// noteUnmeasured turns the failure of a measurement that no flag has requested into a note.
+func (s *session) noteUnmeasured(subject string, err error) error {
+	switch {
+	case err == nil || s.ctx.Err() != nil:
+		return err
+	case control.AsError(err).Code == control.CodeReadOnlyUser:
+		return s.note(subject + " are shown only to root and group btrmesh-admin.")
+	}
+	return s.note(subject + " were not measured: " + control.AsError(err).Msg)
+}
+
+// measure follows a measurement and returns its result. describe returns the progress of an item, and whether it is the result.
+func measure[Req, Item any](
+	s *session, r control.Route[Req, Item], req Req, describe func(Item) (progress string, isResult bool),
+) (result control.Answer[Item], _ error) {
+	bar := progressBar{session: s}
+	err := control.Follow(s.ctx, s.client, r, req, func(a control.Answer[Item]) error {
+		progress, isResult := describe(a.Value)
+		if isResult {
+			result = a
+			return nil
+		}
+		return bar.showStep(progress)
+	})
+	switch err = cmp.Or(err, bar.clear()); {
+	case s.ctx.Err() != nil:
+		return result, s.interrupted("The measurement was cancelled.")
+	case err == nil && result.Raw == nil:
+		return result, errors.New("the daemon ended the measurement without a result")
+	}
+	return result, err
 }
 
 // spaceTable has one row for each share or replica in each pool.
@@ -62,9 +147,9 @@ func (s *session) spaceTable(pools []control.PoolSpace) *table {
 const shownOptions = 3
 
 // poolSpace formats one pool for a terminal.
-func (s *session) poolSpace(p control.PoolSpace, allOptions bool) string {
+func (s *session) poolSpace(p control.PoolSpace) string {
 	if p.StoredBytes != nil {
-		return s.vaultSpace(p)
+		return s.vaultSpace(control.VaultSpace{PoolSpace: p})
 	}
 	text := plain(p.Appliance + ":" + p.Pool + "   " + s.PoolSpace(p))
 	if len(p.Uses) > 0 {
@@ -78,6 +163,12 @@ func (s *session) poolSpace(p control.PoolSpace, allOptions bool) string {
 	if p.MissingBytes > 0 {
 		text += plain("  "+s.Shortage(p)) + s.spaceOptions(p, p.Relief)
 	}
+	return text + s.deletions(p)
+}
+
+// deletions suggests how to free space in a place: in every way if a share is named, and otherwise in the best few.
+func (s *session) deletions(p control.PoolSpace) string {
+	allOptions := s.arg(0) != ""
 	var options []control.SpaceOption
 	for _, use := range p.Uses {
 		if allOptions {
@@ -89,25 +180,10 @@ func (s *session) poolSpace(p control.PoolSpace, allOptions bool) string {
 	if !allOptions {
 		options = bestOptions(options)
 	}
-	if len(options) > 0 {
-		text += plain("  To free space, delete:") + s.spaceOptions(p, options)
+	if len(options) == 0 {
+		return ""
 	}
-	return text
-}
-
-// vaultSpace formats a vault for a terminal.
-func (s *session) vaultSpace(p control.PoolSpace) string {
-	heading := p.Appliance + ":" + p.Pool + s.Size("   %s stored", p.StoredBytes)
-	if p.SizeBytes > 0 {
-		heading += s.Size(", %s free", &p.FreeBytes)
-	}
-	if len(p.Uses) == 0 {
-		return plain(heading)
-	}
-	uses := newTable([]string{"=NAME", ">SNAPSHOTS", ">USED"}, p.Uses, func(u control.SpaceUse) row {
-		return row{false, []cell{textCell(u.Name), intCell(u.Snapshots), textCell(s.Estimate(u.UsedBytes))}}
-	})
-	return plain(heading) + uses.text(s.out, !s.has(flagNoHeader))
+	return plain("  To free space, delete:") + s.spaceOptions(p, options)
 }
 
 // bestOptions returns the largest deletions of old snapshots, followed by the largest of the others.

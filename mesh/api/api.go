@@ -136,6 +136,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteShareOverviews, a.ShareOverviews)
 	control.Handle(s, control.RouteShareConvert, a.ConvertFolder)
 	control.Handle(s, control.RouteSpace, a.Space)
+	control.HandleStream(s, control.RouteSpaceFolders, a.MeasureFolders)
+	control.HandleStream(s, control.RouteSpaceVault, a.MeasureVault)
 	control.Handle(s, control.RoutePurge, a.Purge)
 
 	control.Handle(s, control.RouteApplianceReplace, a.ReplaceAppliance)

@@ -11,15 +11,7 @@ import (
 
 // Space describes what uses the local pools and the vaults, and the space of this appliance's replicas on other members.
 func (a *API) Space(ctx context.Context, req control.SpaceRequest) ([]control.PoolSpace, error) {
-	name := req.Share
-	var notFound error
-	if name != "" {
-		_, share, err := a.FindShare(ctx, name)
-		if err == nil {
-			name = share.Name
-		}
-		notFound = err // it may yet name a replica or a deleted share
-	}
+	name, notFound := a.spaceSubject(ctx, req.Share)
 	listing, err := a.svc.Space.Report(ctx, name)
 	if err != nil {
 		return nil, err
@@ -33,6 +25,19 @@ func (a *API) Space(ctx context.Context, req control.SpaceRequest) ([]control.Po
 		list = append(list, a.svc.View.PoolSpace(pool, a.Now()))
 	}
 	return append(list, inVaults...), nil
+}
+
+// spaceSubject resolves the name of a share, which may be empty. With an error, it returns the name as it was given,
+// because that may yet select a replica or a deleted share.
+func (a *API) spaceSubject(ctx context.Context, given string) (string, error) {
+	if given == "" {
+		return "", nil
+	}
+	_, share, err := a.FindShare(ctx, given)
+	if err != nil {
+		return given, err
+	}
+	return share.Name, nil
 }
 
 // recentSpaceWait is long enough to measure small pools, and short enough for a page.

@@ -82,6 +82,9 @@ var (
 	RouteSpace = Route[SpaceRequest, []PoolSpace]{"GET", "/v1/space", Read, "space"}
 	RoutePurge = Route[Purge, Purged]{"POST", "/v1/purge", Change, "purge"}
 
+	RouteSpaceFolders = Route[MeasureFolders, FolderSizes]{"GET", "/v1/space/folders", Change, "space.folders"}
+	RouteSpaceVault   = Route[MeasureVault, VaultSpace]{"GET", "/v1/space/vaults/{vault}", Read, "space.vault"}
+
 	RouteApplianceReplace = Route[ReplaceAppliance, Replacement]{"POST", "/v1/appliances/{appliance}/replace", Change, "appliance.replace"}
 	RouteRecoveryPlan     = Route[Recover, RecoveryPlan]{"GET", "/v1/recover", Read, "recover.plan"}
 	RouteRecover          = Route[Recover, Operation]{"POST", "/v1/recover", Change, "recover"}

@@ -29,6 +29,20 @@ type PoolSpace struct {
 	Uses         []SpaceUse    `json:"uses"`                    // largest first
 }
 
+// MeasureVault asks how much of a vault the newest files and the history use. Closing the connection cancels the measurement.
+type MeasureVault struct {
+	Vault string `json:"-" query:"vault"`
+	Share string `json:"-" query:"share"` // empty: all
+}
+
+// VaultSpace is the use of a vault. Until it is measured, the sizes of its uses are rough and lack HeldBy.
+// Afterwards, OtherBytes is its index and the data that awaits a prune.
+type VaultSpace struct {
+	PoolSpace
+	Measured      bool  `json:"measured"`
+	MeasuredBytes int64 `json:"measured_bytes,omitempty"` // the progress until then
+}
+
 // SpaceUse is a share with its local snapshots, or a replica.
 type SpaceUse struct {
 	Name        string        `json:"name"`
@@ -42,8 +56,21 @@ type SpaceUse struct {
 	PartOf string `json:"-"` // see Protection
 }
 
-// UseReplica is the Kind of a SpaceUse that is a replica.
-const UseReplica = "replica"
+// NewestBytes returns the part of UsedBytes that the newest snapshot holds.
+func (u SpaceUse) NewestBytes() int64 {
+	for _, hold := range u.HeldBy {
+		if hold.Reason == "newest" {
+			return hold.Bytes
+		}
+	}
+	return 0
+}
+
+// Some of the kinds of a SpaceUse.
+const (
+	UseShare   = "share"
+	UseReplica = "replica"
+)
 
 // Some of the actions of a SpaceOption.
 const (

@@ -19,6 +19,9 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"close-job":  (*Server).closeJob,
 	"purge":      (*Server).purge,
 
+	"measure-folders": (*Server).measureFolders,
+	"measure-vault":   (*Server).measureVault,
+
 	"skip-step":     (*Server).skipStep,
 	"accept-copies": (*Server).acceptCopies,
 	"test-restore":  (*Server).testRestore,

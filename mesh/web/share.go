@@ -25,6 +25,7 @@ type sharePage struct {
 	Timeline timelineCard
 	Places   []sharePlace
 	Space    spaceCard
+	Folders  *foldersCard
 }
 
 // shareContent is the part of the page for which other appliances are asked.
@@ -58,6 +59,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 	shown := sharePageOf(s.locale(), all, of, content)
 	shown.Places = withRemoteLinks(shown.Places, appliances)
 	shown.Space = s.spaceOf(r.Context(), family, shown.Places)
+	shown.Folders = s.foldersOf(of, param(r, sizesParam))
 	return shown, nil
 }
 

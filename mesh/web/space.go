@@ -6,12 +6,62 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
 
+// spacePlace is a pool or a vault on the page about space.
+type spacePlace struct {
+	control.VaultSpace
+	Vault string // empty for a pool
+}
+
 func (s *Server) space(r *http.Request) (any, error) {
-	return s.API.Space(r.Context(), control.SpaceRequest{Share: param(r, "share")})
+	share := param(r, "share")
+	pools, err := s.API.Space(r.Context(), control.SpaceRequest{Share: share})
+	if err != nil {
+		return nil, err
+	}
+	places := make([]spacePlace, len(pools))
+	for i, pool := range pools {
+		places[i].PoolSpace = pool
+		if vault, isVault := model.VaultOf(pool.Pool); isVault {
+			known, err := s.API.KnownVault(r.Context(), control.MeasureVault{Vault: vault, Share: share})
+			if err != nil {
+				return nil, err
+			}
+			places[i] = spacePlace{known, vault}
+		}
+	}
+	return places, nil
+}
+
+func (s *Server) measureVault(r *http.Request) (*form, error) {
+	vault := param(r, "vault")
+	measure := func(ctx context.Context, j *job) (outcome, error) {
+		result := outcome{Notice: "Measured the history in vault " + vault}
+		err := s.API.MeasureVault(ctx, control.MeasureVault{Vault: vault}, func(v control.VaultSpace) error {
+			j.bytes.Store(v.MeasuredBytes)
+			if v.Measured {
+				result.Details = []string{s.locale().historyTotal(v.Uses)}
+			}
+			return nil
+		})
+		return result, err
+	}
+	return &form{Title: "Measure the history in vault " + vault, Button: "Measure", submit: func(ctx context.Context) (outcome, error) {
+		return s.jobs.run(ctx, "Measuring the history in vault "+vault, measure)
+	}}, nil
+}
+
+func (l locale) historyTotal(uses []control.SpaceUse) string {
+	var used, newest int64
+	for _, use := range uses {
+		used += use.UsedBytes
+		newest += use.NewestBytes()
+	}
+	return "The newest files use " + l.Amount(newest) + ", and the history " + l.Amount(used-newest) + "."
 }
 
 // SpaceOutlook says when a pool will be full.

@@ -61,7 +61,7 @@ var views = []view{
 }
 
 // viewParams are the query parameters that select the content of a page, rather than an action.
-var viewParams = []string{"share", "path", "at", "deleted", "changed", "show", "find", "from", "to", "archived", "range", "q", "page"}
+var viewParams = []string{"share", "path", "at", "deleted", "changed", "show", "find", "from", "to", "archived", "range", "q", "page", sizesParam}
 
 // url returns the page to go back to after the action that r requests.
 func (v view) url(r *http.Request) string {

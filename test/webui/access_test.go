@@ -23,6 +23,7 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 	}
 	byMethod := map[string]control.Access{"GET": control.Read, "POST": control.Change}
 	exceptions := map[string]control.Access{
+		"/v1/space/folders":             control.Change,
 		"/v1/debug/goroutines":          control.Change,
 		"/v1/tasks/{task}/conflicts":    control.Change,
 		"/v1/vaults/{vault}/sheet":      control.Change,

@@ -1,7 +1,8 @@
 // Package space explains what uses the space of pools, plans how to free it, and removes all of btrmesh's data.
 //
-// Space is sampled, not walked. LOGICAL_INO gives the subvolumes that refer to an address, so one pass of bounded length
+// Pools are sampled, not walked. LOGICAL_INO gives the subvolumes that refer to an address, so one pass of bounded length
 // tells what any set of deletions frees, including data that shares, replicas and other tools have in common.
+// Folders and vaults need a walk, so they are measured only on request.
 package space
 
 import (
@@ -55,15 +56,17 @@ type Service struct {
 	replan    chan chan struct{} // ServeReliefs closes each request when it is done
 
 	mu       sync.Mutex
-	measured map[btrfs.UUID]measurement // by pool
-	reliefs  map[btrfs.UUID]Relief      // by pool; only those that lack space
+	measured map[btrfs.UUID]measurement  // by pool
+	reliefs  map[btrfs.UUID]Relief       // by pool; only those that lack space
+	folders  []folderSurvey              // newest first
+	vaults   map[string]vaultMeasurement // by name
 }
 
 // New returns a Service.
 func New(d Deps) *Service {
 	return &Service{
 		Deps: d, measuring: make(chan struct{}, 1), measured: map[btrfs.UUID]measurement{}, reliefs: map[btrfs.UUID]Relief{},
-		survey: survey{requests: make(chan struct{}, 1)}, replan: make(chan chan struct{}),
+		survey: survey{requests: make(chan struct{}, 1)}, replan: make(chan chan struct{}), vaults: map[string]vaultMeasurement{},
 	}
 }
 

@@ -43,7 +43,11 @@ func (svc *Service) subjects(ctx context.Context, disk *pools.Pool) ([]subject, 
 	if err != nil {
 		return nil, err
 	}
-	replicas, err := svc.replicaSubjects(ctx, disk)
+	listing, err := svc.Inventory.ListInPools(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list replicas: %w", err)
+	}
+	replicas, err := svc.replicaSubjects(ctx, disk, listing)
 	if err != nil {
 		return nil, err
 	}
@@ -134,11 +138,7 @@ func byShare(tasks []state.Task) [][]state.Task {
 	return groups
 }
 
-func (svc *Service) replicaSubjects(ctx context.Context, disk *pools.Pool) ([]subject, error) {
-	replicas, err := svc.Inventory.ListInPools(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list replicas: %w", err)
-	}
+func (svc *Service) replicaSubjects(ctx context.Context, disk *pools.Pool, replicas model.Listing[inventory.Replica]) ([]subject, error) {
 	for _, gap := range replicas.Gaps {
 		if gap.Pool == disk.Name {
 			return nil, errors.New(gap.Reason)

@@ -2,6 +2,7 @@ package vaultpool
 
 import (
 	"context"
+	"sync/atomic"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/vault/format"
@@ -50,6 +51,27 @@ func (v *Vault) MeasureRoom(ctx context.Context, histories [][]btrfs.UUID) (Room
 		return err
 	})
 	return room, err
+}
+
+// Apportion returns the stored bytes that each snapshot needs and no earlier one in the list does, by local UUID.
+func (v *Vault) Apportion(ctx context.Context, locals []btrfs.UUID, progress *atomic.Int64) (map[btrfs.UUID]uint64, error) {
+	trees := make([]format.ID, len(locals))
+	for i, local := range locals {
+		s, err := v.presentSnapshot(local)
+		if err != nil {
+			return nil, err
+		}
+		trees[i] = s.Tree
+	}
+	bytes := map[btrfs.UUID]uint64{}
+	err := v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+		sizes, err := r.Apportion(ctx, trees, progress)
+		for i, size := range sizes {
+			bytes[locals[i]] = uint64(size)
+		}
+		return err
+	})
+	return bytes, err
 }
 
 // PruneAll is like Prune, but leaves no unused data in packs that are mostly in use.

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -25,4 +26,28 @@ func Poll(ctx context.Context, turned func() <-chan struct{}, look func() (done 
 		case <-news:
 		}
 	}
+}
+
+// Watch runs work that ends with its request, and calls report at the pace of Poll meanwhile. An error of report
+// cancels the work.
+func Watch[R any](ctx context.Context, work func(context.Context) (R, error), report func() error) (R, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var result R
+	var failure error
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		result, failure = work(ctx)
+	}()
+	err := Poll(ctx, func() <-chan struct{} { return ended }, func() (bool, error) {
+		select {
+		case <-ended:
+			return true, nil
+		default:
+			return false, report()
+		}
+	})
+	cancel()
+	<-ended
+	return result, cmp.Or(err, failure)
 }

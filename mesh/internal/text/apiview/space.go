@@ -25,23 +25,27 @@ func (svc *Service) PoolSpace(p space.Pool, now time.Time) control.PoolSpace {
 		shown.Relief = append(shown.Relief, svc.spaceOption(step.Subject, step.Option))
 	}
 	for _, h := range p.Holdings {
-		use := control.SpaceUse{
-			Name: h.Name, Kind: string(h.Kind), Snapshots: int64(h.Snapshots), UsedBytes: int64(h.Bytes), SharedBytes: int64(h.Shared),
-			HeldBy: []control.SpaceHold{}, Options: []control.SpaceOption{},
-		}
-		for _, held := range h.Held {
-			use.HeldBy = append(use.HeldBy, control.SpaceHold{Reason: string(held.Reason), Bytes: int64(held.Bytes)})
-		}
-		for _, option := range h.Options {
-			if converted := svc.spaceOption(h.Name, option); converted.Command != "" { // a later release may have more actions
-				use.Options = append(use.Options, converted)
-			}
-		}
-		shown.Uses = append(shown.Uses, use)
+		shown.Uses = append(shown.Uses, svc.SpaceUse(h))
 	}
-	MarkUses(shown)
-	slices.SortStableFunc(shown.Uses, func(a, b control.SpaceUse) int { return cmp.Compare(b.UsedBytes, a.UsedBytes) })
+	ArrangeUses(shown)
 	return shown
+}
+
+// SpaceUse converts a holding.
+func (svc *Service) SpaceUse(h space.Holding) control.SpaceUse {
+	use := control.SpaceUse{
+		Name: h.Name, Kind: string(h.Kind), Snapshots: int64(h.Snapshots), UsedBytes: int64(h.Bytes), SharedBytes: int64(h.Shared),
+		HeldBy: []control.SpaceHold{}, Options: []control.SpaceOption{},
+	}
+	for _, held := range h.Held {
+		use.HeldBy = append(use.HeldBy, control.SpaceHold{Reason: string(held.Reason), Bytes: int64(held.Bytes)})
+	}
+	for _, option := range h.Options {
+		if converted := svc.spaceOption(h.Name, option); converted.Command != "" { // a later release may have more actions
+			use.Options = append(use.Options, converted)
+		}
+	}
+	return use
 }
 
 func (svc *Service) spaceOption(subject string, o space.Option) control.SpaceOption {
@@ -94,10 +98,11 @@ func ReliefHints(r space.Relief) []string {
 	return hints
 }
 
-// MarkUses sets PartOf in the uses of a pool.
-func MarkUses(pool control.PoolSpace) {
+// ArrangeUses sets PartOf in the uses of a pool, and puts the largest first.
+func ArrangeUses(pool control.PoolSpace) {
 	sharetree.MarkParts(pool.Uses, func(use *control.SpaceUse) (string, string, *string) {
 		s := sharecount.OfUse(pool.Pool, *use)
 		return s.Pool, s.Name, &use.PartOf
 	})
+	slices.SortStableFunc(pool.Uses, func(a, b control.SpaceUse) int { return cmp.Compare(b.UsedBytes, a.UsedBytes) })
 }

@@ -1,0 +1,62 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"path"
+
+	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/files/foldersize"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/space"
+	"btrmesh/mesh/internal/support/operation"
+)
+
+// MeasureFolders sends the progress of measuring a folder, and then its largest subfolders.
+func (a *API) MeasureFolders(ctx context.Context, req control.MeasureFolders, send func(control.FolderSizes) error) error {
+	folder := path.Clean(control.UnescapePath(req.Folder))
+	switch {
+	case req.Share == "":
+		return control.Usage("name the share whose folders to measure.")
+	case !filetree.ValidPath(folder):
+		return control.Usage("%q is not a path relative to the top of the share.", req.Folder)
+	}
+	pool, share, err := a.FindShare(ctx, req.Share)
+	if err != nil {
+		return err
+	}
+	var progress foldersize.Progress
+	measure := func(ctx context.Context) (space.Folders, error) {
+		return a.svc.Space.MeasureFolders(ctx, a.Engine.Pools.Of(pool.UUID, pool.Name), share, folder, &progress)
+	}
+	found, err := operation.Watch(ctx, measure, func() error {
+		return send(showFolders(space.Folders{Listing: foldersize.Listing{Path: folder, Size: progress.Size()}}))
+	})
+	if errors.Is(err, foldersize.ErrNoFolder) {
+		return control.Errorf(control.CodeFileNotFound, "share %s has no folder %s.", share.Name, control.EscapePath(folder)).
+			Fact("symbolic links and mounts are not followed")
+	}
+	if err != nil {
+		return err
+	}
+	return send(showFolders(found))
+}
+
+// KnownFolders returns the last measurement of a folder in the share at a path, or false. It reads no disk.
+func (a *API) KnownFolders(sharePath, folder string) (control.FolderSizes, bool) {
+	found, isKnown := a.svc.Space.KnownFolders(sharePath, control.UnescapePath(folder))
+	return showFolders(found), isKnown
+}
+
+func showFolders(f space.Folders) control.FolderSizes {
+	shown := control.FolderSizes{
+		Folder: control.EscapePath(f.Path), Total: control.FileSum(f.Size), MeasuredAt: f.At, Largest: []control.FolderSize{},
+		Smaller: control.FileSum(f.Smaller), SmallerFolders: f.SmallerFolders, Direct: control.FileSum(f.Direct),
+	}
+	for _, sub := range f.Largest {
+		shown.Largest = append(shown.Largest, control.FolderSize{
+			FileSum: control.FileSum(sub.Size), Path: control.EscapePath(path.Join(f.Path, sub.Name)), HasSubfolders: sub.HasSubfolders,
+		})
+	}
+	return shown
+}

@@ -1,0 +1,76 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"path"
+	"slices"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+// sizesParam selects the folder whose largest subfolders the page of a share shows.
+const sizesParam = "sizes"
+
+// foldersCard shows the largest subfolders of a folder in a live share.
+type foldersCard struct {
+	folderLink
+	Parents []folderLink // from the top of the share
+	Sizes   control.FolderSizes
+	Bars    []folderBar
+}
+
+// folderLink leads to the sizes of a folder.
+type folderLink struct {
+	Name, URL  string
+	IsMeasured bool
+}
+
+type folderBar struct {
+	say.FolderBar
+	Link *folderLink // nil if there is nothing to open
+}
+
+// foldersOf returns nil unless the subject is a live share. It starts no measurement.
+func (s *Server) foldersOf(of subject, folder string) *foldersCard {
+	if of.Path == "" || of.Replica != nil {
+		return nil
+	}
+	linkTo := func(folder string) folderLink {
+		_, isMeasured := s.API.KnownFolders(of.Path, folder)
+		return folderLink{path.Base(path.Join(of.Share, folder)), of.URL(sizesParam, folder), isMeasured}
+	}
+	folder = path.Clean(folder)
+	card := &foldersCard{folderLink: linkTo(folder)}
+	card.Sizes, card.IsMeasured = s.API.KnownFolders(of.Path, folder)
+	for _, bar := range say.FolderBars(card.Sizes) {
+		shown := folderBar{FolderBar: bar}
+		if bar.HasSubfolders {
+			shown.Link = new(linkTo(bar.Path))
+		}
+		card.Bars = append(card.Bars, shown)
+	}
+	for below := folder; card.IsMeasured && below != "."; below = path.Dir(below) {
+		card.Parents = slices.Insert(card.Parents, 0, linkTo(path.Dir(below)))
+	}
+	return card
+}
+
+func (s *Server) measureFolders(r *http.Request) (*form, error) {
+	req := control.MeasureFolders{Share: param(r, "share"), Folder: param(r, sizesParam)}
+	name := path.Join(req.Share, req.Folder)
+	measure := func(ctx context.Context, j *job) (outcome, error) {
+		err := s.API.MeasureFolders(ctx, req, func(sizes control.FolderSizes) error {
+			return j.follow(control.Operation{Step: s.locale().Count(sizes.Total.Files, "file"), DoneBytes: sizes.Total.Bytes})
+		})
+		return outcome{Notice: "Measured the folders of " + name}, err
+	}
+	return &form{Title: "Find the largest folders of " + name, Button: "Measure", submit: func(ctx context.Context) (outcome, error) {
+		result, err := s.jobs.run(ctx, "Measuring the folders of "+name, measure)
+		if hasEnded := result.Notice != ""; hasEnded { // otherwise the progress is at the top of the page
+			result.next = link(shareURL(req.Share), sizesParam, req.Folder) + "#folders"
+		}
+		return result, err
+	}}, nil
+}
