@@ -8,8 +8,6 @@ import (
 	"btrmesh/mesh/control"
 )
 
-const gib = 1 << 30
-
 // registerSpace answers for an appliance with a full pool, a replica on nas-b, and an unplugged disk.
 func registerSpace(s *control.Server) {
 	registerMeasurements(s)

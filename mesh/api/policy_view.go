@@ -64,6 +64,7 @@ func (a *API) showPolicyChange(c policy.Change, dryRun *control.Plan) control.Po
 		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Accepted: a.sortedNames(c.Accepted), Placed: a.showPlaced(c.Placed),
 		Archived: c.Archived, Prunes: a.showPruning(c.Prunes), Plan: dryRun, Caveats: unmetWarnings(c),
 	}
+	a.addLoads(&shown, c)
 	if dryRun != nil {
 		dryRun.Facts = new(say.Style).PolicyChange(shown)
 	}

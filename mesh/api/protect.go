@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/setting"
@@ -51,6 +52,11 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	if err != nil {
 		return control.Protected{}, explainProtect(err)
 	}
+	for i, d := range done.Demands {
+		if room, isNew := disks.rooms[d.Place.Pool]; isNew {
+			done.Demands[i].Room = room
+		}
+	}
 	shown := control.Protected{PolicyChange: a.showPolicyChange(done.Change, nil), Created: done.Created, OtherTasks: done.OtherTasks, Vaults: vaults}
 	for _, to := range done.Targets {
 		if v, err := a.svc.Vaults.OfPool(to.Pool); err == nil && !v.State().IsConfirmed() {
@@ -59,6 +65,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	}
 	shown.Uncopied = a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs))
 	shown.OtherCopies = disks.others
+	shown.HistorySeconds = a.historySeconds(done.Settings)
 	switch {
 	case done.Created:
 		shown.Plan = req.Would("add policy %s", done.Name)
@@ -71,6 +78,20 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Plan.Facts = new(say.Style).Protected(shown)
 	}
 	return shown, nil
+}
+
+// historySeconds returns how far back the retention of the copies will reach, or nil if that is unknown.
+func (a *API) historySeconds(settings control.TaskSettings) *float64 {
+	now := a.Now().In(a.Zone()).Truncate(time.Second)
+	history, err := setting.Outlook(settings.KeepTarget, settings, now)
+	switch {
+	case err != nil:
+		a.Log.Warn("history not predicted", "err", err)
+		return nil
+	case history.Snapshots <= 1:
+		return new(0.0)
+	}
+	return new(now.Sub(history.Oldest).Seconds())
 }
 
 // protectRequest resolves the targets of a request, which may be mount points.

@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -27,12 +28,13 @@ type diskTargets struct {
 	vaults  []control.AddVault // that are new or unconfirmed
 	moves   []control.AddVault // of missing vaults to their copies
 	planned []string           // the pools of the new ones
+	rooms   map[string]*int64  // the bytes that each of those can take; nil if unknown
 	others  []string           // see control.Protected.OtherCopies
 }
 
 // resolveDisks finds the pool or vault on each disk, or plans a vault for it.
 func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, error) {
-	var found diskTargets
+	found := diskTargets{rooms: map[string]*int64{}}
 	var seen []string
 	for _, given := range paths {
 		disk, err := a.inspectDisk(ctx, given)
@@ -51,6 +53,7 @@ func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, er
 			vault = control.AddVault{Name: a.freeVaultName(filepath.Base(disk.path), found.planned), Location: a.freeVaultDirectory(disk)}
 			pool = model.VaultPool(vault.Name)
 			found.planned = append(found.planned, pool)
+			found.rooms[pool] = a.roomForVault(ctx, disk.path)
 		}
 		switch {
 		case disk.isCopy:
@@ -64,6 +67,15 @@ func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, er
 		found.others = append(found.others, a.otherCopies(ctx, disk)...)
 	}
 	return found, nil
+}
+
+// roomForVault returns the bytes that a new vault on a disk can take, or nil if the disk does not tell.
+func (a *API) roomForVault(ctx context.Context, path string) *int64 {
+	room, err := stall.Do(ctx, a.Engine.Pools.Mounts.At(path), func() (*int64, error) { return vaultpool.FreeForDataAt(path) })
+	if err != nil {
+		a.Log.Warn("space not measured", "path", path, "err", err)
+	}
+	return room
 }
 
 // targetOn returns the pool or the vault's pool on a disk, or "" if the disk needs a vault. add is zero unless that

@@ -86,6 +86,21 @@ type PolicyChange struct {
 
 	// Caveats say where the request does something else than its author may expect. They need no confirmation.
 	Caveats []string `json:"caveats,omitempty"`
+
+	Loads []PlaceLoad `json:"loads,omitempty"`
+}
+
+// PlaceLoad sums up the first copies that a change of a policy wants in one place. Its estimates ignore compression.
+type PlaceLoad struct {
+	Target        string `json:"target"` // APPLIANCE:POOL
+	EstimateBytes int64  `json:"estimate_bytes"`
+	RoomBytes     *int64 `json:"room_bytes,omitempty"` // free, less reserves and earlier first copies; nil if unknown
+	TooSmall      bool   `json:"too_small"`
+
+	ParallelTasks            int64   `json:"parallel_tasks"`
+	PlaceLimitBytesPerSecond int64   `json:"place_limit_bytes_per_second,omitempty"` // of the appliance or vault
+	LimitBytesPerSecond      int64   `json:"limit_bytes_per_second,omitempty"`       // the lower of that and the sum for ParallelTasks
+	EstimateSeconds          float64 `json:"estimate_seconds,omitempty"`             // only with a limit
 }
 
 // Placement is a new copy of a share.

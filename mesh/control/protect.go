@@ -28,6 +28,8 @@ type Protected struct {
 	Vaults []VaultChange `json:"vaults,omitempty"`
 	// OtherCopies describes, in sentences, the copies of other appliances on the disks in To.
 	OtherCopies []string `json:"other_copies,omitempty"`
+	// HistorySeconds is how far back each copy will reach if every run finds a change, up to 100 years.
+	HistorySeconds *float64 `json:"history_seconds,omitempty"`
 }
 
 // DestinationKind says what a Destination is.

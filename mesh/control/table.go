@@ -197,6 +197,8 @@ var table = []row{
 		"work continues when that program ends; the lock of one that has crashed expires after 30 minutes"},
 	{CodeKeyNeeded, ExitUsage, "{text}"},
 	{CodeWrongKey, ExitNotAllowed, "{text}"},
+	{CodeNoSpace, ExitTransfer, "vault {vault} is full: the first copy of {first_copy} does not fit. " +
+		"Give it more room, or leave out some shares.\nhint: btrmesh vault list\nhint: sudo btrmesh space {first_copy}"},
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full. Keep fewer snapshots with --keep-target, or give it more room.\n" +
 		"hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}\n" +
 		"hint: to keep fewer snapshots: sudo btrmesh task edit {task} --keep-target {keep} --dry-run" + thinInstead},
@@ -270,6 +272,9 @@ var table = []row{
 		"there is no room for a snapshot of {share}.\n" + freeSourceSpace},
 	{CodeQuotaExceeded, ExitTransfer, "{target}:{pool}: {why}.\nhint: btrmesh pool list --on {target}"},
 	{CodeNoSpace, ExitTransfer, "{target}:{pool} has {free} free, the run needs ~{need} and the reserve is {reserve}. " +
+		"Nothing was sent. " + firstCopyTooLarge},
+	{CodeNoSpace, ExitTransfer, "{target}:{pool}: {why}. " + firstCopyTooLarge},
+	{CodeNoSpace, ExitTransfer, "{target}:{pool} has {free} free, the run needs ~{need} and the reserve is {reserve}. " +
 		"Nothing was sent.\n" + freeTargetSpace},
 	{CodeNoSpace, ExitTransfer, "pool {full} on {source} is full: " +
 		"there is no room for a snapshot of {share}.\n" + freeSourceSpace},
@@ -321,11 +326,17 @@ const freeSourceSpace = "--keep-source 1 keeps only the snapshot that the next r
 	"which frees the space of deleted files\n" +
 	"hint: btrmesh space\nhint: sudo btrmesh task edit {task} --keep-source 1"
 
-// freeTargetSpace explains how to free space in a target pool.
-const freeTargetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
+// targetSpace says what uses a target pool, and names a deletion if one is known to help.
+const targetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
 	"deleting the snapshots of {crowded} before {before} frees about {frees}\n" +
 	"hint: on {target}: btrmesh space\n" +
-	"hint: on {target}: sudo btrmesh snapshot delete {crowded} --before {before}\n" +
+	"hint: on {target}: sudo btrmesh snapshot delete {crowded} --before {before}\n"
+
+// firstCopyTooLarge omits the retention of the task, which has no snapshots to delete.
+const firstCopyTooLarge = "The first copy of {first_copy} does not fit.\n" + targetSpace + "hint: on {source}: sudo btrmesh space {first_copy}"
+
+// freeTargetSpace explains how to free space in a target pool.
+const freeTargetSpace = targetSpace +
 	"hint: to keep fewer snapshots, on {source}: sudo btrmesh task edit {task} --keep-target last=12,daily=7 --dry-run" + thinInstead
 
 const thinInstead = "\nhint: to stay current by deleting the oldest snapshots: sudo btrmesh task edit {stopping_task} --when-full thin" +

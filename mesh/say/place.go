@@ -70,6 +70,9 @@ func Places(st control.Status) []Place {
 		if i := slices.IndexFunc(st.Pools, func(p control.Pool) bool { return p.Appliance+":"+p.Name == name }); i >= 0 {
 			place.FreeBytes = st.Pools[i].FreeBytes
 		}
+		if i := slices.IndexFunc(st.Vaults, func(v control.Vault) bool { return st.Node.Appliance+":"+v.Pool == name }); i >= 0 {
+			place.FreeBytes = st.Vaults[i].FreeBytes
+		}
 		places = append(places, place)
 	}
 	slices.SortFunc(places, func(a, b Place) int { return cmp.Or(urgency(b.State)-urgency(a.State), cmp.Compare(a.Name, b.Name)) })

@@ -22,6 +22,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
 		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
 	}
+	facts = append(facts, historyFacts(p)...)
 	if s.Owner != "" && p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
 		facts = append(facts, control.Fact{Name: "note", Text: "--every 1h is usual for a vault, because a provider may bill each copy"})
 	}
@@ -37,6 +38,8 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		}
 	}
 	facts = append(facts, OtherCopies(p)...)
+	words := LoadWords{Size: s.Units.Size, Span: control.Duration, Place: func(target string) string { return target }}
+	facts = append(facts, Loads(p.PolicyChange, words)...)
 	change := p.PolicyChange
 	if len(change.Placed) > maxListedCopies {
 		facts = append(facts, s.placementTotals(change.Placed)...)

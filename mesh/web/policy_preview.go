@@ -40,6 +40,7 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 		protects += ": " + someNames(selected)
 	}
 	facts := append([]control.Fact{{Name: "protects", Text: protects}}, l.placementFacts(change.Placed)...)
+	facts = append(facts, say.Loads(change, say.LoadWords{Size: l.Amount, Span: l.Span, Place: l.Target})...)
 	for _, reason := range slices.Sorted(maps.Keys(lacking)) {
 		facts = append(facts, control.Fact{Name: "too few copies", Text: someNames(lacking[reason]) + ": " + reason})
 	}

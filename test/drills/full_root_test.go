@@ -26,6 +26,10 @@ func (d *drill) fillPlace() {
 	if !eventually(*patience, warns) {
 		d.fail(hintsLeadHome, "no warning says that %s is full", p)
 	}
+	type folderSizes struct{ Direct struct{ Bytes int64 } }
+	if top := query[folderSizes](d.live, "space", d.live.path(d.shares()[0]), "--folder", ".").Item; top.Direct.Bytes < 4<<20 {
+		d.fail(hintsLeadHome, "space misses the file that does not fit into %s: %+v", p, top)
+	}
 
 	if p.isUSB() {
 		p.disk.unplug()

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 func measureVault(m *meshtest.Member, share string) (last control.VaultSpace) {
@@ -51,5 +52,15 @@ func TestSpace_SeparatesTheNewestFilesOfAVaultFromItsHistory(t *testing.T) {
 		a.Check(a.PruneVault(a.Ctx(), control.PruneVault{Vault: "usb"}, func(control.Operation) error { return nil }))
 		wantAbout("the freed space", 4*version-a.Vault("usb").StoredBytes, option.FreesBytes)
 		wantAbout("the rest", measureVault(a, "photos/raw").Uses[0].UsedBytes, 3*version)
+	})
+}
+
+func TestStatus_ShowsTheFreeSpaceOfAVaultOnADisk(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		status, err := a.Status(a.Ctx(), control.StatusRequest{})
+		a.Check(err)
+		if places := say.Places(status); len(places) != 1 || places[0].FreeBytes == nil || *places[0].FreeBytes == 0 {
+			a.T.Errorf("places: %+v", places)
+		}
 	})
 }

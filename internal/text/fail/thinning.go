@@ -45,6 +45,14 @@ func OfferThinning(full *control.Error, task, policy string) *control.Error {
 	}
 }
 
+// FirstCopyTooLarge rewords the error about a full place for a share that has no history there to shorten.
+func FirstCopyTooLarge(full *control.Error, share string) *control.Error {
+	if full.Args["text"] != "" { // a one-off message has no template
+		return full
+	}
+	return withArg(full, "first_copy", share)
+}
+
 func withArg(e *control.Error, name, value string) *control.Error {
 	args := map[string]string{name: value}
 	maps.Copy(args, e.Args)

@@ -20,9 +20,14 @@ func (d *Dir) Space(context.Context) (free, total int64, err error) {
 		return 0, 0, err
 	}
 	defer root.Close() //nolint:errcheck // read-only descriptor
+	return SpaceAt(d.path)
+}
+
+// SpaceAt returns the available and the total bytes of the file system that has a path.
+func SpaceAt(path string) (free, total int64, err error) {
 	var stat unix.Statfs_t
-	if err := unix.Statfs(d.path, &stat); err != nil {
-		return 0, 0, Classify(&os.PathError{Op: "statfs", Path: d.path, Err: err})
+	if err := unix.Statfs(path, &stat); err != nil {
+		return 0, 0, Classify(&os.PathError{Op: "statfs", Path: path, Err: err})
 	}
 	return int64(stat.Bavail * uint64(stat.Bsize)), int64(stat.Blocks * uint64(stat.Bsize)), nil
 }

@@ -25,6 +25,7 @@ type Change struct {
 	Unchanged bool
 	Accepted  []certs.ID // the holders that this change trusts for the first time
 	Placed    []Placed
+	Demands   []placement.Demand
 	Archived  []string       // names of tasks
 	Prunes    *tasks.Pruning // over all its tasks; nil unless retention is reduced
 	Unmet     Unmet
@@ -235,5 +236,6 @@ func (svc *Service) finish(ctx context.Context, r records, p state.Policy, chang
 	result := svc.reconcile(ctx, r, dry)
 	change.Status = svc.status(r, p, result)
 	change.Placed = placed(result)
+	change.Demands = seq.Filter(result.Demands, func(d placement.Demand) bool { return d.Policy == p.Name })
 	return change
 }

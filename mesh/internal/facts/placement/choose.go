@@ -153,6 +153,9 @@ func (r *reconciler) addTo(g *Goal, h *Holder, pool string) {
 	switch {
 	case !g.Rotates || !isUnplugged:
 		g.Shortage = whyUnable(g.Share, h, pool)
+		if g.Shortage.Cause == NoRoom {
+			r.demand(g, h, g.Shortage.Pool)
+		}
 	case !disk.Shares.Allows(g.Share.Name):
 		g.Shortage = Shortage{Cause: ShareRefused, Holder: h.ID, Pool: pool}
 	default:
@@ -183,6 +186,7 @@ func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason Reason) {
 	r.tasks[t.Share] = append(r.tasks[t.Share], t)
 	g.Tasks = append(g.Tasks, t)
 	if !c.hasSnapshot {
+		r.demand(g, c.holder, c.pool)
 		r.promised[t.place()] += g.Share.Size
 	}
 }
@@ -217,6 +221,6 @@ func whyUnable(s Share, h *Holder, only string) Shortage {
 	case !h.Pools[i].Shares.Allows(s.Name):
 		return Shortage{Cause: ShareRefused, Holder: h.ID, Pool: h.Pools[i].Name}
 	default:
-		return Shortage{Cause: NoRoom, Holder: h.ID}
+		return Shortage{Cause: NoRoom, Holder: h.ID, Pool: h.Pools[i].Name}
 	}
 }

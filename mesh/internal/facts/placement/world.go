@@ -165,7 +165,7 @@ const (
 	NotGranted         // Holder grants no usable pool, or not Pool if that is set
 	ShareRefused       // the grant for Pool of Holder lists other shares
 	PartRefused        // Holder runs an older release, and its grant for Pool lists only the enclosing share
-	NoRoom             // on Holder
+	NoRoom             // in Pool of Holder, or in its other pools
 	SamePool           // Pool is the only one that Holder offers, and has the share itself
 	KeysNotNamed       // the share has the keys, its policy does not name it, and Task copies it from before that rule
 	Failed             // adding the task failed with Err; only the caller sets it
@@ -211,6 +211,7 @@ func (r SkipReason) IsDeliberate() bool { return r >= Excluded }
 
 // Result is the outcome of Reconcile.
 type Result struct {
+	Demands []Demand
 	Changes []Change
 	Goals   []Goal
 	Skipped []Skipped

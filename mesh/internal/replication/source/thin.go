@@ -132,10 +132,14 @@ func (svc *Service) knowsOfAlarm() bool {
 func (s *sending) withThinning(failure *control.Error, err error) *control.Error {
 	lacksRoom := failure.Code == control.CodeNoSpace || failure.Code == control.CodeQuotaExceeded
 	isSourceFull := failure.Args["full"] != ""
-	switch {
-	case !lacksRoom, isSourceFull, s.isRestore():
+	if !lacksRoom || isSourceFull || s.isRestore() {
 		return failure
-	case !s.task.Thins():
+	}
+	isFirstCopy := s.task.LastCommitted == "" && len(s.have.Snapshots) == 0
+	if isFirstCopy {
+		failure = fail.FirstCopyTooLarge(failure, s.task.Share)
+	}
+	if !s.task.Thins() {
 		return fail.OfferThinning(failure, s.task.Name, s.task.Policy)
 	}
 	var answered model.Unthinned

@@ -5,10 +5,34 @@ import (
 	"sync/atomic"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/s3"
 )
+
+// FreeForData returns the bytes that the vault could take when it was last measured, or nil if that is unknown, as in a bucket.
+func (v *Vault) FreeForData() *int64 {
+	status := v.Status()
+	switch {
+	case status.Problem != nil || status.Space.Total == 0:
+		return nil
+	case v.State().Location.IsDirectory():
+		return status.Space.lessReserve()
+	}
+	return &status.Space.Free
+}
+
+// FreeForDataAt is like FreeForData for a new vault on the disk at path.
+func FreeForDataAt(path string) (*int64, error) {
+	free, total, err := backend.SpaceAt(path)
+	if err != nil || total == 0 {
+		return nil, err
+	}
+	return Space{Free: free, Total: total}.lessReserve(), nil
+}
+
+func (s Space) lessReserve() *int64 { return new(max(s.Free-repo.ReserveBytes(s.Total), 0)) }
 
 // Room says how many bytes a full vault can take after PruneAll.
 type Room struct {

@@ -1,0 +1,36 @@
+//go:build root
+
+package vaults
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+func TestVault_DiskThatIsTooSmallForTheFirstCopy(t *testing.T) {
+	t.Parallel()
+	disk := lab.MountExt4(t, "16M")
+	a := lab.New(t, "nas-a").Nodes[0]
+	lab.WriteRandom(t, filepath.Join(a.Share("photos"), "file"), 20<<20)
+	a.Start()
+	for _, mode := range []string{"--dry-run", "--yes"} {
+		preview, warnings, exit := a.Run("protect", "--to", disk, mode)
+		if exit != 0 || !strings.Contains(preview, "does not fit into") || strings.Count(warnings, "too small for about 20.0 MiB") != 1 {
+			t.Errorf("%s exits with %d:\n%s%s", mode, exit, preview, warnings)
+		}
+	}
+	result, refusal, exit := a.Run("sync")
+	if exit != control.ExitTransfer || !strings.Contains(result+refusal, "the first copy of photos does not fit") {
+		t.Errorf("sync exits with %d:\n%s%s", exit, result, refusal)
+	}
+	status, warnings, _ := a.Run("status")
+	for _, useless := range []string{"vault prune", "--keep-target", "--when-full"} {
+		if text := result + refusal + status + warnings; strings.Contains(text, useless) {
+			t.Errorf("%s cannot help:\n%s", useless, text)
+		}
+	}
+}
