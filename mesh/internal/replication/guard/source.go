@@ -85,7 +85,7 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	if len(earlier) > 0 {
 		previous = earlier[len(earlier)-1]
 	}
-	if previous.Review == nil || isOfRollback(previous.Snapshot, snap.Snapshot) {
+	if previous.Review == nil {
 		all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: snap.Local})
 		return model.Review{Files: all.Added, Series: snap.Local}, err
 	}
@@ -95,6 +95,9 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	}
 	review := *previous.Review
 	review.Files += changes.Added - changes.Deleted
+	if isOfRollback(previous.Snapshot, snap.Snapshot) {
+		return model.Review{Files: review.Files, Series: snap.Local}, nil
+	}
 	review.Lost += lost(changes)
 	if lost(changes) == 0 || review.Lost < model.MinLostFiles {
 		return review, nil
