@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/machine/openfiles"
 )
 
 // Folder is a directory in a pool.
@@ -258,7 +259,7 @@ func checkNotIn(table mounts.Table, folder mounts.Location, process string) erro
 
 // checkIdle returns an [*InUseError] for the given name if a file below a directory is open for writing.
 func (t fileTree) checkIdle(ctx context.Context, name, folder string) error {
-	number, err := t.findOpenFileIn(ctx, folder)
+	number, err := t.findOpenFileIn(ctx, folder, openfiles.Counter(ctx, name))
 	if err != nil {
 		return fmt.Errorf("check %s for open files: %w", name, err)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"btrmesh/internal/machine/openfiles"
 )
 
 // InUseError reports that files in a share are open for writing.
@@ -48,7 +50,7 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 // kernel holds.
 func checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error {
 	tree := fileTree{subvolume, share.ID}
-	number, err := tree.findOpenFile(ctx)
+	number, err := tree.findOpenFile(ctx, openfiles.Counter(ctx, share.Name))
 	if err != nil {
 		return fmt.Errorf("check %s for open files: %w", share.Name, err)
 	}

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/machine/openfiles"
 )
 
 func TestFreeze_RequiresNoWriters(t *testing.T) {
@@ -131,5 +133,33 @@ func TestFreeze_FindsALoopDeviceWhenEveryProcessIsVisible(t *testing.T) {
 	})
 	if !errors.As(err, new(*btrfs.InUseError)) || !strings.Contains(err.Error(), "disk.img") {
 		t.Errorf("Freeze() = %v, want an InUseError that names the image", err)
+	}
+}
+
+func TestPreviewIdle_FindsWritersInItsScope(t *testing.T) {
+	c := newRevertCase(t, "mkdir busy idle", "")
+	share := c.request.Share
+	file, err := os.Create(filepath.Join(c.pool.Path(), share.Name, "busy/file"))
+	must(t, err)
+	for _, folder := range []string{"", "busy"} {
+		err := c.pool.PreviewIdle(t.Context(), share, folder)
+		if busy, ok := errors.AsType[*btrfs.InUseError](err); !ok || !strings.Contains(busy.By[0], "btrfs") {
+			t.Errorf("PreviewIdle(%q) = %v, want an InUseError that names this process", folder, err)
+		}
+	}
+	must(t, c.pool.PreviewIdle(t.Context(), share, "idle"))
+	must(t, file.Close())
+	must(t, c.pool.PreviewIdle(t.Context(), share, ""))
+}
+
+func TestCheckIdle_ReportsProgress(t *testing.T) {
+	c := newRevertCase(t, "mkdir folder; touch $(seq 1000); cd folder; touch $(seq 1000)", "")
+	var got []openfiles.Checked
+	ctx := openfiles.WithProgress(t.Context(), func(_ string, files openfiles.Checked) { got = append(got, files) })
+	must(t, c.pool.CheckIdle(ctx, c.request.Share))
+	must(t, c.pool.CheckFolderIdle(ctx, c.request.Share, "folder"))
+	must(t, c.pool.Freeze(ctx, c.request.Share))
+	if want := []openfiles.Checked{1000, 2000, 1000, 1000, 2000}; !slices.Equal(got, want) {
+		t.Errorf("got the reports %d, want %d", got, want)
 	}
 }

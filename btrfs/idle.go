@@ -3,6 +3,7 @@ package btrfs
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 
@@ -19,6 +20,50 @@ func (p *Pool) CheckIdle(ctx context.Context, share Share) error {
 		return fail("open share", p.path+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
+	if err := p.checkNotRoot(dir, share); err != nil {
+		return err
+	}
+	return checkNoWriters(ctx, dir, share)
+}
+
+// PreviewIdle predicts the result of [Pool.CheckIdle], or of [Pool.CheckFolderIdle] if folder is not empty, at a cost
+// that does not depend on the share's size. It tests only the files that visible processes hold, and so misses those of a
+// loop device or the NFS server. Success is therefore no permission to change the share.
+func (p *Pool) PreviewIdle(ctx context.Context, share Share, folder string) error {
+	dir, err := p.openKnown(share.ID, share.UUID)
+	if err != nil {
+		return fail("open share", p.path+"/"+share.Name, err)
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	if folder == "" {
+		if err := p.checkNotRoot(dir, share); err != nil {
+			return err
+		}
+	}
+	tree := fileTree{dir, share.ID}
+	for _, number := range slices.Sorted(maps.Keys(visibleWriters(ctx, dir))) {
+		file, err := tree.findInode(number)
+		if err != nil {
+			return err
+		}
+		if !file.isRegular() || !isWithin(tree.describe(number, ""), folder) {
+			continue
+		}
+		isOpen, err := tree.staysOpen(ctx, file.handle())
+		if err != nil {
+			return tree.failAt("open", number, "", err)
+		}
+		switch {
+		case isOpen && folder == "":
+			return tree.inUse(share.Name, number, writersOf(ctx, dir, anyInode))
+		case isOpen:
+			return tree.inUse(share.Name+"/"+folder, number, writersOf(ctx, dir, number))
+		}
+	}
+	return context.Cause(ctx)
+}
+
+func (p *Pool) checkNotRoot(dir *os.File, share Share) error {
 	isRoot, err := p.isRootFileSystem(dir, share.ID)
 	if err != nil {
 		return fmt.Errorf("check whether %s is the root file system: %w", share.Name, err)
@@ -26,7 +71,7 @@ func (p *Pool) CheckIdle(ctx context.Context, share Share) error {
 	if isRoot {
 		return &RootFileSystemError{Share: share.Name}
 	}
-	return checkNoWriters(ctx, dir, share)
+	return nil
 }
 
 func (p *Pool) isRootFileSystem(subvolume *os.File, id uint64) (bool, error) {

@@ -107,8 +107,8 @@ func (t fileTree) staysOpen(ctx context.Context, h handle) (bool, error) {
 }
 
 // findOpenFile returns the inode number of a file that stays open for writing, or 0. The cost grows with the number
-// of files.
-func (t fileTree) findOpenFile(ctx context.Context) (uint64, error) {
+// of files. It calls count after each.
+func (t fileTree) findOpenFile(ctx context.Context, count func()) (uint64, error) {
 	for it, err := range search(t.root, t.id, key{id: rootInode}, key{id: lastFreeID}) {
 		if err != nil {
 			return 0, err
@@ -127,6 +127,7 @@ func (t fileTree) findOpenFile(ctx context.Context) (uint64, error) {
 		if isOpen {
 			return file.number, nil
 		}
+		count()
 	}
 	return 0, nil
 }

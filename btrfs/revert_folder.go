@@ -124,7 +124,7 @@ func (p *Pool) CheckFolderIdle(ctx context.Context, share Share, folder string) 
 }
 
 // findOpenFileIn is like findOpenFile for the files below a directory.
-func (t fileTree) findOpenFileIn(ctx context.Context, folder string) (uint64, error) {
+func (t fileTree) findOpenFileIn(ctx context.Context, folder string, count func()) (uint64, error) {
 	if err := SyncFS(t.root); err != nil { // the tree search does not see delayed entries
 		return 0, err
 	}
@@ -143,6 +143,7 @@ func (t fileTree) findOpenFileIn(ctx context.Context, folder string) (uint64, er
 			if isOpen, err := t.staysOpen(ctx, inode.handle()); err != nil || isOpen {
 				return inode.number, t.failAt("open", inode.number, "", err)
 			}
+			count()
 		case inode.isDir():
 			entries, err := t.list(inode.number)
 			if err != nil {

@@ -17,21 +17,39 @@ import (
 const anyInode = 0
 
 // writersOf lists the processes that have a file of the subvolume open or mapped for writing, as "name (PID)". The
-// list serves only messages, and omits the processes that cannot be inspected.
+// list serves only messages.
 func writersOf(ctx context.Context, subvolume *os.File, number uint64) []string {
+	var writers []string
+	for file, processes := range visibleWriters(ctx, subvolume) {
+		if number != anyInode && file != number {
+			continue
+		}
+		for _, p := range processes {
+			writers = append(writers, p.String())
+		}
+	}
+	slices.Sort(writers)
+	return slices.Compact(writers)
+}
+
+// visibleWriters returns the writers of a subvolume's files, by inode number. It omits the kernel, and the processes
+// that cannot be inspected.
+func visibleWriters(ctx context.Context, subvolume *os.File) map[uint64][]process {
 	var root unix.Stat_t
 	if err := unix.Fstat(int(subvolume.Fd()), &root); err != nil {
 		return nil
 	}
 	entries, _ := os.ReadDir("/proc")
-	var writers []string
+	writers := map[uint64][]process{}
 	for _, entry := range entries {
 		pid, err := strconv.Atoi(entry.Name())
-		if err == nil && ctx.Err() == nil && process(pid).writesTo(root.Dev, number) {
-			writers = append(writers, process(pid).String())
+		if err != nil || ctx.Err() != nil {
+			continue
+		}
+		for _, number := range process(pid).writableFiles(root.Dev) {
+			writers[number] = append(writers[number], process(pid))
 		}
 	}
-	slices.Sort(writers)
 	return writers
 }
 
@@ -45,33 +63,32 @@ func (p process) String() string {
 	return fmt.Sprintf("%s (%d)", cmp.Or(strings.TrimSpace(string(name)), "process"), int(p))
 }
 
-// writesTo reports whether p can write to a file on a device. Each subvolume has its own device
+// writableFiles returns the inodes on a device that p can write to. Each subvolume has its own device
 // number. Mappings count because they stay writable after their descriptor is closed.
-func (p process) writesTo(device, number uint64) bool {
+func (p process) writableFiles(device uint64) (numbers []uint64) {
 	for _, dir := range []string{p.path("fd"), p.path("map_files")} {
 		links, _ := os.ReadDir(dir) // the process may have exited
 		for _, entry := range links {
-			if isWritableFileOn(device, number, filepath.Join(dir, entry.Name())) {
-				return true
+			if number, found := writableFileOn(device, filepath.Join(dir, entry.Name())); found {
+				numbers = append(numbers, number)
 			}
 		}
 	}
-	return false
+	return numbers
 }
 
-// isWritableFileOn reports whether a link in /proc refers to a regular file on device that was
+// writableFileOn returns the inode that a link in /proc refers to, if it is a regular file on device that was
 // opened for writing. The permissions of such a link reflect the access mode of the file.
-func isWritableFileOn(device, number uint64, link string) bool {
+func writableFileOn(device uint64, link string) (number uint64, found bool) {
 	info, err := os.Lstat(link)
 	if err != nil || info.Mode()&unix.S_IWUSR == 0 {
-		return false
+		return 0, false
 	}
 	// Request no attributes, so that an unrelated NFS or FUSE mount neither blocks nor refuses
 	// the call. The device is always returned, and btrfs always returns the mode and the inode number.
 	var file unix.Statx_t
 	if err := unix.Statx(unix.AT_FDCWD, link, unix.AT_STATX_DONT_SYNC, 0, &file); err != nil {
-		return false
+		return 0, false
 	}
-	isSelected := number == anyInode || file.Ino == number
-	return isSelected && unix.Mkdev(file.Dev_major, file.Dev_minor) == device && file.Mode&unix.S_IFMT == unix.S_IFREG
+	return file.Ino, unix.Mkdev(file.Dev_major, file.Dev_minor) == device && file.Mode&unix.S_IFMT == unix.S_IFREG
 }

@@ -78,6 +78,7 @@ var layers = map[string][]string{
 	"internal/snapshot/inodes":   {},
 	"internal/machine/mounts":    {},
 	"internal/machine/mkfs":      {},
+	"internal/machine/openfiles": {},
 	"internal/machine/caller":    {},
 	"internal/support/jitter":    {},
 	"internal/support/stall":     {},
@@ -284,7 +285,7 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		// Any package may use these.
-		allowed = append(allowed, "internal/text/step",
+		allowed = append(allowed, "internal/text/step", "internal/machine/openfiles",
 			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
 			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/support/throttle",
 			"internal/text/glossary", "internal/machine/caller", "internal/machine/rockstor")

@@ -38,6 +38,8 @@ const (
 	OpPlanRevert      Op = "PlanRevert"
 	OpRevert          Op = "Revert"
 	OpCheckIdle       Op = "CheckIdle"
+	OpSearchOpenFiles Op = "SearchOpenFiles" // the slow part of Freeze and CheckIdle; it reports progress during a Pause
+	OpCountAll        Op = "CountAll"        // CountChanges without Before
 )
 
 // ErrCrashed is returned by calls that were in progress when a Fake crashed.

@@ -12,6 +12,11 @@ import (
 
 // CountChanges mirrors [btrfs.Pool.CountChanges]. It always matches files by path.
 func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Changes, err error) {
+	if r.Before.IsZero() {
+		if err := f.faults.next(OpCountAll).early(); err != nil {
+			return btrfs.Changes{}, err
+		}
+	}
 	var before files
 	after, err := f.FilesOf(r.After)
 	if err == nil && !r.Before.IsZero() {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/openfiles"
 )
 
 // revertPlan lists the files that a revert changes.
@@ -194,6 +195,30 @@ func (f *Fake) revertFile(plan revertPlan, name string) error {
 
 // CheckIdle mirrors [btrfs.Pool.CheckIdle]. A Fake has no open files, so inject a fault to simulate them.
 func (f *Fake) CheckIdle(ctx context.Context, share btrfs.Share) error {
+	if err := f.PreviewIdle(ctx, share, ""); err != nil {
+		return err
+	}
+	return f.searchOpenFiles(ctx, share)
+}
+
+func (f *Fake) searchOpenFiles(ctx context.Context, share btrfs.Share) error {
+	fault := f.faults.next(OpSearchOpenFiles)
+	count := openfiles.Counter(ctx, share.Name)
+	for range fault.Pause / time.Second {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(time.Second):
+		}
+		for range openfiles.ReportEvery {
+			count()
+		}
+	}
+	return fault.Err
+}
+
+// PreviewIdle mirrors [btrfs.Pool.PreviewIdle], with the faults of OpCheckIdle.
+func (f *Fake) PreviewIdle(ctx context.Context, share btrfs.Share, _ string) error {
 	_, err := call(ctx, f, OpCheckIdle, func() (*volume, error) { return f.share("open share", share) })
 	return err
 }

@@ -57,8 +57,16 @@ func (f *Fake) nestedIn(share string) []string {
 	return nested
 }
 
-// Freeze makes a share read-only, like [btrfs.Pool.Freeze]. A Fake never has open files.
-func (f *Fake) Freeze(_ context.Context, share btrfs.Share) error { return f.setFrozen(share, true) }
+// Freeze makes a share read-only, like [btrfs.Pool.Freeze]. A fault of OpSearchOpenFiles simulates open files.
+func (f *Fake) Freeze(ctx context.Context, share btrfs.Share) error {
+	if err := f.setFrozen(share, true); err != nil {
+		return err
+	}
+	if err := f.searchOpenFiles(ctx, share); err != nil {
+		return errors.Join(err, f.setFrozen(share, false))
+	}
+	return nil
+}
 
 // Thaw makes a share writable again, like [btrfs.Pool.Thaw].
 func (f *Fake) Thaw(_ context.Context, share btrfs.Share) error { return f.setFrozen(share, false) }

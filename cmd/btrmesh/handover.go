@@ -50,9 +50,9 @@ func (d *handoverDisplay) show(a control.Answer[control.Handover]) error {
 	case d.json:
 		return d.raw(a.Raw)
 	case now.Waiting != "" && now.Waiting != before.Waiting:
-		return d.note("waiting: " + now.Waiting)
+		return errors.Join(d.bar.clear(), d.note("waiting: "+now.Waiting))
 	case now.Begun:
-		return nil
+		return d.bar.showStep(now.Step)
 	case !succeeded:
 		return d.bar.show(now.Run, a.Time)
 	case before.Task == now.Task && before.Number == now.Number && before.Result == now.Result:

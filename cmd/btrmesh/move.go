@@ -91,13 +91,14 @@ func handoverCommand() *cli.Command {
 
 // previewShares returns the result of a dry run.
 func previewShares[Req any](s *session, route control.Route[Req, control.ShareOperation], dryRun Req) (control.ShareOperation, error) {
+	bar := progressBar{session: s}
 	var plan control.ShareOperation
 	err := control.Follow(s.ctx, s.client, route, dryRun, func(a control.Answer[control.ShareOperation]) error {
 		plan = a.Value
 		s.answeredBy(a.Head)
-		return nil
+		return bar.showStep(plan.Step)
 	})
-	return plan, err
+	return plan, errors.Join(err, bar.clear())
 }
 
 // confirmAndChangeShares is like changeShares, but without --yes it first shows the plan and asks.
@@ -133,7 +134,7 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 		switch {
 		case s.json:
 			return s.raw(a.Raw)
-		case !last.EndedAt.IsZero() || s.dry.DryRun:
+		case !last.EndedAt.IsZero():
 			return nil
 		case isWaiting && !s.err.terminal:
 			return bar.announce(last.Step)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
@@ -37,6 +38,10 @@ func (a *API) FollowHandOver(ctx context.Context, req control.TaskRequest, send 
 		progress.Begun = true
 		h, err = a.svc.Tasks.AwaitHandover(ctx, h, func(pending state.Task) error {
 			progress.Waiting = a.svc.View.Task(pending).Reason
+			progress.Step = ""
+			if files := a.svc.Tasks.Runs.Searched(pending.Name); files > 0 {
+				progress.Step = pending.Share + ": " + openfiles.Checked(files).String()
+			}
 			return send(progress)
 		})
 		if err != nil {

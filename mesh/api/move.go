@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/internal/files/browse"
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
@@ -270,6 +272,12 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) { o.Peer = target.Name })
 }
 
+// WithQuickPreview returns a context in which the dry run of a rollback or failback does not visit every file. It sees only
+// the open files of visible processes, and estimates or omits the sizes of a rollback. It has no effect on a real run.
+func WithQuickPreview(ctx context.Context) context.Context {
+	return operation.WithQuickPreview(ctx, true)
+}
+
 // doShareWork previews work, or starts it and sends its progress. complete adds to the last item what only the
 // command knows.
 func (a *API) doShareWork(
@@ -294,7 +302,10 @@ func (a *API) doShareWork(
 		if err := sendStatus(status, revert.Changes{}); err != nil { // the client waits only briefly for a first answer
 			return err
 		}
-		result, err := work.Preview(ctx)
+		result, err := work.Preview(withSearchSteps(ctx, func(step string) {
+			status.Step = step
+			_ = sendStatus(status, revert.Changes{}) // a client that has left cancels ctx
+		}))
 		status.EndedAt = a.Now()
 		status.Err = err
 		return sendStatus(status, result)
@@ -304,6 +315,19 @@ func (a *API) doShareWork(
 		return err
 	}
 	return o.Follow(ctx, sendStatus)
+}
+
+// withSearchSteps returns a context whose searches for open files call show, at most once a second.
+func withSearchSteps(ctx context.Context, show func(step string)) context.Context {
+	due := time.After(time.Second)
+	return openfiles.WithProgress(ctx, func(share string, files openfiles.Checked) {
+		select {
+		case <-due:
+			due = time.After(time.Second)
+			show(share + ": " + files.String())
+		default:
+		}
+	})
 }
 
 func describeShareOperation(status operation.Status, result revert.Changes) control.ShareOperation {

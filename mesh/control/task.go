@@ -210,6 +210,7 @@ type Handover struct {
 	Run
 	Begun   bool        `json:"begun,omitempty"`   // the daemon will complete it even if the client leaves
 	Waiting string      `json:"waiting,omitempty"` // what delays it once it has begun
+	Step    string      `json:"step,omitempty"`    // the progress of a search for open files
 	Done    *TaskChange `json:"done,omitempty"`    // in the last item: the target has the final state of every part
 }
 

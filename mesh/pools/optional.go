@@ -88,6 +88,17 @@ func (p *Pool) CheckFolderIdle(ctx context.Context, share btrfs.Share, folder st
 	return pool.CheckFolderIdle(ctx, share, folder)
 }
 
+// PreviewIdle calls [btrfs.Pool.PreviewIdle].
+func (p *Pool) PreviewIdle(ctx context.Context, share btrfs.Share, folder string) error {
+	pool, ok := p.direct().Shares.(interface {
+		PreviewIdle(context.Context, btrfs.Share, string) error
+	})
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return pool.PreviewIdle(ctx, share, folder)
+}
+
 // RenameShare calls [btrfs.Pool.RenameShare].
 func (p *Pool) RenameShare(name, to string) error {
 	pool, ok := p.direct().Shares.(interface{ RenameShare(name, to string) error })

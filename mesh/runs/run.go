@@ -34,6 +34,8 @@ type Run struct {
 	Quiet atomic.Bool
 	// Waiting marks a run that only waits for a vault to confirm it. It does not count against the limits on concurrent runs.
 	Waiting atomic.Bool
+	// Searched counts the files that a handover has tested for writers. It is zero before and after that search.
+	Searched atomic.Int64
 
 	mu  sync.Mutex
 	rec state.Run
@@ -261,6 +263,15 @@ func (rs *Set) Get(key Key) (*Run, bool) {
 	defer rs.mu.Unlock()
 	r, ok := rs.live[key]
 	return r, ok
+}
+
+// Searched returns Run.Searched of a local task's active run, or zero.
+func (rs *Set) Searched(task string) int64 {
+	r, isActive := rs.Get(Key{Side: state.Send, Task: task})
+	if !isActive {
+		return 0
+	}
+	return r.Searched.Load()
 }
 
 // All returns the active runs in unspecified order.

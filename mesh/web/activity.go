@@ -164,3 +164,16 @@ func (l locale) subjectName(o control.Operation) string {
 	}
 	return l.plain(o.Subject)
 }
+
+// AmountAfter returns the text that follows the step of an operation. A step that moves no data has none.
+func (l locale) AmountAfter(step string, bytes int64) string {
+	amount := l.Amount(bytes) + " so far"
+	switch {
+	case step == "":
+		return amount
+	case bytes == 0:
+		return ""
+	default:
+		return ": " + amount
+	}
+}

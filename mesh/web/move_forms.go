@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 )
 
@@ -39,7 +40,7 @@ func (s *Server) shareForm(f *form, m move, selection shareSelection, work share
 		if selection.isEmpty() {
 			return &consequences{Shares: selection.choices(nil)}, control.Usage("choose at least one share.")
 		}
-		plan, err := work.result(ctx, selection.chosen, dryRun, func(control.Operation) error { return nil })
+		plan, err := work.result(api.WithQuickPreview(ctx), selection.chosen, dryRun, func(control.Operation) error { return nil })
 		if err == nil && plan.Error != nil && len(plan.Shares) <= 1 {
 			err = plan.Error
 		}

@@ -166,6 +166,7 @@ func (t *takingOver) awaitHandovers(ctx context.Context) error {
 	active := time.Now()
 	hasTried := map[string]bool{}          // by task
 	failingSince := map[string]time.Time{} // by task
+	searches := searchMarks{}
 	return operation.Poll(ctx, t.Runs.Turned, func() (bool, error) {
 		for _, run := range t.Runs.All() {
 			if rec := run.Record(); rec.Side == state.Receive && rec.Peer == source.ID && rec.State != state.Planned {
@@ -184,12 +185,17 @@ func (t *takingOver) awaitHandovers(ctx context.Context) error {
 		if i < 0 {
 			return true, t.checkHandedOver() // it may have been taken back
 		}
+		if searches.advance(senders) {
+			active = time.Now()
+		}
 		sender := senders[i]
 		stalledSince := active
 		if sender.Failure != "" && hasTried[sender.Name] { // an earlier failure may only be the missing grant
 			failingSince[sender.Name] = cmp.Or(failingSince[sender.Name], time.Now())
 			stalledSince = failingSince[sender.Name]
 			t.progress.Step("%s: waiting for %s to try again: %s", sender.ShareName, source.Name, sender.Failure)
+		} else if n := slices.IndexFunc(senders, isSearching); n >= 0 {
+			t.progress.Search(senders[n].ShareName+" on "+source.Name, senders[n].Searched)
 		} else {
 			t.progress.Step("%s: waiting for %s to send the last changes", sender.ShareName, source.Name)
 		}

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -286,6 +287,9 @@ func (h *handingOver) await(ctx context.Context, begun tasks.Handover, unsent bo
 
 // waitingFor says why a task has not finished its handover.
 func (h *handingOver) waitingFor(t state.Task) string {
+	if files := h.Runs.Searched(t.Name); files > 0 {
+		return openfiles.Checked(files).String()
+	}
 	last, err := state.Read(h.Store, func(tx *state.Tx) (state.Run, error) {
 		last, _, err := tx.LastRun(t.Name)
 		return last, err

@@ -153,7 +153,7 @@ func idleSubvolume(ctx context.Context, pool *pools.Pool, uuid btrfs.UUID, t inv
 	if err != nil {
 		return btrfs.Share{}, fmt.Errorf("find subvolume %s: %w", uuid, err)
 	}
-	err = pool.CheckIdle(ctx, live)
+	err = revert.CheckIdle(ctx, pool, live, "")
 	if busy, isBusy := errors.AsType[*btrfs.InUseError](err); isBusy {
 		return btrfs.Share{}, revert.ExplainInUse(live.Name, busy)
 	}

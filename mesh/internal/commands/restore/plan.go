@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
 )
 
@@ -139,7 +140,12 @@ func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting
 	if from.Shelf != nil {
 		row.From = o.PlaceOf(from.Shelf.Copy)
 	}
-	row.Bytes = o.sizeOf(ctx, from)
+	switch {
+	case o.Purpose != ForRollback || !operation.IsQuickPreview(ctx):
+		row.Bytes = o.sizeOf(ctx, from)
+	case from.Shelf != nil:
+		row.Bytes = from.Shelf.Bytes
+	}
 	row.Alarm = has(AfterMassChange)
 	row.Damage = has(PassedOver) || !from.isIntact()
 	row.NewerWork = has(WorkElsewhere)

@@ -3,6 +3,7 @@ package restore
 import (
 	"fmt"
 
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/mesh/internal/support/operation"
 )
 
@@ -29,6 +30,12 @@ func (p Progress) Percent(share, verb string) func(done, total int64) {
 			p.Step("%s: %d%% %s", share, now, verb)
 		}
 	}
+}
+
+// Search reports how far a search for open files has got.
+func (p Progress) Search(share string, files openfiles.Checked) {
+	p.Count(func() int64 { return 0 }) // a transfer before it has ended
+	p.Step("%s: %s", share, files)
 }
 
 // Count sets the function that tells the bytes of the present step.

@@ -40,6 +40,7 @@ func (svc *Service) Begin(ctx context.Context, p *Plan) (Attempt, error) {
 	if err := p.checkIdle(ctx); err != nil {
 		return Attempt{}, err
 	}
+	p.Progress.Step("%s: saving the present state", p.Root().Live.Name)
 	snapshots := svc.Catalog.In(p.Pool)
 	root := p.Root().Snapshot
 	r := model.Reversion{Kind: p.Kind, Snapshot: root.Name, Taken: root.Taken, Source: p.Source, Folder: p.Folder, Parts: p.parts()}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/internal/commands/restore"
@@ -94,7 +95,8 @@ func (w Work) Preview(ctx context.Context) (Changes, error) {
 func (w Work) Start(ctx context.Context) (*operation.Handle[Changes], error) {
 	return operation.Start(ctx, w.svc.Operations, w.Job, func(ctx context.Context, o *operation.Operation) (Changes, error) {
 		defer w.svc.Inventory.Expire()
-		return w.do(ctx, restore.ProgressOf(o), false)
+		p := restore.ProgressOf(o)
+		return w.do(openfiles.WithProgress(ctx, p.Search), p, false)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
 )
 
@@ -24,8 +25,11 @@ func (p *Plan) folderOf(step *Step) string {
 	return p.Folder
 }
 
-// checkIdleIn fails if a subvolume is in use. Given a folder, it tests only that.
-func checkIdleIn(ctx context.Context, pool *pools.Pool, share btrfs.Share, folder string) error {
+// CheckIdle fails if a subvolume is in use. Given a folder, it tests only that.
+func CheckIdle(ctx context.Context, pool *pools.Pool, share btrfs.Share, folder string) error {
+	if operation.IsQuickPreview(ctx) {
+		return pool.PreviewIdle(ctx, share, folder)
+	}
 	if folder == "" {
 		return pool.CheckIdle(ctx, share)
 	}

@@ -96,7 +96,7 @@ func (svc *Service) Resume(ctx context.Context, pool *pools.Pool, r model.Revers
 		if part.To.IsZero() {
 			continue
 		}
-		if err := checkIdleIn(ctx, pool, s.Share, r.FolderOf(part)); err != nil {
+		if err := CheckIdle(ctx, pool, s.Share, r.FolderOf(part)); err != nil {
 			return Change{}, unfinished(pool, r, root.Name, err)
 		}
 	}

@@ -75,7 +75,7 @@ func (p *Plan) checkIdle(ctx context.Context) error {
 		if step.Live.ReadOnly && !p.Kind.IsTakeover() {
 			return control.Errorf(control.CodeShareHandedOver, "%s is read-only, as after a handover.", step.Live.Name).Hint("btrmesh status")
 		}
-		if err := checkIdleIn(ctx, p.Pool, step.Live.Share, p.folderOf(step)); err != nil {
+		if err := CheckIdle(ctx, p.Pool, step.Live.Share, p.folderOf(step)); err != nil {
 			return p.explain(step, err)
 		}
 	}

@@ -304,7 +304,6 @@ func (r *rollingBack) apply(ctx context.Context) error {
 			change.SavedUntil = r.Reverts.SavedPin(p).Until
 		}
 		if !change.Unchanged && !r.dry {
-			r.progress.Step("%s: saving the present state", change.Share)
 			begun[i], change.Err = r.Reverts.Begin(ctx, p)
 			change.Saved = begun[i].Saved
 		}

@@ -30,6 +30,7 @@ func (t Task) withoutProgress() Task {
 	t.AsOf = time.Time{}
 	t.CreatedAt = time.Time{} // each fetch converts it to the local clock again
 	t.Due = false
+	t.Searched = 0
 	t.Failing = false
 	t.Failure = ""
 	t.TargetOff = false

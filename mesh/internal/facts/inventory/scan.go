@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
@@ -56,6 +57,9 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		entry := svc.Task(t).Of(table.Of(t))
 		if entry.Failing {
 			entry.Failure, entry.TargetOff = svc.failure(t)
+		}
+		if entry.IsSendingLast() {
+			entry.Searched = openfiles.Checked(svc.Runs.Searched(t.Name))
 		}
 		if t.MayBeAway() { // a step back of the clock must not lengthen the disk's leave
 			entry.CreatedAt = clock.Earliest(t.Created)

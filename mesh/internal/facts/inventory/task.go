@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
@@ -60,6 +61,8 @@ type Task struct {
 	Failure     string     `json:"failure,omitempty"`    // why, unless the connection was lost
 	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
 	FirstCopy   FirstCopy  `json:"first_copy,omitempty"`
+
+	Searched openfiles.Checked `json:"searched,omitempty"` // set while its handover looks for open files
 
 	BasePosition model.Position `json:"base_position,omitzero"` // zero unless the source still has Base
 

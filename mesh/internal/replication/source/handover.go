@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 
+	"btrmesh/internal/machine/openfiles"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/runs"
@@ -12,13 +13,26 @@ import (
 )
 
 // freeze makes the share read-only if it is being handed over, so that this run sends its
-// final state.
+// final state. A handover can take many runs, because of retries and backlogs. Only the first must search for open files:
+// no program can open one for writing while the share stays read-only.
 func (s *sending) freeze(ctx context.Context) error {
 	if !lifecycle.PhaseOf(s.task).InHandover() {
+		s.svc.frozen.Delete(s.task.Name)
 		return nil
 	}
 	s.frozen = true
-	return s.pool.Freeze(ctx, s.share)
+	searched, _ := s.svc.frozen.Load(s.task.Name)
+	if s.share.ReadOnly && searched == s.share.UUID {
+		return nil
+	}
+	s.svc.frozen.Delete(s.task.Name)
+	defer s.run.Searched.Store(0)
+	ctx = openfiles.WithProgress(ctx, func(_ string, files openfiles.Checked) { s.run.Searched.Store(int64(files)) })
+	if err := s.pool.Freeze(ctx, s.share); err != nil {
+		return err
+	}
+	s.svc.frozen.Store(s.task.Name, s.share.UUID)
+	return nil
 }
 
 // handOver completes a handover if the target has all of the frozen share. Otherwise

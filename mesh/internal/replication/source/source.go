@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -82,6 +83,7 @@ type Service struct {
 	shareTurns operation.Turns // see takeTurns
 	poolTurns  operation.Turns // see take
 	holdTurns  operation.Turns // by task; see holdTurn
+	frozen     sync.Map        // by task: the UUID of the subvolume that its handover has found without writers
 
 	firstCopies firstCopies
 }

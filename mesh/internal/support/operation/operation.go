@@ -100,7 +100,7 @@ func Start[R any](ctx context.Context, s *Set, job Job, work Work[R]) (*Handle[R
 		}
 		return same, nil
 	}
-	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	own, cancel := context.WithCancelCause(WithQuickPreview(context.WithoutCancel(ctx), false))
 	o := &Operation{
 		job: job, now: s.now, cancel: cancel, done: make(chan struct{}), unlimited: IsUnlimited(ctx),
 		status: Status{Kind: job.Kind, Subject: job.Subject, StartedAt: s.now()},
