@@ -82,7 +82,10 @@ func runDaemon(s *session) error {
 	}
 	reload := func() { s.reload(log, live, c, notice) }
 	status := func(ctx context.Context) { logStatus(ctx, log, c.Socket) }
-	return untilSignal(s.line.Context, log, reload, status, func(ctx context.Context) error { return mesh.Run(ctx, cfg) })
+	return untilSignal(s.line.Context, log, reload, status, func(ctx context.Context) error {
+		limitHeapGrowth(ctx)
+		return mesh.Run(ctx, cfg)
+	})
 }
 
 // checkDaemon reports whether a daemon could start with cfg.
