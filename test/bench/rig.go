@@ -106,21 +106,16 @@ func (r *rig) keep(ctx context.Context, n int) error {
 	})
 }
 
-// held returns the paths of the target's snapshots, oldest first.
-func (r *rig) held() ([]string, error) {
-	return filepath.Glob(filepath.Join(r.to.pool, btrfs.DirName, "replicas", r.from.name, shareName, "*Z"))
+func (r *rig) replica() string {
+	return filepath.Join(r.to.pool, btrfs.DirName, "replicas", r.from.name, shareName)
 }
 
-// newestReplica returns the path of the target's newest snapshot.
+// held returns the directories of the target's snapshots.
+func (r *rig) held() ([]string, error) { return filepath.Glob(filepath.Join(r.replica(), "*Z")) }
+
+// newestReplica returns the path of the files in the target's newest snapshot.
 func (r *rig) newestReplica() (string, error) {
-	held, err := r.held()
-	if err != nil {
-		return "", err
-	}
-	if len(held) == 0 {
-		return "", errors.New("the target has no snapshot")
-	}
-	return filepath.Join(held[len(held)-1], "data"), nil
+	return filepath.EvalSymlinks(filepath.Join(r.replica(), "latest"))
 }
 
 // cpuTimes is the CPU time of the two daemons, in user and kernel mode.
