@@ -22,10 +22,10 @@ func largeCases() []largeCase {
 	return []largeCase{
 		{name: "sync", measure: (*largeRig).syncChanges},
 		{name: "diff", measure: (*largeRig).diff},
-		{name: "restore", measure: (*largeRig).restore},
-		{name: "page", measure: (*largeRig).sharePage},
 		{name: "form", measure: (*largeRig).rollbackForm},
 		{name: "rollback", measure: (*largeRig).rollback, isLinear: true},
+		{name: "restore", measure: (*largeRig).restore},
+		{name: "page", measure: (*largeRig).sharePage},
 		{name: "move", measure: (*largeRig).moveAndReturn, isLinear: true},
 	}
 }
@@ -107,6 +107,16 @@ func (r *largeRig) restore(ctx context.Context) error {
 	if err := r.files.check(r.share(), r.version); err != nil {
 		return err
 	}
+	return r.chooseOtherFiles(ctx)
+}
+
+// chooseOtherFiles follows a case that has recreated the changed files. Their new inodes are adjacent, which would save
+// later jobs most of their reads.
+func (r *largeRig) chooseOtherFiles(ctx context.Context) error {
+	r.files.round++
+	if err := r.change(r.share()); err != nil {
+		return err
+	}
 	return r.from.run(ctx, "sync")
 }
 
@@ -135,12 +145,6 @@ func containing(text string) func(page string) error {
 }
 
 func (r *largeRig) sharePage(ctx context.Context) error {
-	if err := r.files.remove(r.share()); err != nil {
-		return err
-	}
-	if err := r.page(ctx, "page: Deleted", url.Values{"deleted": {"yes"}}, r.files.checkListed); err != nil {
-		return err
-	}
 	if err := r.change(r.share()); err != nil {
 		return err
 	}
@@ -150,7 +154,16 @@ func (r *largeRig) sharePage(ctx context.Context) error {
 	if err := r.page(ctx, "page: the share", nil, containing("path=d00")); err != nil {
 		return err
 	}
-	return r.from.run(ctx, "sync")
+	if err := r.files.remove(r.share()); err != nil {
+		return err
+	}
+	if err := r.page(ctx, "page: Deleted", url.Values{"deleted": {"yes"}}, r.files.checkListed); err != nil {
+		return err
+	}
+	if err := r.change(r.share()); err != nil {
+		return err
+	}
+	return r.chooseOtherFiles(ctx)
 }
 
 // copyMistake changes the files and copies them to both places. It returns the name of the snapshot before that.

@@ -59,7 +59,10 @@ func (f numberedFile) check(path string, version int) error {
 }
 
 // fileSet is the content of a large share.
-type fileSet struct{ count int }
+type fileSet struct {
+	count int
+	round int // selects the changed files
+}
 
 // create writes version 0 of all files.
 func (s fileSet) create(ctx context.Context, share string) error {
@@ -82,9 +85,10 @@ func (s fileSet) create(ctx context.Context, share string) error {
 // changed returns the files that the jobs change. They are spread evenly over the share.
 func (s fileSet) changed() []numberedFile {
 	step := s.count / changedFiles
+	offset := (step/4 + s.round) % (step / 2) * 2 // even, so that the neighbours never change
 	var files []numberedFile
 	for i := range changedFiles {
-		files = append(files, numberedFile(i*step+step/2))
+		files = append(files, numberedFile(i*step+offset))
 	}
 	return files
 }
