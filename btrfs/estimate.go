@@ -106,6 +106,37 @@ func (t *sizeEstimator) extent(it item) {
 // Estimate returns the size that [Plan.Bytes] would report for a new snapshot of share, without taking
 // one. parent is a local UUID, or zero for a full stream. Unflushed writes are not counted.
 func (p *Pool) Estimate(ctx context.Context, share Share, parent UUID) (int64, error) {
+	return p.measure(share, parent, func(plan *sendPlan) (int64, error) { return plan.estimate(ctx) })
+}
+
+// ContentBytes is like [Pool.Estimate], but returns the bytes of file content that a reader would see. Compressed and
+// shared extents count in full, and holes do not count.
+func (p *Pool) ContentBytes(ctx context.Context, share Share, parent UUID) (int64, error) {
+	return p.measure(share, parent, func(plan *sendPlan) (int64, error) { return plan.contentBytes(ctx) })
+}
+
+func (s *sendPlan) contentBytes(ctx context.Context) (bytes int64, err error) {
+	since := s.since()
+	var size uint64 // of the current inode
+	err = s.walk(ctx, since, func(it item) error {
+		if inode, isInode := inodeItemOf(it); isInode {
+			size = inode.size
+		}
+		if it.kind != typeExtentData {
+			return nil
+		}
+		e, ok := fileExtentOf(it)
+		isEmpty := e.kind == extentPrealloc || e.kind == extentRegular && e.disk == 0
+		if ok && !isEmpty && e.generation >= since && e.offset < size {
+			bytes += int64(min(e.length, size-e.offset))
+		}
+		return nil
+	})
+	return bytes, err
+}
+
+// measure calls count with the plan that a new snapshot of share would have.
+func (p *Pool) measure(share Share, parent UUID, count func(*sendPlan) (int64, error)) (int64, error) {
 	dir, err := p.openKnown(share.ID, share.UUID)
 	if err != nil {
 		return 0, err
@@ -117,6 +148,6 @@ func (p *Pool) Estimate(ctx context.Context, share Share, parent UUID) (int64, e
 			return 0, err
 		}
 	}
-	bytes, err := plan.estimate(ctx)
+	bytes, err := count(&plan)
 	return bytes, fail("estimate", share.UUID.String(), err)
 }

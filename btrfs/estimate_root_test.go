@@ -69,6 +69,22 @@ func TestEstimate_FullStream(t *testing.T) {
 }
 
 // writeTextFiles creates compressible files.
+func TestContentBytes_CountsCompressedDataInFull(t *testing.T) {
+	p := newPool(t, "compress=zstd")
+	share := newShare(t, p, "a")
+	text := []byte(strings.Repeat("compressible\n", 100_000))
+	var parent btrfs.UUID
+	for _, name := range []string{"first", "second"} {
+		must(t, os.WriteFile(filepath.Join(p.Path(), "a", name), text, 0o644))
+		snap := snapshot(t, p, share, "task")
+		got, err := p.ContentBytes(t.Context(), share, parent)
+		if err != nil || got != int64(len(text)) {
+			t.Errorf("%s file: got %d bytes (%v), want %d", name, got, err, len(text))
+		}
+		parent = snap.UUID
+	}
+}
+
 func writeTextFiles(dir string) error {
 	for i := range 500 {
 		sub := fmt.Sprintf("%s/some directory/%d", dir, i%9)

@@ -15,6 +15,7 @@ import (
 // ended unregisters a run, whatever its outcome. If the outcome is final, it updates the metrics and, on
 // the source, runs the success or failure hooks.
 func (n *Node) ended(ctx context.Context, run *runs.Run) {
+	n.services.Progress.Ended(run)
 	n.runs.Remove(run)
 	rec := run.Stored()
 	if !rec.State.Final() {

@@ -30,6 +30,7 @@ var systemClockUsers = map[string][]string{
 	"internal/commands/hosting/hosting.go":       {"Expire"},
 	"internal/facts/inventory/recent.go":         {"stamp", "age"},
 	"internal/facts/inventory/firstcopy.go":      {"markFirstCopies", "IsAdvancing"},
+	"internal/facts/progress/progress.go":        {"Current", "batchOf"},
 	"internal/text/warning/condition.go":         {"rejections"},
 	"internal/text/warning/service.go":           {"Poll", "judge"},
 	"internal/text/warning/polls.go":             {"Stale"},

@@ -162,7 +162,8 @@ var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/test
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
-	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "advice", "placement", "traffic"),
+	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "advice", "placement"),
+	inFolder("facts", "traffic", "progress"),
 	inFolder("replication", "guard", "thinning", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
 	inFolder("commands", "restore", "revert", "rollback", "recovery", "failover", "verify", "files", "space"),

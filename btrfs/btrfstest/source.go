@@ -326,3 +326,8 @@ func (f *Fake) Estimate(ctx context.Context, share btrfs.Share, parent btrfs.UUI
 		return int64(len(stream)), err
 	})
 }
+
+// ContentBytes mirrors [btrfs.Pool.ContentBytes]. A Fake neither compresses nor shares data, so its stream is about as large.
+func (f *Fake) ContentBytes(ctx context.Context, share btrfs.Share, parent btrfs.UUID) (int64, error) {
+	return f.Estimate(ctx, share, parent)
+}

@@ -22,13 +22,17 @@ const barWidth = 24
 // eraseLine goes to the line's beginning and erases it (ECMA-48).
 const eraseLine = "\r\x1b[K"
 
+// lineUp moves the cursor up.
+const lineUp = "\x1b[A"
+
 // progressBar displays a run as one repainted line on a terminal, and as occasional lines elsewhere. With
 // --quiet it prints nothing.
 type progressBar struct {
 	*session
-	printed   time.Time // time of the last output
-	tenth     int       // tenths completed at that time
-	announced string    // see announce
+	printed    time.Time // time of the last output
+	tenth      int       // tenths completed at that time
+	extraLines int       // on the terminal, above the one with the cursor
+	announced  string    // see announce
 }
 
 // announce prints a note, unless it is the same as the last one.
@@ -42,16 +46,50 @@ func (b *progressBar) announce(text string) error {
 
 // show prints the progress of r if an update is due.
 func (b *progressBar) show(r control.Run, now time.Time) error {
+	fraction, _ := r.Fraction()
 	switch {
 	case b.has("quiet") || r.Result.Final():
 		return nil
-	case !b.err.terminal && b.due(r, now):
+	case !b.err.terminal && b.due(fraction, now):
 		return b.note(b.Local(now).Format(time.TimeOnly) + " " + r.Task + " " + strings.Join(b.Figures(r), " "))
 	case !b.err.terminal || time.Since(b.printed) < repaintInterval:
 		return nil
 	}
+	return b.paint(b.barLine(r))
+}
+
+// showPlaces is like show, with one line for each place.
+func (b *progressBar) showPlaces(places []control.PlaceProgress, now time.Time) error {
+	var lines []string
+	slowest := 1.0
+	for _, p := range places {
+		title := b.places(p.Appliance + ":" + p.Pool)[0]
+		fraction, isKnown := p.Fraction()
+		slowest = min(slowest, fraction)
+		if b.err.terminal {
+			lines = append(lines, b.withBar(title, b.PlaceFigures(p), fraction, isKnown))
+		} else {
+			lines = append(lines, b.Local(now).Format(time.TimeOnly)+" "+title+": "+strings.Join(b.PlaceFigures(p), ", "))
+		}
+	}
+	switch {
+	case b.has(flagQuiet):
+		return nil
+	case !b.err.terminal && b.due(slowest, now):
+		return b.note(lines...)
+	case !b.err.terminal || time.Since(b.printed) < repaintInterval:
+		return nil
+	}
+	return b.paint(lines...)
+}
+
+// paint replaces the lines on the terminal.
+func (b *progressBar) paint(lines ...string) error {
+	erase := eraseLine + strings.Repeat(lineUp+eraseLine, b.extraLines)
 	b.printed = time.Now()
-	_, err := io.WriteString(b.err.w, eraseLine+control.Plain(shorten(b.barLine(r), b.err.width)))
+	b.extraLines = max(len(lines)-1, 0)
+	fitted := each(lines, func(line string) string { return control.Plain(shorten(line, b.err.width)) })
+	_, err := io.WriteString(b.err.w, erase+strings.Join(fitted, "\n"))
 	return err
 }
 
@@ -60,9 +98,7 @@ func (b *progressBar) showStep(step string) error {
 	if b.has(flagQuiet) || !b.err.terminal || step == "" {
 		return nil
 	}
-	b.printed = time.Now()
-	_, err := io.WriteString(b.err.w, eraseLine+control.Plain(shorten(step, b.err.width)))
-	return err
+	return b.paint(step)
 }
 
 // clear removes the line from the terminal.
@@ -70,15 +106,13 @@ func (b *progressBar) clear() error {
 	if !b.err.terminal || b.printed.IsZero() {
 		return nil
 	}
-	_, err := io.WriteString(b.err.w, eraseLine)
-	return err
+	return b.paint()
 }
 
 // due reports whether to print a progress line without a terminal, and records it as printed. It skips the
 // first update, so that a short run prints only its result.
-func (b *progressBar) due(r control.Run, now time.Time) bool {
-	f, _ := r.Fraction()
-	tenth, first := int(f*10), b.printed.IsZero()
+func (b *progressBar) due(fraction float64, now time.Time) bool {
+	tenth, first := int(fraction*10), b.printed.IsZero()
 	if !first && now.Sub(b.printed) < lineInterval && tenth <= b.tenth {
 		return false
 	}
@@ -92,11 +126,16 @@ func (s *session) barLine(r control.Run) string {
 	if r.Share != "" {
 		title = r.Share + " → " + r.Peer
 	}
-	figures := "  " + strings.Join(s.Figures(r), "  ")
-	f, known := r.Fraction()
-	full := int(f * barWidth)
+	fraction, isKnown := r.Fraction()
+	return s.withBar(title, s.Figures(r), fraction, isKnown && r.Reason == "")
+}
+
+// withBar joins a title and its figures, with a bar between them if the fraction is known and there is room.
+func (s *session) withBar(title string, fields []string, fraction float64, isKnown bool) string {
+	figures := "  " + strings.Join(fields, "  ")
+	full := int(fraction * barWidth)
 	bar := "  [" + strings.Repeat("█", full) + strings.Repeat("░", barWidth-full) + "]"
-	if !known || r.Reason != "" || utf8.RuneCountInString(title+bar+figures) > s.err.width {
+	if !isKnown || utf8.RuneCountInString(title+bar+figures) > s.err.width {
 		bar = ""
 	}
 	return title + bar + figures

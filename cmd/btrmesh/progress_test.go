@@ -18,7 +18,8 @@ func TestProgress_ThrottlesWithoutTerminal(t *testing.T) {
 		if second >= 40 {
 			p.AppliedBytes = second - 40 + 95 // the first tenth at 45 s
 		}
-		if c.due(p, start.Add(time.Duration(second)*time.Second)) {
+		fraction, _ := p.Fraction()
+		if c.due(fraction, start.Add(time.Duration(second)*time.Second)) {
 			printed = append(printed, second)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -129,6 +130,13 @@ func (s *session) awaitRun(started control.RunStarted) error {
 func follow[Req, Item any](
 	s *session, r control.Route[Req, Item], req Req, progress func(Item) control.Run, left func(Item) string,
 ) (last Item, err error) {
+	return followWith(s, r, req, func(bar *progressBar, item Item, now time.Time) error { return bar.show(progress(item), now) }, left)
+}
+
+// followWith is like follow, for items that are not a single run.
+func followWith[Req, Item any](
+	s *session, r control.Route[Req, Item], req Req, show func(*progressBar, Item, time.Time) error, left func(Item) string,
+) (last Item, err error) {
 	bar := progressBar{session: s}
 	err = control.Follow(s.ctx, s.client, r, req, func(a control.Answer[Item]) error {
 		last = a.Value
@@ -136,7 +144,7 @@ func follow[Req, Item any](
 		if s.json {
 			return s.raw(a.Raw)
 		}
-		return bar.show(progress(last), a.Time)
+		return show(&bar, last, a.Time)
 	})
 	err = errors.Join(err, bar.clear())
 	if s.ctx.Err() != nil {

@@ -25,7 +25,8 @@ var levelStates = map[string]control.State{"": control.StateOK, control.Degraded
 func (s *session) summary(st control.Status) string {
 	head := s.verdictLines(st)
 	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
-	tail := slices.Concat(s.diskLines(st), s.vaultLines(st), s.reachLines(st), s.lastTestLines(st), causeLines(st), []string{"", footer})
+	tail := slices.Concat(s.progressLines(st), s.diskLines(st), s.vaultLines(st), s.reachLines(st), s.lastTestLines(st), causeLines(st),
+		[]string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
 		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
@@ -44,6 +45,27 @@ func (s *session) summary(st control.Status) string {
 		text += plain(fmt.Sprintf("    and %d more: %s", len(rest), say.Counts(states)))
 	}
 	return text + plain(tail...)
+}
+
+// progressLines has a line for each place that is being copied to, after an empty line.
+func (s *session) progressLines(st control.Status) (lines []string) {
+	for _, p := range st.PlaceProgress {
+		if p.IsRoutine(s.now) {
+			continue
+		}
+		title := "Copying"
+		if p.FirstCopy {
+			title = "First copy"
+		}
+		if p.Source != st.Node.Appliance {
+			title += " from " + p.Source
+		}
+		lines = append(lines, title+" to "+s.places(p.Appliance + ":" + p.Pool)[0]+": "+strings.Join(s.PlaceFigures(p), ", ")+".")
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return append([]string{""}, lines...)
 }
 
 // diskLines describes the rotating disks, after an empty line.

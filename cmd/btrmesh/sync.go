@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -24,7 +25,7 @@ func runSync(s *session) error {
 		return err
 	}
 	req := control.SyncShares{Shares: s.args(), To: to, Dry: s.dry}
-	last, err := follow(s, control.RouteSync, req, syncAsRun, func(control.Sync) string {
+	last, err := followWith(s, control.RouteSync, req, showSync, func(control.Sync) string {
 		return "The copies continue in the background. Repeat the command to follow them."
 	})
 	switch {
@@ -44,10 +45,18 @@ func runSync(s *session) error {
 	return nil
 }
 
-// syncAsRun presents the overall progress as that of one run.
+func showSync(bar *progressBar, p control.Sync, now time.Time) error {
+	if run := syncAsRun(p); len(p.PlaceProgress) == 0 || run.Result.Final() {
+		return bar.show(run, now)
+	}
+	return bar.showPlaces(p.PlaceProgress, now)
+}
+
+// syncAsRun presents the overall progress as that of one run. It has no total, because the waiting shares may not be
+// measured yet.
 func syncAsRun(p control.Sync) control.Run {
 	title := fmt.Sprintf("%d of %d done", p.EndedTasks, p.Tasks)
-	r := control.Run{Record: control.Record{Task: title, AppliedBytes: p.DoneBytes, EstimateBytes: p.EstimateBytes}, Reason: p.Waiting}
+	r := control.Run{Record: control.Record{Task: title, AppliedBytes: p.DoneBytes}, Reason: p.Waiting}
 	if p.BytesPerSecond > 0 {
 		r.BytesPerSecond = &p.BytesPerSecond
 	}

@@ -35,6 +35,7 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 	st.Send = seq.Filter(st.Send, func(t control.Task) bool { return t.Target == name })
 	st.Receive = seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == name })
 	st.Pools = seq.Filter(st.Pools, func(p control.Pool) bool { return p.Appliance == name })
+	st.PlaceProgress = seq.Filter(st.PlaceProgress, func(p control.PlaceProgress) bool { return p.Source == name || p.Appliance == name })
 	st.Disks = seq.Filter(st.Disks, func(d control.Disk) bool { return d.Appliance == name })
 	st.MeshTasks = seq.Filter(st.MeshTasks, func(t control.MeshTask) bool {
 		return t.Appliance == name || t.Target == name
@@ -122,7 +123,8 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	st.Node, st.Appliances, st.Send, st.Receive = node, checked.Appliances, checked.Tasks, replicas
 	st.Pools = slices.Concat(here, there)
 	st.RecoveryTests = checked.RecoveryTests
-	st.Progress = a.progress(st)
+	st.PlaceProgress = a.placeProgress(st.MeshTasks)
+	st.Progress = apiview.TotalProgress(st.PlaceProgress)
 	st.Held, st.Duplicates = a.HeldRemovals(), a.svc.View.Duplicates()
 	for _, p := range checked.Shares {
 		st.Protection = append(st.Protection, a.svc.View.Protection(p))

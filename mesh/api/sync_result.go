@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -63,6 +64,17 @@ func appendUnlisted(list, more []control.SyncCopy) []control.SyncCopy {
 
 func (a *API) syncProgress(all []tasks.Syncing) control.Sync {
 	progress := control.Sync{Tasks: int64(len(all))}
+	left := map[string]int64{} // bytes by task
+	for _, place := range a.svc.Progress.Latest() {
+		isAwaited := func(one tasks.Syncing) bool {
+			_, isUnfinished := place.LeftBytes[one.Task.Name]
+			return isUnfinished && one.State == tasks.SyncPending
+		}
+		if slices.ContainsFunc(all, isAwaited) {
+			progress.PlaceProgress = append(progress.PlaceProgress, a.svc.View.PlaceProgress(place))
+			maps.Copy(left, place.LeftBytes)
+		}
+	}
 	isActive := false
 	for _, one := range all {
 		var run control.Run
@@ -77,9 +89,11 @@ func (a *API) syncProgress(all []tasks.Syncing) control.Sync {
 			progress.EndedTasks++
 		case run.Number == 0:
 			progress.Waiting = cmp.Or(progress.Waiting, one.Reason)
+			progress.EstimateBytes += left[one.Task.Name]
 		default:
 			isActive = true
-			progress.EstimateBytes += max(0, run.EstimateBytes-run.AppliedBytes)
+			total := cmp.Or(run.EstimateBytes, run.AppliedBytes+left[one.Task.Name])
+			progress.EstimateBytes += max(0, total-run.AppliedBytes)
 			if run.BytesPerSecond != nil {
 				progress.BytesPerSecond += *run.BytesPerSecond
 			}

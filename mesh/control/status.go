@@ -25,7 +25,9 @@ type Status struct {
 
 	RecoveryTests []LastRecoveryTest `json:"recovery_tests,omitempty"` // of the places that this appliance has tested
 
-	Progress *Progress `json:"progress,omitempty"` // nil if no run is active
+	PlaceProgress []PlaceProgress `json:"place_progress,omitempty"` // of the copies that this appliance sends or receives
+
+	Progress *Progress `json:"progress,omitempty"` // the sum of PlaceProgress; nil if no run is active
 	Vaults   []Vault   `json:"vaults,omitempty"`   // of this appliance
 
 	Shares []ShareStatus `json:"shares,omitempty"` // only if a share was requested; several sources may have its name

@@ -15,9 +15,11 @@ type Sync struct {
 	Tasks          int64   `json:"tasks"`
 	EndedTasks     int64   `json:"ended_tasks"`
 	DoneBytes      int64   `json:"done_bytes"`
-	EstimateBytes  int64   `json:"estimate_bytes"` // of the runs that have started
+	EstimateBytes  int64   `json:"estimate_bytes"` // including the waiting runs, once they are measured
 	BytesPerSecond float64 `json:"bytes_per_second"`
 	Waiting        string  `json:"waiting,omitempty"` // why no run is active
+
+	PlaceProgress []PlaceProgress `json:"place_progress,omitempty"` // of the places that the sync still waits for
 
 	Done     bool       `json:"done"`
 	Copies   []SyncCopy `json:"copies,omitempty"`

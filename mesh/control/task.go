@@ -68,6 +68,8 @@ type Task struct {
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
 
+	PlaceProgress *PlaceProgress `json:"place_progress,omitempty"` // of all tasks to its place; only during a run
+
 	// Returned means that its share stood in for one on its target, which has failed back since.
 	Returned bool `json:"returned,omitempty"`
 

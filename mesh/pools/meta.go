@@ -52,3 +52,18 @@ func (p *Pool) Estimate(ctx context.Context, share btrfs.Share, parent btrfs.UUI
 	}
 	return Read(p, func() (int64, error) { return b.Estimate(ctx, share, parent) })
 }
+
+type contentMeasurer interface {
+	ContentBytes(ctx context.Context, share btrfs.Share, parent btrfs.UUID) (int64, error)
+}
+
+var _ contentMeasurer = (*btrfs.Pool)(nil)
+
+// ContentBytes calls [btrfs.Pool.ContentBytes].
+func (p *Pool) ContentBytes(ctx context.Context, share btrfs.Share, parent btrfs.UUID) (int64, error) {
+	m, ok := p.direct().Shares.(contentMeasurer)
+	if !ok {
+		return 0, errors.ErrUnsupported
+	}
+	return Read(p, func() (int64, error) { return m.ContentBytes(ctx, share, parent) })
+}

@@ -36,6 +36,8 @@ type Run struct {
 	Waiting atomic.Bool
 	// Searched counts the files that a handover has tested for writers. It is zero before and after that search.
 	Searched atomic.Int64
+	// ReusedBytes is the part of the applied bytes that a vault already had. It says nothing about the speed of the line.
+	ReusedBytes atomic.Int64
 
 	mu  sync.Mutex
 	rec state.Run

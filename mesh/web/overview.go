@@ -19,7 +19,7 @@ type overview struct {
 	IsNew    bool // nothing is copied to or from this appliance
 	Verdict  verdict
 	CanSync  bool
-	Progress *overallProgress
+	Progress []placeProgress
 	Causes   folded[causeCard]
 	Shares   shareTable
 	Setup    *setupProgress // nil unless the owner has left it unfinished

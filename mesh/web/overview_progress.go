@@ -1,33 +1,53 @@
 package web
 
 import (
-	"strings"
-	"time"
-
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 )
 
-// showProgressAfter keeps the routine runs, which take moments, from moving the page.
-const showProgressAfter = 3 * time.Second
-
-// overallProgress is the one progress bar of the overview.
-type overallProgress struct {
-	Percent                    int // -1 if unknown
-	Left, Amounts, Runs, Ready string
+// placeProgress is the progress bar of one place in the overview.
+type placeProgress struct {
+	Percent                           int // -1 if unknown
+	Title, Left, Amounts, Runs, Ready string
+	LimitURL                          string // empty unless this appliance can limit the place
 }
 
-func (l locale) progressOf(st control.Status) *overallProgress {
-	p := st.Progress
-	if p == nil || !p.FirstCopy && l.Now.Sub(p.StartedAt) < showProgressAfter {
-		return nil
+// progressOf leaves out the routine runs, which would only move the page.
+func (l locale) progressOf(st control.Status) (bars []placeProgress) {
+	for _, p := range st.PlaceProgress {
+		if p.IsRoutine(l.Now) {
+			continue
+		}
+		bar := l.progressFigures(p)
+		bar.Title = "Copying"
+		if p.FirstCopy {
+			bar.Title = "First copy"
+		}
+		switch vault, isVault := model.VaultOf(p.Pool); {
+		case p.Source != st.Node.Appliance:
+			bar.Title += " from " + l.Appliance(p.Source) + " to pool " + p.Pool
+		case isVault:
+			bar.Title += " to " + l.Place(p.Appliance, p.Pool)
+			bar.LimitURL = link(vaultURL(vault), "do", "limit-vault")
+		case p.Appliance == p.Source:
+			bar.Title += " to pool " + p.Pool
+		default:
+			bar.Title += " to pool " + p.Pool + " on " + l.Appliance(p.Appliance)
+			bar.LimitURL = link("/", "do", "limit", "appliance", p.Appliance)
+		}
+		bars = append(bars, bar)
 	}
-	shown := overallProgress{Percent: -1, Left: "Copying", Amounts: l.Amount(p.DoneBytes) + " so far"}
+	return bars
+}
+
+func (l locale) progressFigures(p control.PlaceProgress) placeProgress {
+	shown := placeProgress{Percent: -1, Left: "Estimating the time left", Amounts: l.Amount(p.DoneBytes) + " so far"}
 	atLeast := ""
 	if p.Unmeasured > 0 {
 		atLeast = "at least "
 	}
-	if p.TotalBytes > p.DoneBytes {
-		shown.Percent = int(100 * float64(p.DoneBytes) / float64(p.TotalBytes))
+	if fraction, isKnown := p.Fraction(); isKnown {
+		shown.Percent = int(100 * fraction)
 		shown.Amounts = l.Amount(p.DoneBytes) + " of " + atLeast + l.Amount(p.TotalBytes)
 	}
 	if left, isKnown := p.Remaining(); isKnown && shown.Percent >= 0 {
@@ -38,10 +58,15 @@ func (l locale) progressOf(st control.Status) *overallProgress {
 			shown.Ready = "Not every share is measured yet"
 		}
 	}
-	runs := []string{l.Number(p.Running) + " running at " + l.Rate(p.BytesPerSecond)}
-	if p.Waiting > 0 {
-		runs = append(runs, l.Number(p.Waiting)+" waiting")
+	shown.Runs = "Started " + l.When(p.StartedAt)
+	if p.BytesPerSecond > 0 {
+		shown.Runs += ", copying at " + l.Rate(p.BytesPerSecond)
 	}
-	shown.Runs = strings.Join(runs, ", ")
-	return &shown
+	if p.Waiting > 0 {
+		shown.Runs += ", " + l.Number(p.Waiting) + " waiting"
+	}
+	if p.Paused {
+		shown.Left = "Paused until its window opens"
+	}
+	return shown
 }

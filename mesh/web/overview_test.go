@@ -54,8 +54,10 @@ func TestOverview_FirstCopyIsNoWarning(t *testing.T) {
 	st.Protection[0].Level = control.Degraded
 	st.Causes = []control.Cause{{Level: control.Degraded, Expected: true, Text: "first copies are in progress."}}
 	st.Progress = &control.Progress{FirstCopy: true, Running: 1, Waiting: 2, DoneBytes: 1e12, TotalBytes: 4e12, BytesPerSecond: 1e8}
+	st.PlaceProgress = []control.PlaceProgress{{Source: "nas-a", Appliance: "nas-b", Pool: "tank", Progress: *st.Progress}}
 	got := renderOverview(t, st)
 	wantInOrder(t, got, `class="verdict busy"`, "Making the first copies", "About 8 h left", "25%", "1 TB of 4 TB", "today at 23:20")
+	wantInOrder(t, got, "First copy to pool tank on nas-b", "do=limit", "2 waiting")
 	if strings.Contains(got, `class="card cause`) {
 		t.Error("the first copy has a card")
 	}

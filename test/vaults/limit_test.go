@@ -54,32 +54,43 @@ func countFiles(dir string) func() int64 {
 	}
 }
 
-// wantPacedSync checks that size bytes arrive at the rate of limit, without a burst or a repetition.
-func wantPacedSync(a *meshtest.Member, size, limit int64, received func() int64) {
-	a.T.Helper()
-	totals := []int64{received(), received()} // one for each second
+// watchPeak reads a total every second. stop returns the bytes per second of the busiest two seconds.
+func watchPeak(received func() int64) (stop func() float64) {
+	type sample struct {
+		at    time.Time
+		bytes int64
+	}
+	samples := []sample{{time.Now(), received()}}
 	var isDone atomic.Bool
 	var sampling sync.WaitGroup
-	defer isDone.Store(true)
 	sampling.Go(func() {
 		for !isDone.Load() {
 			time.Sleep(time.Second)
-			totals = append(totals, received())
+			samples = append(samples, sample{time.Now(), received()})
 		}
 	})
+	return func() (peak float64) {
+		isDone.Store(true)
+		sampling.Wait()
+		for i := 2; i < len(samples); i++ {
+			peak = max(peak, float64(samples[i].bytes-samples[i-2].bytes)/samples[i].at.Sub(samples[i-2].at).Seconds())
+		}
+		return peak
+	}
+}
+
+// wantPacedSync checks that size bytes arrive at the rate of limit, without a burst or a repetition.
+func wantPacedSync(a *meshtest.Member, size, limit int64, received func() int64) {
+	a.T.Helper()
+	stop := watchPeak(received)
+	defer stop()
 	began := time.Now()
 	a.WantSynced()
 	took := time.Since(began)
-	isDone.Store(true)
-	sampling.Wait()
-
-	var peak int64
-	for i := 2; i < len(totals); i++ {
-		peak = max(peak, (totals[i]-totals[i-2])/2)
-	}
-	a.T.Logf("%v, with a peak of %.2f times the limit", took, float64(peak)/float64(limit))
-	if peak > limit*13/10 || peak < limit*9/10 {
-		a.T.Errorf("the busiest two seconds had %d bytes per second, want about %d", peak, limit)
+	peak := stop() / float64(limit)
+	a.T.Logf("%v, with a peak of %.2f times the limit", took, peak)
+	if peak > 1.3 || peak < 0.9 {
+		a.T.Errorf("the busiest two seconds had %.2f times the limit", peak)
 	}
 	if want := time.Duration(size/limit) * time.Second; took > want*12/10 {
 		a.T.Errorf("the sync took %v, want about %v", took, want)

@@ -44,6 +44,8 @@ type Request struct {
 
 	// Progress, if not nil, receives the number of bytes read so far.
 	Progress func(bytesRead int64)
+	// Matched, if not nil, receives the length of each range that was read and found to equal a stored blob.
+	Matched func(bytes int64)
 }
 
 // Result describes a snapshot whose blobs have been saved.
@@ -89,7 +91,7 @@ func newWalker(ctx context.Context, to *repo.Writer, r Request) (*walker, versio
 		base = r.Hint
 	}
 	w := &walker{
-		source: r.Source, index: to.Reader, stored: newStoredTrees(to.Reader), meter: &meter{report: r.Progress},
+		source: r.Source, index: to.Reader, stored: newStoredTrees(to.Reader), meter: &meter{report: r.Progress, matched: r.Matched},
 		polynomial: to.Polynomial(), hasParent: hasParent, reread: r.Reread, links: map[uint64]*linkedFile{},
 	}
 	root, err := w.stored.open(ctx, base)

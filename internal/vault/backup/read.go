@@ -19,6 +19,7 @@ const readSize = 128 << 10
 type meter struct {
 	bytes   int64
 	report  func(bytes int64) // may be nil
+	matched func(bytes int64) // see Request.Matched
 	scratch []byte
 }
 
@@ -85,7 +86,11 @@ func (r *fileReader) holds(ctx context.Context, part inodes.Range, blob format.I
 	if err := r.scan(ctx, part, func(piece []byte) { _, _ = sum.Write(piece) }); err != nil {
 		return false, err
 	}
-	return format.ID(sum.Sum(nil)) == blob, nil
+	isSame := format.ID(sum.Sum(nil)) == blob
+	if isSame && r.meter.matched != nil {
+		r.meter.matched(part.Len())
+	}
+	return isSame, nil
 }
 
 // readError adds the path to an error of a Source, and marks damage on the disk.

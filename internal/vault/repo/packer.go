@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )
@@ -27,6 +28,12 @@ type packer struct {
 	body    []byte
 	entries []format.Entry
 	size    int64 // of the blobs and their header entries
+}
+
+// newPacker returns an empty pack whose size suits the bandwidth limits of ctx.
+func newPacker(ctx context.Context, kind format.BlobType) packer {
+	limit := throttle.Of(ctx).Lowest()
+	return packer{kind: kind, isSlow: limit > 0 && limit < slowRate}
 }
 
 func (p *packer) limit() int64 {

@@ -93,7 +93,7 @@ func (r *repacker) copyBatch(ctx context.Context, batch []packUsage, tight bool)
 		}
 	}
 	r.saved = nil
-	r.open = [2]packer{{kind: format.DataBlob}, {kind: format.TreeBlob}}
+	r.open = [2]packer{newPacker(ctx, format.DataBlob), newPacker(ctx, format.TreeBlob)}
 	next := 0
 	err = r.view.eachPack(ctx, packIDs(batch), r.wanted, func(pack format.Pack) error {
 		old := batch[next]
@@ -182,6 +182,6 @@ func (r *repacker) savePack(ctx context.Context, p *packer) error {
 		s.repo.health.alarm(pack.ID)
 		return fmt.Errorf("%w: the new pack %s did not read back, so the old packs were kept", ErrDamaged, pack.ID.Short())
 	}
-	*p = packer{kind: p.kind, body: p.body[:0]}
+	*p = packer{kind: p.kind, isSlow: p.isSlow, body: p.body[:0]}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/format"
 )
 
@@ -31,6 +30,8 @@ type uploader struct {
 	buffers  bufferPool
 	sent     []*outgoingPack // uploads that may be running; guarded by the Writer's turn
 	hasBegun bool            // a pack has been sent; guarded likewise
+
+	deliveries deliveries
 
 	turn     turn          // for the fields below
 	uploaded []format.Pack // not indexed yet
@@ -79,8 +80,7 @@ func (u *uploader) serve(ctx context.Context) {
 }
 
 func (u *uploader) newPack(ctx context.Context, kind format.BlobType) *outgoingPack {
-	limit := throttle.Of(ctx).Lowest()
-	pack := &outgoingPack{packer: packer{kind: kind, isSlow: limit > 0 && limit < slowRate}, uploaded: make(chan struct{})}
+	pack := &outgoingPack{packer: newPacker(ctx, kind), uploaded: make(chan struct{})}
 	if kind == format.DataBlob {
 		pack.body = u.buffers.take()
 	}
@@ -123,7 +123,9 @@ func (u *uploader) stopped() error {
 }
 
 func (u *uploader) upload(ctx context.Context, p *outgoingPack) error {
-	pack, _, err := u.session.repo.savePack(ctx, &p.packer)
+	observed, end := u.deliveries.follow(ctx, &p.packer)
+	pack, _, err := u.session.repo.savePack(observed, &p.packer)
+	end(err == nil)
 	if err != nil {
 		return err
 	}

@@ -78,6 +78,7 @@ func (w *Writer) Save(ctx context.Context, kind format.BlobType, data []byte) (f
 		return format.ID{}, err
 	}
 	if known {
+		w.uploader.deliveries.addKnown(kind, len(data))
 		return blob.ID, nil
 	}
 	sealed, uncompressedLength, err := w.codec.SealBlob(w.scratch.take(), data)
@@ -121,6 +122,7 @@ func (w *Writer) place(ctx context.Context, entry format.Entry, sealed []byte) e
 	}
 	defer w.turn.end()
 	if _, savedMeanwhile := w.unindexed.entry(entry.Blob()); savedMeanwhile {
+		w.uploader.deliveries.addKnown(entry.Type, entry.PlaintextSize())
 		return nil
 	}
 	slot := treeSlot

@@ -36,6 +36,7 @@ import (
 	"btrmesh/mesh/internal/commands/verify"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/progress"
 	"btrmesh/mesh/internal/facts/traffic"
 	"btrmesh/mesh/internal/replication/guard"
 	"btrmesh/mesh/internal/replication/places"
@@ -127,6 +128,7 @@ type Set struct {
 	Storage    *pooladmin.Service
 	Space      *space.Service
 	Apply      *manifest.Service
+	Progress   *progress.Service
 	Traffic    *traffic.Service
 	Gateways   *gateways.Service
 	Hosting    *hosting.Service
@@ -192,10 +194,13 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
 		Log: a.Log, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
 	})
+	s.Progress = progress.New(progress.Deps{
+		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Limits: a.Limits, Log: a.Log,
+	})
 	s.View = apiview.New(apiview.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Limits: a.Limits, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
-		Pools: a.Pools, Vaults: s.Vaults,
+		Pools: a.Pools, Vaults: s.Vaults, Progress: s.Progress,
 	})
 	s.Snapshots = snapshots.New(snapshots.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,

@@ -153,13 +153,6 @@ func (svc *Service) RoomIn(ctx context.Context, place state.PolicyTarget) *int64
 	return nil
 }
 
-// KnownSize returns the size that a share had when it last needed a place for a copy, or 0. It reads no disk.
-func (svc *Service) KnownSize(share btrfs.UUID) int64 {
-	svc.mu.Lock()
-	defer svc.mu.Unlock()
-	return svc.sizes[share].bytes
-}
-
 // unpluggedPools returns the granted pools that cannot be opened. Their room is unknown.
 func unpluggedPools(info wire.Info) []placement.Pool {
 	var unplugged []placement.Pool

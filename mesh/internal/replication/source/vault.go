@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"sync/atomic"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/replication/vaultjobs"
+	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
@@ -63,19 +63,17 @@ func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
 	if err != nil {
 		return err
 	}
-	var read, stored atomic.Int64
+	meter := new(vaultpool.Meter)
 	v.run.Progress(func(rec *state.Run) {
-		rec.StreamBytes = read.Load()
-		rec.AppliedBytes = rec.StreamBytes
-		rec.DataBytes = stored.Load()
+		p := meter.Progress()
+		rec.StreamBytes = p.ReadBytes
+		rec.AppliedBytes = min(p.SentBytes+p.KnownBytes, p.ReadBytes)
+		rec.DataBytes = p.WireBytes
+		v.run.ReusedBytes.Store(p.KnownBytes)
 	})
 	err = v.store(ctx, vaultjobs.Upload{
 		Pool: v.pool, Snapshot: v.snap, Parent: v.known(d.Parent), Provenance: provenance, Run: v.run.Stored().Number, AsOf: v.asOf,
-		Thin: v.thin,
-		Progress: func(readBytes, storedBytes int64) {
-			read.Store(readBytes)
-			stored.Store(storedBytes)
-		},
+		Thin: v.thin, Meter: meter,
 		Waiting: func() { // the next runs can start, and share packs with each other
 			v.run.Waiting.Store(true)
 			v.svc.WakeUp()
@@ -107,7 +105,7 @@ func (v *toVault) estimate(ctx context.Context, d plan.Decision) int64 {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*estimateWait)
 	defer cancel()
-	bytes, err := v.pool.Estimate(ctx, v.share, btrfs.UUID{})
+	bytes, err := v.pool.ContentBytes(ctx, v.share, btrfs.UUID{})
 	if err != nil {
 		v.svc.Log.Debug("first copy not estimated", "task", v.task.Name, "err", err)
 		return 0

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync/atomic"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/text/shell"
@@ -70,13 +69,8 @@ func (svc *Service) Cancel(ctx context.Context, v *vaultpool.Vault) (operation.S
 // storeOrReclaim stores a snapshot. If expired snapshots or the leftovers of failed runs fill the vault, it prunes them
 // and tries once more. Unless thin is nil, it may delete further snapshots for that.
 func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload, thin *wire.Thinning) (receive.Received, error) {
-	var added atomic.Int64
-	counted := u
-	counted.Progress = func(readBytes, storedBytes int64) {
-		added.Store(storedBytes)
-		u.Progress(readBytes, storedBytes)
-	}
-	got, err := s.vault.Store(ctx, counted)
+	got, err := s.vault.Store(ctx, u)
+	added := u.Meter.Progress().AddedBytes
 	if err == nil {
 		s.setFilledWith(0)
 	}
@@ -88,7 +82,7 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload, thin *
 			return stored, err
 		}
 	}
-	if !s.makeRoom(ctx, u.Subject.CTransID, added.Load()) {
+	if !s.makeRoom(ctx, u.Subject.CTransID, added) {
 		return got, cmp.Or(context.Cause(ctx), err)
 	}
 	return s.vault.Store(ctx, u)

@@ -111,7 +111,7 @@ type Upload struct {
 	Run        uint64
 	AsOf       time.Time
 	Thin       *wire.Thinning // nil unless the run may delete snapshots to make room
-	Progress   func(readBytes, storedBytes int64)
+	Meter      *vaultpool.Meter
 	Waiting    func() // called if the rest of the run needs neither the disk nor much bandwidth
 }
 
@@ -131,7 +131,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	got, err := s.storeOrReclaim(ctx, vaultpool.Upload{
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
 		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
-		Limit: s.svc.Limits.Task(s.task.Name), Progress: u.Progress, Waiting: u.Waiting,
+		Limit: s.svc.Limits.Task(s.task.Name), Meter: u.Meter, Waiting: u.Waiting,
 	}, u.Thin)
 	isFull := errors.Is(err, backend.ErrFull)
 	if isFull || err == nil {

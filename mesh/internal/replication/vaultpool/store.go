@@ -32,9 +32,9 @@ type Upload struct {
 	Reread   bool       // every file must be read
 	Setup    Setup      // for the manifest
 
-	Limit    *rate.Limiter                      // of the task; may be nil
-	Progress func(readBytes, storedBytes int64) // may be called concurrently
-	Waiting  func()                             // see repo.Writer.OnShare
+	Limit   *rate.Limiter // of the task; may be nil
+	Meter   *Meter
+	Waiting func() // see repo.Writer.OnShare
 }
 
 // Store writes a snapshot into the vault and reads part of it back. If it is interrupted, the next call reuses
@@ -53,14 +53,15 @@ func (v *Vault) Store(ctx context.Context, u Upload) (stored receive.Received, e
 	return stored, err
 }
 
-func (v *Vault) store(ctx context.Context, w *repo.Writer, u Upload) (snapshot, error) {
+func (v *Vault) store(ctx context.Context, w *repo.Writer, u Upload) (_ snapshot, err error) {
 	history := v.history(u.Subject.Share)
 	if n := len(history); n > 0 && history[n-1].Facts.Snapshot == u.Subject.Snapshot { // an interrupted run has committed it
 		return history[n-1], nil
 	}
 	req, parent := requestFor(u, history)
 	req.Distrust = req.Distrust || w.NeedsCheck() || v.State().NeedsCheck
-	req.Progress = func(read int64) { u.Progress(read, w.Stats().StoredBytes) }
+	end := u.Meter.follow(w, &req)
+	defer func() { end(err == nil) }()
 	if parent == nil {
 		u.Subject.Parent = btrfs.UUID{}
 		u.Parent = btrfs.UUID{}
@@ -79,7 +80,6 @@ func (v *Vault) store(ctx context.Context, w *repo.Writer, u Upload) (snapshot, 
 	if s.File, err = v.commit(ctx, w, s, parent); err != nil {
 		return snapshot{}, err
 	}
-	u.Progress(result.ReadBytes, w.Stats().StoredBytes)
 	return s, v.addSnapshot(s)
 }
 

@@ -1,70 +1,96 @@
 package apiview
 
 import (
-	"time"
+	"slices"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/progress"
+	"btrmesh/state"
 )
 
-// Work is the state of one task, for the overall progress of its source or target.
-type Work struct {
-	Active, Last *control.Run // either may be nil
-	NeedsFirst   bool         // it has no copy yet, and is on the way to one
-	InFirstBatch bool         // it was created with the first copies that are under way
-	ShareBytes   int64        // 0: not known
+// PlaceProgress renders the progress of the copies to a place.
+func (svc *Service) PlaceProgress(p progress.Place) control.PlaceProgress {
+	return control.PlaceProgress{
+		Source: svc.Name(), Appliance: svc.Peers.NameOf(p.Target.Appliance), Pool: p.Target.Pool, Paused: p.Paused,
+		Progress: control.Progress{
+			FirstCopy: p.FirstCopy, Running: p.Running, Waiting: p.Waiting, Unmeasured: p.Unmeasured, StartedAt: p.StartedAt,
+			DoneBytes: p.DoneBytes, TotalBytes: p.TotalBytes, BytesPerSecond: p.BytesPerSecond, RemainingSeconds: p.Remaining.Seconds(),
+		},
+	}
 }
 
-// Progress sums up work. It returns nil if no run is active.
-func Progress(work []Work) *control.Progress {
-	var p control.Progress
-	for _, w := range work {
-		if w.Active != nil && (p.StartedAt.IsZero() || w.Active.Started.Before(p.StartedAt)) {
-			p.StartedAt = w.Active.Started
+// placeProgressOf returns the progress of the place of an unfinished task, or nil.
+func (svc *Service) placeProgressOf(t state.Task) *control.PlaceProgress {
+	for _, p := range svc.Progress.Latest() {
+		if _, isUnfinished := p.LeftBytes[t.Name]; isUnfinished {
+			return new(svc.PlaceProgress(p))
 		}
 	}
-	for _, w := range work {
-		done, total, isKnown := w.bytes(p.StartedAt)
-		p.DoneBytes += done
-		p.TotalBytes += max(done, total)
-		p.FirstCopy = p.FirstCopy || w.NeedsFirst
-		if !isKnown {
-			p.Unmeasured++
+	return nil
+}
+
+// IncomingProgress returns the figures that other appliances report for their copies to self. For an earlier release,
+// it adds up the active runs.
+func IncomingProgress(self string, tasks []control.MeshTask) (places []control.PlaceProgress) {
+	isReported := map[int]bool{} // by index in places
+	for _, t := range tasks {
+		if t.Target != self || t.Progress == nil || !t.AsOf.IsZero() { // an old answer may show a run that has ended
+			continue
+		}
+		i := slices.IndexFunc(places, func(p control.PlaceProgress) bool { return p.Source == t.Appliance && p.Pool == t.TargetPool })
+		if i < 0 {
+			i = len(places)
+			places = append(places, control.PlaceProgress{Source: t.Appliance, Appliance: self, Pool: t.TargetPool})
 		}
 		switch {
-		case w.Active != nil:
-			p.Running++
-			if rate := w.Active.BytesPerSecond; rate != nil {
-				p.BytesPerSecond += *rate
-			}
-		case w.NeedsFirst:
-			p.Waiting++
+		case t.PlaceProgress != nil:
+			places[i].Progress = t.PlaceProgress.Progress
+			isReported[i] = true
+		case !isReported[i]:
+			places[i].Progress = addProgress(places[i].Progress, progressOfRun(t.Task))
 		}
 	}
-	if p.Running == 0 {
-		return nil
-	}
-	return &p
+	return places
 }
 
-// bytes returns the share of w in a progress that began at start.
-func (w Work) bytes(start time.Time) (done, total int64, isKnown bool) {
-	switch {
-	case w.Active != nil && w.Active.EstimateBytes > 0 && (w.NeedsFirst || !w.InFirstBatch):
-		return w.Active.AppliedBytes, w.Active.EstimateBytes, true
-	case w.NeedsFirst:
-		if w.Active != nil {
-			done = w.Active.AppliedBytes
-		}
-		return done, w.ShareBytes, w.ShareBytes > 0
-	case w.Active != nil && w.InFirstBatch: // it catches up after its first copy
-		return w.ShareBytes + w.Active.AppliedBytes, w.ShareBytes + w.Active.EstimateBytes, true
-	case w.Active != nil:
-		return w.Active.AppliedBytes, 0, false
-	case w.InFirstBatch && w.ShareBytes > 0:
-		return w.ShareBytes, w.ShareBytes, true
-	case w.Last != nil && w.Last.Result == control.ResultOK && (w.InFirstBatch || w.Last.Ended.After(start)):
-		return w.Last.AppliedBytes, w.Last.AppliedBytes, true
-	default:
-		return 0, 0, true
+func progressOfRun(t control.Task) control.Progress {
+	run := t.Progress
+	p := control.Progress{
+		FirstCopy: t.LagSeconds == nil, Running: 1, StartedAt: run.Started,
+		DoneBytes: run.AppliedBytes, TotalBytes: max(run.AppliedBytes, run.EstimateBytes),
 	}
+	if run.EstimateBytes == 0 {
+		p.Unmeasured = 1
+	}
+	if run.BytesPerSecond != nil {
+		p.BytesPerSecond = *run.BytesPerSecond
+	}
+	return p
+}
+
+// TotalProgress sums up all places. It returns nil if no run is active.
+func TotalProgress(places []control.PlaceProgress) *control.Progress {
+	var sum control.Progress
+	for _, p := range places {
+		sum = addProgress(sum, p.Progress)
+	}
+	if sum.Running == 0 {
+		return nil
+	}
+	return &sum
+}
+
+func addProgress(sum, p control.Progress) control.Progress {
+	sum.FirstCopy = sum.FirstCopy || p.FirstCopy
+	sum.Running += p.Running
+	sum.Waiting += p.Waiting
+	sum.Unmeasured += p.Unmeasured
+	sum.DoneBytes += p.DoneBytes
+	sum.TotalBytes += p.TotalBytes
+	sum.BytesPerSecond += p.BytesPerSecond
+	sum.RemainingSeconds = max(sum.RemainingSeconds, p.RemainingSeconds)
+	if sum.StartedAt.IsZero() || p.StartedAt.Before(sum.StartedAt) {
+		sum.StartedAt = p.StartedAt
+	}
+	return sum
 }

@@ -7,41 +7,25 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestProgress(t *testing.T) {
-	start := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	active := func(done, total int64) *control.Run {
-		return &control.Run{Record: control.Record{Started: start, AppliedBytes: done, EstimateBytes: total}, BytesPerSecond: new(10.0)}
+func TestIncomingProgress_AddsUpOnlyForEarlierReleases(t *testing.T) {
+	sending := func(source string, done, total int64, place *control.PlaceProgress) control.MeshTask {
+		run := &control.Run{Record: control.Record{AppliedBytes: done, EstimateBytes: total}, BytesPerSecond: new(10.0)}
+		return control.MeshTask{Appliance: source, Task: control.Task{Target: "nas-b", TargetPool: "tank", Progress: run, PlaceProgress: place}}
 	}
-	ended := func(bytes int64, after time.Duration) *control.Run {
-		return &control.Run{Record: control.Record{Ended: start.Add(after), AppliedBytes: bytes}, Result: control.ResultOK}
+	reported := &control.PlaceProgress{Progress: control.Progress{Running: 2, Waiting: 3, DoneBytes: 100, TotalBytes: 900}}
+	outdated := sending("silent", 1, 2, nil)
+	outdated.AsOf = time.Now()
+	got := IncomingProgress("nas-b", []control.MeshTask{
+		sending("new", 1, 2, reported), sending("new", 1, 2, nil), sending("old", 5, 0, nil), sending("old", 30, 40, nil), outdated,
+	})
+	added := control.Progress{FirstCopy: true, Running: 2, Unmeasured: 1, DoneBytes: 35, TotalBytes: 45, BytesPerSecond: 20}
+	if len(got) != 2 || got[0].Progress != reported.Progress || got[1].Progress != added {
+		t.Fatalf("got %+v", got)
 	}
-	for name, c := range map[string]struct {
-		work []Work
-		want control.Progress
-	}{
-		"first copies": {
-			[]Work{
-				{InFirstBatch: true, ShareBytes: 100, Last: ended(1, -time.Hour)},
-				{InFirstBatch: true, NeedsFirst: true, Active: active(50, 200)},
-				{InFirstBatch: true, NeedsFirst: true, ShareBytes: 300},
-			},
-			control.Progress{FirstCopy: true, Running: 1, Waiting: 1, DoneBytes: 150, TotalBytes: 600, BytesPerSecond: 10},
-		},
-		"unknown sizes": {
-			[]Work{{Active: active(5, 0)}, {NeedsFirst: true}},
-			control.Progress{FirstCopy: true, Running: 1, Waiting: 1, Unmeasured: 2, DoneBytes: 5, TotalBytes: 5, BytesPerSecond: 10},
-		},
-		"a finished run keeps its part of the bar": {
-			[]Work{{Active: active(30, 20)}, {Active: active(0, 40)}, {Last: ended(7, time.Second)}, {Last: ended(9, -time.Second)}},
-			control.Progress{Running: 2, DoneBytes: 37, TotalBytes: 77, BytesPerSecond: 20},
-		},
-	} {
-		c.want.StartedAt = start
-		if got := Progress(c.work); got == nil || *got != c.want {
-			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
-		}
+	if sum := TotalProgress(got); sum.DoneBytes != 135 || sum.TotalBytes != 945 {
+		t.Errorf("the total is %+v", sum)
 	}
-	if got := Progress([]Work{{NeedsFirst: true}}); got != nil {
-		t.Errorf("without an active run: %+v", got)
+	if sum := TotalProgress([]control.PlaceProgress{{Paused: true, Progress: control.Progress{Waiting: 1}}}); sum != nil {
+		t.Errorf("without an active run: %+v", sum)
 	}
 }

@@ -41,7 +41,8 @@ func (svc *Service) Run(rec state.Run) control.Run {
 	case !ok:
 		shown.Result, shown.Reason = svc.unsettledResult(rec, shown.Peer)
 	default:
-		if rate := live.Applied.Rate(time.Now(), rec.AppliedBytes); rate > 0 {
+		moved := max(rec.AppliedBytes-rec.ResumedBytes-live.ReusedBytes.Load(), 0)
+		if rate := live.Applied.Rate(time.Now(), moved); rate > 0 {
 			shown.BytesPerSecond = &rate
 		}
 		if limit := svc.limitOf(rec); limit > 0 && rec.Side == state.Send {

@@ -10,13 +10,14 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/progress"
 	"btrmesh/mesh/internal/replication/vaultpool"
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
-	membership "btrmesh/mesh/member"
 )
 
 // Deps are the dependencies of a Service.
@@ -40,6 +41,7 @@ type Deps struct {
 	Inventory *inventory.Service
 	Pools     *pools.Set
 	Vaults    *vaultpool.Set
+	Progress  *progress.Service
 }
 
 // Service renders the state of an appliance. It reads no pool and asks no peer.

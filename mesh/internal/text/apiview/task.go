@@ -135,6 +135,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	}
 	if running {
 		shown.Progress = new(svc.Run(live.Record()))
+		shown.PlaceProgress = svc.placeProgressOf(t)
 	} else {
 		shown.NextAt = step.Until
 	}
