@@ -19,7 +19,7 @@ import (
 // allowed effort. Only a walk tells them apart.
 var ErrIncomparable = errors.New("the trees cannot be compared by their changes")
 
-// NameTree is a read-only subvolume whose names can be compared with those of a related one.
+// NameTree is a subvolume whose names can be compared with those of a related one.
 type NameTree struct {
 	tree fileTree
 	info Subvolume
@@ -29,15 +29,30 @@ type NameTree struct {
 // NewNameTree returns the tree below root, which the caller closes after the last use. It fails with
 // ErrIncomparable unless root is a read-only subvolume and the caller has CAP_SYS_ADMIN.
 func NewNameTree(root *os.File) (*NameTree, error) {
+	t, err := readNameTree(root)
+	if err == nil && !t.info.ReadOnly {
+		return nil, ErrIncomparable
+	}
+	return t, err
+}
+
+// NewLiveNameTree is like NewNameTree for a subvolume that may be in use. It flushes the file system, so that
+// comparisons find every change that was made before the call. They may miss later ones.
+func NewLiveNameTree(root *os.File) (*NameTree, error) {
+	t, err := readNameTree(root)
+	if err != nil {
+		return nil, err
+	}
+	return t, SyncFS(root)
+}
+
+func readNameTree(root *os.File) (*NameTree, error) {
 	info, err := Info(root)
 	if errors.Is(err, ErrNotBtrfs) || errors.Is(err, ErrNotSubvolume) {
 		return nil, ErrIncomparable
 	}
 	if err != nil {
 		return nil, err
-	}
-	if !info.ReadOnly {
-		return nil, ErrIncomparable
 	}
 	tree := fileTree{root, ownTree}
 	top, err := tree.inode(rootInode)
@@ -50,7 +65,7 @@ func NewNameTree(root *os.File) (*NameTree, error) {
 	return &NameTree{tree, info, top}, nil
 }
 
-// NameQuery selects the work of [NameTree.PathsNotIn].
+// NameQuery selects the work of [NameTree.PathsNotIn] and [NameTree.ModifiedSince].
 type NameQuery struct {
 	// Wanted reports whether the entries of a directory matter. The top directory is ".".
 	Wanted func(dir string) bool
@@ -59,6 +74,15 @@ type NameQuery struct {
 	Dirs []uint64
 	// MaxItems limits the tree items that are read. A file has about five.
 	MaxItems int
+	// MaxPaths ends a comparison that finds more differences, unless it is 0.
+	MaxPaths int
+}
+
+func (q NameQuery) checkCount(paths int) error {
+	if q.MaxPaths > 0 && paths > q.MaxPaths {
+		return ErrIncomparable
+	}
+	return nil
 }
 
 // NamedPath is a path relative to the top of a subvolume.
@@ -71,11 +95,7 @@ type NamedPath struct {
 // them or lies below one. It may also return paths that both have. It reads only the tree leaves that were
 // written since the two trees forked.
 func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery) ([]NamedPath, error) {
-	if !t.top.isSame(other.top) {
-		return nil, ErrIncomparable
-	}
-	c := &nameComparison{own: t, other: other, dirs: q.Dirs, remaining: q.MaxItems, interrupted: ctx.Err}
-	fork, err := c.fork()
+	c, fork, err := t.compareWith(ctx, other, q)
 	if err != nil {
 		return nil, err
 	}
@@ -93,11 +113,24 @@ func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery)
 			return nil, err
 		}
 		paths = append(paths, more...)
+		if err := q.checkCount(len(paths)); err != nil {
+			return nil, err
+		}
 	}
 	return paths, nil
 }
 
-// nameComparison holds the state of one call of PathsNotIn.
+// compareWith starts a comparison, and returns the transaction in which the trees forked.
+func (t *NameTree) compareWith(ctx context.Context, other *NameTree, q NameQuery) (c *nameComparison, fork uint64, err error) {
+	if !t.top.isSame(other.top) {
+		return nil, 0, ErrIncomparable
+	}
+	c = &nameComparison{own: t, other: other, dirs: q.Dirs, remaining: q.MaxItems, interrupted: ctx.Err}
+	fork, err = c.fork()
+	return c, fork, err
+}
+
+// nameComparison holds the state of one comparison.
 type nameComparison struct {
 	own, other  *NameTree
 	dirs        []uint64 // see NameQuery
@@ -285,21 +318,20 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 		return nil, nil
 	}
 	removedSize := own.size + change.addedSize - change.inode.size
-	if !change.inOwn && removedSize == 0 {
+	// In a tree that is being written, the size and the entries can be of different moments.
+	trustsSize := !change.inOwn && c.other.info.ReadOnly
+	if trustsSize && removedSize == 0 {
 		return nil, nil
 	}
-	dir, err := findDir(c.own.tree.root)(inode{ownTree, number})
-	if errors.Is(err, unix.ENAMETOOLONG) {
-		return nil, ErrIncomparable
-	}
-	if err != nil || !wanted(cmp.Or(dir, ".")) {
+	dir, exists, err := c.own.pathOfDir(number)
+	if err != nil || !exists || !wanted(dir) {
 		return nil, err
 	}
 
 	var names []NamedPath
 	var foundSize uint64
 	for _, r := range change.nearby {
-		if change.inOwn || foundSize == removedSize {
+		if !trustsSize || foundSize == removedSize {
 			break
 		}
 		more, err := c.namesIn(number, r)
@@ -312,7 +344,7 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 		names = append(names, more...)
 	}
 	// A removal can drop whole leaves, which leaves no trace but the size.
-	if change.inOwn || foundSize != removedSize {
+	if !trustsSize || foundSize != removedSize {
 		names, err = c.namesIn(number, indexRange{0, math.MaxUint64})
 		if err != nil {
 			return nil, err

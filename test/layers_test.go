@@ -102,7 +102,7 @@ var layers = map[string][]string{
 	"internal/files/ondisk":     {"btrfs", "btrfs/receive", "certs", "internal/vault/backend", "internal/vault/format", "internal/vault/repo"},
 	"internal/files/browse": {
 		"btrfs", "btrfs/receive", "certs", "internal/files/filetree", "internal/snapshot/nesting", "mesh/control", "state/task",
-		"internal/vault/format", "internal/vault/repo", "internal/vault/tree",
+		"internal/machine/mounts", "internal/vault/format", "internal/vault/repo", "internal/vault/tree",
 	},
 	"btrfs/sendstream": {},
 	"btrfs/digest":     {"btrfs", "btrfs/internal/property"},

@@ -24,10 +24,13 @@ func (h *history) isPresent(name string) bool {
 // deleted returns up to limit paths that the snapshots have and the present state lacks. A directory stands for its
 // content.
 func (h *history) deleted(ctx context.Context, snapshots []*snapshot, r filetree.Range, limit int) ([]sighting, error) {
-	q := SearchQuery{Range: r, Limit: maxMatches}
-	past := h.cursor(q, snapshots...)
 	newest := h.present()
-	present := h.cursor(q, newest)
+	scope := everything()
+	if r.Recursive {
+		scope = h.scopeOf(ctx, Missing, newest, snapshots...)
+	}
+	past := h.cursorIn(scope, r, snapshots...)
+	present := h.cursorIn(scope, r, newest)
 	var found []sighting
 	last := r.After
 	for len(found) < limit {

@@ -51,6 +51,11 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.Re
 	return destination{}, err
 }
 
+// isOriginalPlace reports whether dest is the requested path in the live share.
+func (h *history) isOriginalPlace(dest destination) bool {
+	return h.share.Dir != "" && dest.name == control.EscapePath(path.Join(h.share.Dir, h.path))
+}
+
 // missingCommand returns the command that restores only the missing files of the requested directory.
 func missingCommand(h *history, dest destination, req control.RestoreFile) string {
 	command := shell.Command("sudo btrmesh restore %s", h.subject())

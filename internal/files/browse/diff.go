@@ -26,10 +26,10 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 		}
 		diff.Share, diff.From = control.EscapePath(h.share.Name), from.describe()
 		diff.Path = control.EscapePath(h.path)
-		if to.name != "" {
+		if !to.isLive() {
 			diff.To = new(to.describe())
 		}
-		stored := slices.DeleteFunc([]*snapshot{from, to}, func(s *snapshot) bool { return s.name == "" })
+		stored := slices.DeleteFunc([]*snapshot{from, to}, (*snapshot).isLive)
 		for _, p := range h.parts(stored, true, nesting.Options{}) {
 			if p.State != nesting.Excluded {
 				h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, p.Path))+" separately")
@@ -37,8 +37,7 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 		}
 		preferCommonHolder(from, to)
 		below := filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}
-		q := SearchQuery{Range: below, Limit: maxMatches}
-		diff.Changes, err = h.changes(ctx, q, from, to, limit+1)
+		diff.Changes, err = h.changes(ctx, below, from, to, limit+1)
 		if len(diff.Changes) > limit {
 			diff.Changes, diff.Next = diff.Changes[:limit], diff.Changes[limit-1].Path
 		}
@@ -57,7 +56,7 @@ func (h *history) chooseEnds(ctx context.Context, req control.DiffSnapshots) (fr
 	} else if to, err = h.choose(req.To); err != nil {
 		return nil, nil, err
 	}
-	if isLive := to.name == ""; !isLive {
+	if !to.isLive() {
 		h.needChoice(cmp.Or(req.To, "latest"), to)
 	}
 	found := h.stat(ctx, StatQuery{Path: h.path}, func(_ *holder, s *snapshot) bool { return s == from || s == to })
@@ -81,9 +80,10 @@ func preferCommonHolder(a, b *snapshot) {
 	}
 }
 
-func (h *history) changes(ctx context.Context, q SearchQuery, from, to *snapshot, limit int) ([]control.FileChange, error) {
-	inFrom := h.cursor(q, from)
-	inTo := h.cursor(q, to)
+func (h *history) changes(ctx context.Context, r filetree.Range, from, to *snapshot, limit int) ([]control.FileChange, error) {
+	scope := h.scopeOf(ctx, Changed, to, from)
+	inFrom := h.cursorIn(scope, r, from)
+	inTo := h.cursorIn(scope, r, to)
 	changes := []control.FileChange{}
 	add := func(kind control.FileChangeKind, s *sighting) {
 		changes = append(changes, control.FileChange{Change: kind, File: describeFile(s.Entry)})
@@ -121,8 +121,7 @@ func (h *history) differ(ctx context.Context, older, newer sighting) (bool, erro
 		a.Modified = b.Modified // it only reflects changes that are listed themselves
 	}
 	// The time of a change says nothing if a clock jumped between the snapshots.
-	isLive := newer.snapshot.name == ""
-	sameEra := isLive || older.snapshot.record.Provenance.Era == newer.snapshot.record.Provenance.Era
+	sameEra := newer.snapshot.isLive() || older.snapshot.record.Provenance.Era == newer.snapshot.record.Provenance.Era
 	timesAgree := sameEra && !older.snapshot.taken.After(newer.snapshot.taken)
 	untouchedSince := older.holder != newer.holder && timesAgree && b.Stamp.Changed.UTC().Before(older.snapshot.taken)
 	switch {

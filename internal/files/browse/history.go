@@ -121,6 +121,19 @@ type snapshot struct {
 	isEditNoted bool // see provesAbsence
 }
 
+// isLive reports whether s stands for the live share.
+func (s *snapshot) isLive() bool { return s.name == "" }
+
+// reader returns the cheapest holder that can be asked for s, or nil.
+func (s *snapshot) reader() *holder {
+	for _, at := range s.holders {
+		if at.has(s) {
+			return at
+		}
+	}
+	return nil
+}
+
 // isUnfinished reports whether s may mix two states of the share. Only its name selects it.
 func (s *snapshot) isUnfinished() bool { return s.record.Provenance.Unfinished }
 

@@ -23,7 +23,7 @@ func (l *Local) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
 	if !q.isValid() {
 		return nil, errBadQuery
 	}
-	s := localSearch{query: q, matches: matcher(q.Pattern), cache: l.Changes, listed: map[filetree.Stamp]bool{}}
+	s := localSearch{query: q, matches: q.matcher(), cache: l.Changes, listed: map[filetree.Stamp]bool{}}
 	var previous *searched
 	for _, origin := range q.Snapshots {
 		current := &searched{store: l, origin: origin}
@@ -38,57 +38,6 @@ func (l *Local) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
 		return nil, err
 	}
 	return s.found, nil
-}
-
-// searched is a snapshot of a search. It is opened on first use.
-type searched struct {
-	store  *Local
-	origin btrfs.UUID
-	opened *openSnapshot
-	names  *btrfs.NameTree
-	isRead bool // through its paths, and not only as a NameTree
-}
-
-func (s *searched) open() (err error) {
-	if s.opened == nil {
-		s.opened, err = s.store.open(s.origin)
-	}
-	return err
-}
-
-func (s *searched) tree() (*filetree.Tree, error) {
-	if err := s.open(); err != nil {
-		return nil, err
-	}
-	s.isRead = true
-	return s.opened.Tree, nil
-}
-
-func (s *searched) nameTree() (*btrfs.NameTree, error) {
-	err := s.open()
-	if err == nil && s.names == nil {
-		s.names, err = btrfs.NewNameTree(s.opened.root)
-	}
-	return s.names, err
-}
-
-func (s *searched) close() {
-	if s.opened != nil {
-		s.opened.close()
-	}
-}
-
-// finish closes s, which may be nil, and fails if it was deleted while its paths were read. A deletion does not
-// affect a NameTree, because the kernel keeps the tree of an open subvolume.
-func (s *searched) finish() error {
-	if s == nil || s.opened == nil {
-		return nil
-	}
-	defer s.close()
-	if !s.isRead {
-		return nil
-	}
-	return s.store.confirm(s.opened)
 }
 
 // localSearch is a search in progress.
@@ -125,7 +74,7 @@ func (s *localSearch) add(ctx context.Context, current, previous *searched) erro
 		err = s.walk(ctx, tree, c.visit)
 		s.walked = c.visited
 	} else {
-		err = tree.WalkBelow(ctx, s.query.Range, roots, c.visit)
+		err = tree.WalkScope(ctx, s.query.Range, roots, c.visit)
 	}
 	if err != nil {
 		return err
@@ -166,6 +115,9 @@ func (s *localSearch) walk(ctx context.Context, tree *filetree.Tree, visit func(
 	if err != nil {
 		return err
 	}
+	if len(s.query.Only) > 0 {
+		return tree.WalkScope(ctx, s.query.Range, s.query.Only, visit)
+	}
 	if r := s.query.Range; r.Recursive && r.After == "" {
 		s.dirs, err = inodesUpFrom(tree, r.Dir)
 		if err != nil {
@@ -195,51 +147,25 @@ func inodesUpFrom(tree *filetree.Tree, dir string) ([]uint64, error) {
 
 // rootsOf returns the paths at and below which a snapshot may have matches that the previous one lacks. It
 // fails with btrfs.ErrIncomparable if they may be anywhere.
-func (s *localSearch) rootsOf(ctx context.Context, current, previous *searched) ([]string, error) {
+func (s *localSearch) rootsOf(ctx context.Context, current, previous *searched) (filetree.Scope, error) {
 	if previous == nil {
 		return nil, btrfs.ErrIncomparable
 	}
-	paths, err := s.compare(ctx, current, previous)
+	q := btrfs.NameQuery{Wanted: affects(s.query.Range), Dirs: s.dirs, MaxItems: minComparedItems + itemsPerPath*s.walked}
+	paths, err := current.pathsNotIn(ctx, previous, s.query.Range, q, s.cache)
 	if err != nil {
 		return nil, err
 	}
-	var roots []string
+	var roots []filetree.Spot
 	for _, p := range paths {
 		if _, replacesDir := filetree.Rel(p.Path, s.query.Range.Dir); replacesDir {
 			return nil, btrfs.ErrIncomparable
 		}
 		if p.IsDir || s.matches(p.Path) {
-			roots = append(roots, p.Path)
+			roots = append(roots, filetree.Spot{Path: p.Path, Below: true})
 		}
 	}
-	return roots, nil
-}
-
-func (s *localSearch) compare(ctx context.Context, current, previous *searched) ([]btrfs.NamedPath, error) {
-	r, subvolumes := s.query.Range, current.store.subvolumes
-	key := changeKey{subvolumes[current.origin].uuid, subvolumes[previous.origin].uuid, r.Dir, r.Recursive}
-	if paths, found := s.cache.get(key); found {
-		return paths, nil
-	}
-	own, err := current.nameTree()
-	if err != nil {
-		return nil, err
-	}
-	other, err := previous.nameTree()
-	if err != nil {
-		return nil, err
-	}
-	wanted := func(dir string) bool {
-		_, isAbove := filetree.Rel(dir, r.Dir)
-		_, isBelow := filetree.Rel(r.Dir, dir)
-		return isAbove || (isBelow && r.Recursive)
-	}
-	paths, err := own.PathsNotIn(ctx, other, btrfs.NameQuery{Wanted: wanted, Dirs: s.dirs, MaxItems: minComparedItems + itemsPerPath*s.walked})
-	if err != nil {
-		return nil, err
-	}
-	s.cache.put(key, paths)
-	return paths, nil
+	return filetree.NewScope(roots), nil
 }
 
 // collector gathers the matches of one snapshot that a search does not have yet.

@@ -124,13 +124,18 @@ func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error
 	return f.visitAll(ctx, p.history, p.Path, own)
 }
 
-// visitAll visits every entry below the path of h in some snapshots. at is the place of h's share in the outer one.
+// visitAll visits the entries below the path of h in some snapshots that the destination may lack. at is the place of h's
+// share in the outer one.
 func (f *refilling) visitAll(ctx context.Context, h *history, at string, snapshots []*snapshot) error {
 	if len(snapshots) == 0 {
 		return nil
 	}
-	below := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true}, Limit: maxMatches}
-	for c := h.cursor(below, snapshots...); ; c.advance() {
+	scope := everything()
+	if f.writesIntoLive(h, at) {
+		live := &snapshot{}
+		scope = h.scopeOf(ctx, Missing, live, snapshots...)
+	}
+	for c := h.cursorIn(scope, filetree.Range{Dir: h.path, Recursive: true}, snapshots...); ; c.advance() {
 		next, err := c.peek(ctx)
 		if next == nil {
 			return err
@@ -139,6 +144,12 @@ func (f *refilling) visitAll(ctx context.Context, h *history, at string, snapsho
 			return err
 		}
 	}
+}
+
+// writesIntoLive reports whether the entries of h, whose share is at a path in the outer one, return to that share.
+func (f *refilling) writesIntoLive(h *history, at string) bool {
+	outer := f.history
+	return outer.isOriginalPlace(f.dest) && h.share.Dir == path.Join(outer.share.Dir, at)
 }
 
 // visit restores a path of the share if it is missing. seen belongs to h.

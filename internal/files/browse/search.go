@@ -17,13 +17,13 @@ import (
 // It fails if none of the snapshots can be read.
 func (h *history) search(ctx context.Context, snapshots []*snapshot, q SearchQuery) ([]sighting, error) {
 	query := func(store Store, origins []btrfs.UUID) ([]Match, error) {
-		return store.Search(ctx, SearchQuery{Snapshots: origins, Range: q.Range, Pattern: q.Pattern, Limit: q.Limit})
+		return store.Search(ctx, SearchQuery{Snapshots: origins, Range: q.Range, Pattern: q.Pattern, Limit: q.Limit, Only: q.Only})
 	}
 	for {
 		readers := map[*snapshot]*holder{}
 		for _, s := range snapshots {
-			if i := slices.IndexFunc(s.holders, func(at *holder) bool { return at.has(s) }); i >= 0 {
-				readers[s] = s.holders[i]
+			if at := s.reader(); at != nil {
+				readers[s] = at
 			}
 		}
 		if len(readers) == 0 {
@@ -52,11 +52,26 @@ func (h *history) cursor(q SearchQuery, snapshots ...*snapshot) *cursor {
 	return &cursor{history: h, snapshots: snapshots, query: q}
 }
 
+// cursorIn returns a cursor for the paths of r that are in a scope.
+func (h *history) cursorIn(scope filetree.Scope, r filetree.Range, snapshots ...*snapshot) *cursor {
+	c := h.cursor(SearchQuery{Range: r, Limit: maxMatches}, snapshots...)
+	if !scope.Covers(r.Dir) {
+		c.query.Only = scope
+		c.exhausted = len(scope) == 0
+	}
+	return c
+}
+
 // peek returns the next result, or nil after the last.
 func (c *cursor) peek(ctx context.Context) (next *sighting, err error) {
-	if len(c.pending) == 0 && !c.exhausted {
+	for len(c.pending) == 0 && !c.exhausted {
 		c.pending, err = c.history.search(ctx, c.snapshots, c.query)
 		c.exhausted = len(c.pending) < c.query.Limit
+		if !c.exhausted {
+			c.query.Range.After = c.pending[len(c.pending)-1].Entry.Path
+		}
+		// An older release also returns the paths outside the scope.
+		c.pending = slices.DeleteFunc(c.pending, func(s sighting) bool { return !c.query.InScope(s.Entry.Path) })
 	}
 	if len(c.pending) == 0 {
 		return nil, err
@@ -64,7 +79,7 @@ func (c *cursor) peek(ctx context.Context) (next *sighting, err error) {
 	return &c.pending[0], nil
 }
 
-func (c *cursor) advance() { c.query.Range.After, c.pending = c.pending[0].Entry.Path, c.pending[1:] }
+func (c *cursor) advance() { c.pending = c.pending[1:] }
 
 // nextPair returns the next path of either cursor. A side that does not have it is nil.
 func nextPair(ctx context.Context, left, right *cursor) (l, r *sighting, err error) {
@@ -97,16 +112,21 @@ func (h *history) present() *snapshot {
 	if h.share.Dir == "" {
 		return h.snapshots[0]
 	}
-	store := &Local{Open: func(btrfs.UUID) (*os.File, error) { return h.browser.openBase(h.share.Dir) }}
-	store.Add(Snapshot{}, btrfs.UUID{})
 	at := &holder{
-		Location: Location{Appliance: "live share", Pool: h.share.Dir, Store: store},
+		Location: Location{Appliance: "live share", Pool: h.share.Dir, Store: h.liveStore()},
 		rank:     len(h.holders), copies: map[btrfs.UUID]model.Snapshot{{}: {}}, shift: shift{".", "."},
 	}
 	live := &snapshot{taken: h.browser.Now, age: -1, holders: []*holder{at}}
 	h.holders, h.snapshots = append(h.holders, at), append([]*snapshot{live}, h.snapshots...)
 	h.byOrigin[live.origin] = live
 	return live
+}
+
+// liveStore returns a store that has the live share under the zero origin.
+func (h *history) liveStore() *Local {
+	store := &Local{Open: func(btrfs.UUID) (*os.File, error) { return h.browser.openBase(h.share.Dir) }}
+	store.Add(Snapshot{}, btrfs.UUID{})
+	return store
 }
 
 func pageSize(limit int) (int, error) {

@@ -203,6 +203,11 @@ func (s shiftedStore) Search(ctx context.Context, q SearchQuery) ([]Match, error
 	}
 }
 
+// Compare leaves the history of a path that has moved between subvolumes to a walk.
+func (shiftedStore) Compare(context.Context, CompareQuery) ([]filetree.Spot, error) {
+	return nil, btrfs.ErrIncomparable
+}
+
 func (s shiftedStore) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error {
 	q.Path, _ = s.toStore(q.Path)
 	q.From.Path, _ = s.toStore(q.From.Path)

@@ -9,6 +9,9 @@
 // the daemon remembers the result. A complete walk yields the inode numbers of the searched directories, so only their
 // leaves are read. An inode that is identical in both snapshots dates the fork after retention has broken the chain of
 // parents.
+//
+// A comparison of two states walks neither. It first asks the holders where the states can differ, and then searches only
+// those paths. A snapshot that two holders have in common connects their answers.
 package browse
 
 import (
@@ -29,6 +32,9 @@ import (
 const (
 	maxSnapshots = 2000
 	maxMatches   = control.MaxFilePage + 1 // one more shows whether another page follows
+
+	// MaxSpots limits the answer to a CompareQuery. Beyond it, a walk soon finds a page of differences.
+	MaxSpots = 50_000
 )
 
 // Store reads the snapshots of one share in one pool. Queries identify snapshots by origin, and
@@ -40,6 +46,9 @@ type Store interface {
 	Stat(context.Context, StatQuery) ([]Match, error)
 	// Search returns each selected path once, in walk order, from the first snapshot that has it.
 	Search(context.Context, SearchQuery) ([]Match, error)
+	// Compare returns, in no order, at least the paths in which a later snapshot differs from the first. It fails with
+	// btrfs.ErrIncomparable if only a walk can tell.
+	Compare(context.Context, CompareQuery) ([]filetree.Spot, error)
 	Read(context.Context, ReadQuery, filetree.Sink) error
 }
 
@@ -136,10 +145,45 @@ type SearchQuery struct {
 	Range     filetree.Range `cbor:"2,keyasint"`
 	Pattern   string         `cbor:"3,keyasint,omitzero"` // see control.FindFiles; empty matches all
 	Limit     int            `cbor:"4,keyasint"`
+
+	// Only restricts the search to some paths below Range.Dir, unless it is empty. Older releases ignore it.
+	Only filetree.Scope `cbor:"5,keyasint,omitempty"`
 }
 
+// matcher returns a function that reports whether q selects a path of its range.
+func (q SearchQuery) matcher() func(string) bool {
+	matches := matcher(q.Pattern)
+	return func(name string) bool { return q.InScope(name) && matches(name) }
+}
+
+// InScope reports whether Only admits a path.
+func (q SearchQuery) InScope(name string) bool { return len(q.Only) == 0 || q.Only.Contains(name) }
+
 func (q SearchQuery) isValid() bool {
-	return filetree.ValidPath(q.Range.Dir) && len(q.Snapshots) <= maxSnapshots && q.Limit >= 1 && q.Limit <= maxMatches
+	isWithinLimits := len(q.Snapshots) <= maxSnapshots && q.Limit >= 1 && q.Limit <= maxMatches
+	return isWithinLimits && filetree.ValidPath(q.Range.Dir) && q.Only.IsValid()
+}
+
+// Aspect selects the differences that a comparison must find.
+type Aspect uint8
+
+// The values are part of the protocol.
+const (
+	Changed Aspect = iota // any but access times
+	Missing               // paths that the first state lacks, or has with another type
+)
+
+// CompareQuery asks where some snapshots differ below a directory.
+type CompareQuery struct {
+	Snapshots []btrfs.UUID `cbor:"1,keyasint"`
+	Dir       string       `cbor:"2,keyasint"`
+	Aspect    Aspect       `cbor:"3,keyasint,omitzero"`
+
+	live *Local // if set, the live share precedes Snapshots; only for the store of its own pool
+}
+
+func (q CompareQuery) isValid() bool {
+	return filetree.ValidPath(q.Dir) && len(q.Snapshots) <= maxSnapshots && q.Aspect <= Missing
 }
 
 // ReadQuery requests a file or tree.

@@ -2,8 +2,6 @@ package browse
 
 import (
 	"context"
-	"os"
-	"path"
 	"slices"
 	"time"
 
@@ -16,8 +14,7 @@ import (
 // equalsLive reports whether the live share has the selected file, readable and with the same attributes.
 func (s selection) equalsLive(ctx context.Context) bool {
 	h := s.history
-	live := &Local{Open: func(btrfs.UUID) (*os.File, error) { return h.browser.openBase(h.share.Dir) }}
-	live.Add(Snapshot{}, btrfs.UUID{})
+	live := h.liveStore()
 	stat := func(digest bool) (Match, bool) {
 		found, err := live.Stat(ctx, StatQuery{Snapshots: []btrfs.UUID{{}}, Path: h.path, Digest: digest})
 		if err != nil || len(found) == 0 {
@@ -69,8 +66,7 @@ func (b *Browser) sameAsLive(dest string, previous *snapshot) *control.Error {
 // wants it, so a request with Missing fails. Any other proceeds, so that a script can repeat it.
 func (t tree) checkDiffers(ctx context.Context, dest destination, req control.RestoreFile) (unchanged bool, err error) {
 	h := t.history
-	isOriginalPlace := h.share.Dir != "" && dest.name == control.EscapePath(path.Join(h.share.Dir, h.path))
-	if req.At != "" || !dest.Exists || !isOriginalPlace {
+	if req.At != "" || !dest.Exists || !h.isOriginalPlace(dest) {
 		return false, nil
 	}
 	var previous *snapshot
@@ -124,9 +120,10 @@ func (h *history) wouldChange(ctx context.Context, stored, live *snapshot) (bool
 			return differs, err
 		}
 	}
-	below := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true}, Limit: maxMatches}
-	past := h.cursor(below, stored)
-	present := h.cursor(below, live)
+	below := filetree.Range{Dir: h.path, Recursive: true}
+	scope := h.scopeOf(ctx, Changed, live, stored)
+	past := h.cursorIn(scope, below, stored)
+	present := h.cursorIn(scope, below, live)
 	for {
 		switch before, now, err := nextPair(ctx, past, present); {
 		case before == nil && now == nil:

@@ -114,7 +114,7 @@ func (v *Vault) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
 			if err != nil {
 				return err
 			}
-			page := vaultPage{origin: origin, limit: q.Limit, matches: matcher(q.Pattern), found: found}
+			page := vaultPage{origin: origin, limit: q.Limit, matches: q.matcher(), only: q.Only, found: found}
 			if err := current.WalkChanged(ctx, previous, q.Range, page.visit); err != nil {
 				return err
 			}
@@ -134,6 +134,7 @@ type vaultPage struct {
 	origin       btrfs.UUID
 	limit        int
 	matches      func(string) bool
+	only         filetree.Scope // see SearchQuery
 	found, added []Match
 }
 
@@ -142,11 +143,46 @@ func (p *vaultPage) visit(e filetree.Entry) error {
 	if preceding+len(p.added) >= p.limit {
 		return fs.SkipAll
 	}
+	if len(p.only) > 0 && !p.only.Touches(e.Path) {
+		return fs.SkipDir
+	}
 	if !isKnown && p.matches(e.Path) {
 		e.Xattrs = nil
 		p.added = append(p.added, Match{Snapshot: p.origin, Entry: e})
 	}
 	return nil
+}
+
+// Compare implements Store. It reads the directories in which each snapshot differs from the previous one.
+func (v *Vault) Compare(ctx context.Context, q CompareQuery) ([]filetree.Spot, error) {
+	if !q.isValid() {
+		return nil, errBadQuery
+	}
+	var found differences
+	visit := func(d stored.Difference) error {
+		if q.Aspect == Missing && !d.IsAdded {
+			return nil
+		}
+		return found.add(filetree.Spot{Path: d.Path, Below: d.IsAdded || d.IsRemoved})
+	}
+	err := v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+		var previous *stored.Tree
+		for _, origin := range q.Snapshots {
+			current, err := v.open(ctx, r, origin)
+			if err == nil && previous != nil {
+				err = current.EachDifference(ctx, previous, q.Dir, visit)
+			}
+			if err != nil {
+				return err
+			}
+			previous = current
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return found.spots, nil
 }
 
 // Read implements Store.

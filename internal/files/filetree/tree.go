@@ -147,18 +147,16 @@ func (t *Tree) Walk(ctx context.Context, r Range, visit func(Item) error) error 
 	return nil
 }
 
-// WalkBelow is like Walk, but visits only the given paths and those below them. It ignores the roots that do
-// not lie below r.Dir, and sorts roots.
-func (t *Tree) WalkBelow(ctx context.Context, r Range, roots []string, visit func(Item) error) error {
-	slices.SortFunc(roots, Compare)
-	previous := ""
-	for _, root := range roots {
-		_, isCovered := Rel(previous, root)
-		if isCovered || !r.reaches(root) {
+// WalkScope is like Walk, but visits only the paths in a scope. It ignores the spots that do not lie below r.Dir.
+func (t *Tree) WalkScope(ctx context.Context, r Range, scope Scope, visit func(Item) error) error {
+	for _, spot := range scope {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if !r.reaches(spot.Path) {
 			continue
 		}
-		previous = root
-		err := t.walkFrom(ctx, r, root, visit)
+		err := t.walkSpot(ctx, r, spot, visit)
 		if errors.Is(err, fs.SkipAll) {
 			return nil
 		}
@@ -179,9 +177,9 @@ func (r Range) reaches(name string) bool {
 	return r.Contains(name) || (leadsToStart && Range{Dir: r.Dir, Recursive: r.Recursive}.Contains(name))
 }
 
-// walkFrom visits the paths of r at and below root.
-func (t *Tree) walkFrom(ctx context.Context, r Range, root string, visit func(Item) error) error {
-	n, err := t.find(root)
+// walkSpot visits the paths of r in a spot.
+func (t *Tree) walkSpot(ctx context.Context, r Range, spot Spot, visit func(Item) error) error {
+	n, err := t.find(spot.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -189,15 +187,15 @@ func (t *Tree) walkFrom(ctx context.Context, r Range, root string, visit func(It
 		return err
 	}
 	defer release(n.dir)
-	if r.Contains(root) {
-		if err := visit(Item{Path: root, node: n}); err != nil {
+	if r.Contains(spot.Path) {
+		if err := visit(Item{Path: spot.Path, node: n}); err != nil {
 			return err
 		}
 	}
-	if !r.Recursive {
+	if !r.Recursive || !spot.Below {
 		return nil
 	}
-	return t.walk(ctx, Range{Dir: root, Recursive: true, After: r.After}, visit, func(Item) error { return nil })
+	return t.walk(ctx, Range{Dir: spot.Path, Recursive: true, After: r.After}, visit, func(Item) error { return nil })
 }
 
 // walk calls omit for each directory that is not part of the tree.

@@ -9,7 +9,7 @@ import (
 )
 
 // Walk visits the paths of r in the order of [filetree.Compare], until visit returns an error or fs.SkipAll.
-// A directory that does not exist has no paths.
+// fs.SkipDir omits the paths below the visited one. A directory that does not exist has no paths.
 func (t *Tree) Walk(ctx context.Context, r filetree.Range, visit func(filetree.Entry) error) error {
 	return t.WalkChanged(ctx, nil, r, visit)
 }
@@ -45,7 +45,11 @@ func (w *walker) walk(ctx context.Context, at place, old, now *Node) error {
 		}
 		isSelected := filetree.Compare(at.path, w.selection.After) > 0
 		if isSelected {
-			if err := w.visit(now.Entry(at.path)); err != nil {
+			err := w.visit(now.Entry(at.path))
+			if errors.Is(err, fs.SkipDir) {
+				return nil
+			}
+			if err != nil {
 				return err
 			}
 		}

@@ -38,11 +38,12 @@ type replicaRef struct {
 
 // request calls one method of browse.Store.
 type request struct {
-	Replica   replicaRef          `cbor:"1,keyasint"`
-	Snapshots bool                `cbor:"2,keyasint,omitzero"`
-	Stat      *browse.StatQuery   `cbor:"3,keyasint,omitempty"`
-	Search    *browse.SearchQuery `cbor:"4,keyasint,omitempty"`
-	Read      *browse.ReadQuery   `cbor:"5,keyasint,omitempty"`
+	Replica   replicaRef           `cbor:"1,keyasint"`
+	Snapshots bool                 `cbor:"2,keyasint,omitzero"`
+	Stat      *browse.StatQuery    `cbor:"3,keyasint,omitempty"`
+	Search    *browse.SearchQuery  `cbor:"4,keyasint,omitempty"`
+	Read      *browse.ReadQuery    `cbor:"5,keyasint,omitempty"`
+	Compare   *browse.CompareQuery `cbor:"6,keyasint,omitempty"` // older releases refuse it
 }
 
 // record is one item of a response. The last has End set.
@@ -56,6 +57,8 @@ type record struct {
 
 	Unreadable bool   `cbor:"7,keyasint,omitzero"` // Error is a filetree.ErrUnreadable
 	Stub       string `cbor:"8,keyasint,omitzero"` // only on request; see filetree.StubSink
+
+	Spot *filetree.Spot `cbor:"9,keyasint,omitempty"`
 }
 
 var (

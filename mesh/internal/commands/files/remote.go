@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -132,13 +133,60 @@ func (r *remoteStore) Stat(ctx context.Context, q browse.StatQuery) ([]browse.Ma
 	})
 }
 
+// Search splits a long scope over several requests.
 func (r *remoteStore) Search(ctx context.Context, q browse.SearchQuery) ([]browse.Match, error) {
+	if len(q.Only) == 0 {
+		return r.search(ctx, q)
+	}
+	var found []browse.Match
+	for rest := q.Only.From(q.Range.After); len(rest) > 0 && len(found) < q.Limit; rest = rest[len(q.Only):] {
+		q.Only = firstSpots(rest)
+		page, err := r.search(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(page, func(m browse.Match) bool { return !q.InScope(m.Entry.Path) }) {
+			return page, nil // an older release has searched the whole range
+		}
+		found = append(found, page...)
+	}
+	return found[:min(len(found), q.Limit)], nil
+}
+
+// firstSpots returns the part of a scope that fits into one request.
+func firstSpots(scope filetree.Scope) filetree.Scope {
+	const (
+		maxBytes = 16 << 10 // a request of 64 KiB also has the snapshots and the range
+		overhead = 8        // bytes of an encoded spot besides its path
+	)
+	size := 0
+	for i, spot := range scope {
+		size += overhead + len(spot.Path)
+		if size > maxBytes {
+			return scope[:i]
+		}
+	}
+	return scope
+}
+
+func (r *remoteStore) search(ctx context.Context, q browse.SearchQuery) ([]browse.Match, error) {
 	remaining := q.Range
 	return r.matches(ctx, request{Search: &q}, q.Snapshots, q.Limit, func(m browse.Match) bool {
 		fits := m.Problem == "" && remaining.Contains(m.Entry.Path) && len(m.Entry.Xattrs) == 0
 		remaining.After = m.Entry.Path
 		return fits
 	})
+}
+
+func (r *remoteStore) Compare(ctx context.Context, q browse.CompareQuery) (spots []filetree.Spot, err error) {
+	err = r.call(ctx, request{Compare: &q}, func(rec record) error {
+		if rec.Spot == nil || !filetree.ValidPath(rec.Spot.Path) || len(spots) == browse.MaxSpots {
+			return errUnexpected
+		}
+		spots = append(spots, *rec.Spot)
+		return nil
+	})
+	return spots, err
 }
 
 func (r *remoteStore) Read(ctx context.Context, q browse.ReadQuery, sink filetree.Sink) error {

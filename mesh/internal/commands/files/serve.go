@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/files/browse"
+	"btrmesh/internal/files/filetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/stream/wire"
 )
@@ -54,6 +55,7 @@ func (svc *Service) ServeFiles(ctx context.Context, peer certs.ID, encoded []byt
 func answer(ctx context.Context, store browse.Store, req request, out recordWriter) (err error) {
 	var snapshots []browse.Snapshot
 	var matches []browse.Match
+	var spots []filetree.Spot
 	switch {
 	case req.Snapshots:
 		snapshots, err = store.Snapshots(ctx)
@@ -61,6 +63,8 @@ func answer(ctx context.Context, store browse.Store, req request, out recordWrit
 		matches, err = store.Stat(ctx, *req.Stat)
 	case req.Search != nil:
 		matches, err = store.Search(ctx, *req.Search)
+	case req.Compare != nil:
+		spots, err = store.Compare(ctx, *req.Compare)
 	case req.Read != nil && req.Read.Stubs:
 		return store.Read(ctx, *req.Read, stubWriter{out})
 	case req.Read != nil:
@@ -73,6 +77,9 @@ func answer(ctx context.Context, store browse.Store, req request, out recordWrit
 	}
 	for i := 0; err == nil && i < len(matches); i++ {
 		err = out.write(record{Match: &matches[i]})
+	}
+	for i := 0; err == nil && i < len(spots); i++ {
+		err = out.write(record{Spot: &spots[i]})
 	}
 	return err
 }
