@@ -126,26 +126,6 @@ func readHold(dir *os.File, name string) (text string, err error) {
 	return "", nil // removed concurrently
 }
 
-// holdsOn reads from disk which links hold s.
-func (p *Pool) holdsOn(s Snapshot) (holds []hold, err error) {
-	err = eachName(p.dir, sendPath, func(send *os.File, task string) error {
-		dir, err := subdir(send, task)
-		if isNoDirectory(err) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		defer dir.Close() //nolint:errcheck // opened for reading
-		link, err := findHold(dir, s.ShareUUID, s.Name)
-		if link != "" {
-			holds = append(holds, hold{task: task, link: link})
-		}
-		return err
-	})
-	return holds, err
-}
-
 // HoldSnapshot durably adds a hold on s for task. It is idempotent. It returns ErrNotSubvolume if s
 // no longer exists.
 func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err error) {
@@ -197,10 +177,11 @@ func (p *Pool) ReleaseSnapshot(ctx context.Context, s Snapshot, task string) (er
 	defer wrapError("release snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
-	holds, err := p.holdsOn(s)
+	all, err := p.readHolds()
 	if err != nil {
 		return err
 	}
+	holds := all[s.Path()]
 	own := slices.IndexFunc(holds, func(h hold) bool { return h.task == task })
 	if own < 0 {
 		return nil

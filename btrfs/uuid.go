@@ -20,7 +20,8 @@ func ParseUUID(s string) (UUID, error) {
 
 // String returns u in lower case as 8-4-4-4-12.
 func (u UUID) String() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
+	digits := hex.EncodeToString(u[:])
+	return digits[:8] + "-" + digits[8:12] + "-" + digits[12:16] + "-" + digits[16:20] + "-" + digits[20:]
 }
 
 // IsZero reports whether u is the zero UUID.

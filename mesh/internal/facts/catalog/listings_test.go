@@ -96,3 +96,27 @@ func TestPlanReplicaRetention_ListsAnUnchangedPoolOnce(t *testing.T) {
 		t.Errorf("another source has the parts %v, %v", other.partOf, err)
 	}
 }
+
+func TestPruneReplica_ListsThePoolOnlyToDelete(t *testing.T) {
+	f := newFixture(t)
+	raw := f.withNested("photos/raw")
+	f.sendWithPart(raw, "1", "2")
+	mount := f.countListings(unchanging)
+	wantPruned := func(of *fixture, keep, deleted, listings int) {
+		t.Helper()
+		if known := f.cache.nesting.Load(); known != nil { // as after a change of the pool, it cannot be reused
+			f.cache.nesting.Store(&knownNesting{nesting: known.nesting})
+		}
+		replica := of.replica()
+		mount.listings = 0
+		got, err := f.PruneReplica(t.Context(), replica, plan.Keep{Last: keep}, of.task.Base)
+		if err != nil || len(got) != deleted || mount.listings != listings {
+			t.Errorf("deleted %d snapshots in %d listings, %v; want %d in %d", len(got), mount.listings, err, deleted, listings)
+		}
+	}
+	wantPruned(raw, 2, 0, 0)
+	wantPruned(raw, 1, 0, 1)
+	wantPruned(raw, 1, 0, 0) // it is known to be a part
+	wantPruned(f, 1, 1, 1)
+	wantPruned(raw, 1, 1, 1)
+}

@@ -107,35 +107,54 @@ func relate(all []nested) nesting {
 		}
 	}
 	n := nesting{partOf: map[btrfs.UUID][]btrfs.UUID{}, together: map[btrfs.UUID][]btrfs.UUID{}}
+	related := groups{}
 	firstOf := map[moment]btrfs.UUID{}
 	for _, s := range all {
 		for _, enclosing := range wanted[s.origin] {
 			n.partOf[s.local] = append(n.partOf[s.local], enclosing)
-			n.join(enclosing, s.local)
+			related.join(enclosing, s.local)
 		}
 		if s.set.IsZero() {
 			continue
 		}
 		at := moment{s.set, s.taken.UnixMilli()}
 		firstOf[at] = cmp.Or(firstOf[at], s.local)
-		n.join(firstOf[at], s.local)
+		related.join(firstOf[at], s.local)
+	}
+	for snapshot, group := range related {
+		n.together[snapshot] = *group
 	}
 	return n
 }
 
-// join merges the groups of two snapshots.
-func (n nesting) join(a, b btrfs.UUID) {
-	groupOf := func(snapshot btrfs.UUID) []btrfs.UUID {
-		if group := n.together[snapshot]; group != nil {
-			return group
-		}
-		return []btrfs.UUID{snapshot}
-	}
-	if slices.Contains(groupOf(a), b) {
+// groups maps each snapshot that is related to another to the members of its group.
+type groups map[btrfs.UUID]*[]btrfs.UUID
+
+// join moves the group of b into that of a.
+func (g groups) join(a, b btrfs.UUID) {
+	if a == b {
 		return
 	}
-	merged := slices.Concat(groupOf(a), groupOf(b))
-	for _, snapshot := range merged {
-		n.together[snapshot] = merged
+	into := g.of(a)
+	from := g.of(b)
+	if into == from {
+		return
 	}
+	*into = append(*into, *from...)
+	for _, snapshot := range *from {
+		g[snapshot] = into
+	}
+}
+
+func (g groups) of(snapshot btrfs.UUID) *[]btrfs.UUID {
+	if g[snapshot] == nil {
+		g[snapshot] = &[]btrfs.UUID{snapshot}
+	}
+	return g[snapshot]
+}
+
+// isKnownPart reports whether an existing snapshot listed a received one as a part when the replicas were last read.
+func (p *Pool) isKnownPart(local btrfs.UUID) bool {
+	known := p.cache.nesting.Load()
+	return known != nil && slices.ContainsFunc(known.partOf[local], p.exists)
 }

@@ -3,6 +3,8 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"slices"
+	"sync"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -23,17 +25,53 @@ func (p *Pool) PlanReplicaRetention(ctx context.Context, replica receive.Replica
 
 // PruneReplica applies a retention policy to a replica, and returns the snapshots that it deleted.
 func (p *Pool) PruneReplica(ctx context.Context, replica receive.Replica, keep plan.Keep, base btrfs.UUID) ([]Entry, error) {
-	if err := p.MarkInherited(replica); err != nil { // a parent's mark is deleted with it
-		return nil, err
-	}
-	if len(replica.Snapshots) == 1 && replica.Snapshots[0].Snapshot == base { // a plan would read all replicas
-		return nil, nil
-	}
-	retention, err := p.PlanReplicaRetention(ctx, replica, keep, base)
+	plans, err := p.PlanPruning(ctx, []Pruning{{Replica: replica, Keep: keep, Base: base}})
 	if err != nil {
 		return nil, err
 	}
-	return p.Execute(ctx, retention)
+	return p.Execute(ctx, plans[0])
+}
+
+// Pruning is a replica with the arguments of PlanReplicaRetention.
+type Pruning struct {
+	Replica receive.Replica
+	Keep    plan.Keep
+	Base    btrfs.UUID
+}
+
+// PlanPruning prepares replicas of one source for Execute, and returns their plans in the same order. It lists the pool at
+// most once, and not at all if nothing can be deleted. A plan may then be empty.
+func (p *Pool) PlanPruning(ctx context.Context, all []Pruning) ([]Plan, error) {
+	for _, one := range all {
+		if err := p.MarkInherited(one.Replica); err != nil { // a parent's mark is deleted with it
+			return nil, err
+		}
+	}
+	r, err := p.read()
+	if err != nil {
+		return nil, err
+	}
+	readProtections := sync.OnceValues(func() (protections, error) { return r.replicaProtections(ctx, all[0].Replica.Source) })
+	mayBeDeleted := func(item Item) bool { return item.Delete && !p.isKnownPart(item.Local) }
+	plans := make([]Plan, len(all))
+	for i, one := range all {
+		known, err := p.knownAbout(one.Replica)
+		if err != nil {
+			return nil, err
+		}
+		entries := r.replicaEntries(one.Replica, known)
+		byItself := replicaRetention(entries, one.Keep, one.Base, protections{pins: r.pins}, r.clock)
+		if !slices.ContainsFunc(byItself.Items, mayBeDeleted) {
+			continue
+		}
+		protected, err := readProtections()
+		if err != nil {
+			return nil, err
+		}
+		plans[i] = replicaRetention(entries, one.Keep, one.Base, protected, r.clock)
+		plans[i].replica = &one.Replica
+	}
+	return plans, nil
 }
 
 // Dispensable is a snapshot that retention deletes once the snapshots in PartOf are gone.
@@ -73,15 +111,19 @@ func (p *Pool) readReplica(ctx context.Context, replica receive.Replica) (protec
 	if err != nil {
 		return protectedHistory{}, err
 	}
-	nesting, err := r.replicaNesting(ctx, replica.Source)
-	if err != nil {
-		return protectedHistory{}, err
-	}
-	protections, err := r.protections(nesting)
+	protections, err := r.replicaProtections(ctx, replica.Source)
 	if err != nil {
 		return protectedHistory{}, err
 	}
 	return protectedHistory{r.replicaEntries(replica, known), protections, r.clock}, nil
+}
+
+func (r reading) replicaProtections(ctx context.Context, source string) (protections, error) {
+	nesting, err := r.replicaNesting(ctx, source)
+	if err != nil {
+		return protections{}, err
+	}
+	return r.protections(nesting)
 }
 
 func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protections protections, clock model.Clock) Plan {

@@ -56,40 +56,58 @@ func (r *receiving) pruneParts(ctx context.Context, deleted []catalog.Entry) err
 	if err != nil {
 		return err
 	}
+	var due []inventory.Replica
+	var prunings []catalog.Pruning
 	for _, nested := range replicas.Items {
 		isOfSource := nested.ID.Source == r.in.Peer() && nested.ID.Pool == r.pool.UUID
 		hasPart := slices.ContainsFunc(nested.Entries, func(e catalog.Entry) bool { return parts[e.Origin] })
 		if !isOfSource || !hasPart {
 			continue
 		}
-		if err := r.pruneNested(ctx, nested); err != nil {
+		pruning, isDue, err := r.pruningOf(ctx, nested)
+		if err != nil {
 			return fmt.Errorf("prune %s: %w", nested.Name, err)
 		}
+		if isDue {
+			due = append(due, nested)
+			prunings = append(prunings, pruning)
+		}
 	}
-	return nil
+	return r.pruneNested(ctx, due, prunings)
 }
 
-// pruneNested applies to a replica the policy of its last run. It leaves that to a run in progress, which
+// pruningOf returns the policy of the last run of a replica. It leaves pruning to a run in progress, which
 // may build on an older snapshot.
-func (r *receiving) pruneNested(ctx context.Context, nested inventory.Replica) error {
+func (r *receiving) pruningOf(ctx context.Context, nested inventory.Replica) (_ catalog.Pruning, isDue bool, _ error) {
 	keep, unknown := plan.ParseKeep(nested.Label.Keep)
 	r.svc.postponed.Store(nested.ID, true) // first, because the run may end at any moment
 	_, receiving := r.svc.Runs.Get(runs.Key{Side: state.Receive, Peer: nested.ID.Source, Task: nested.Record.Task})
 	if unknown != nil || receiving {
-		return nil //nolint:nilerr // nothing is deleted until the source sends a policy
+		return catalog.Pruning{}, false, nil //nolint:nilerr // nothing is deleted until the source sends a policy
 	}
 	r.svc.postponed.Delete(nested.ID)
 	keep.MinAge = r.grant.MinKeep
 	replica, err := r.svc.Guard.Review(ctx, r.pool, nested.ID)
-	if err != nil || len(replica.Snapshots) == 0 {
-		return err
-	}
-	deleted, err := r.svc.Catalog.In(r.pool).PruneReplica(ctx, replica, keep, nested.Record.Snapshot)
-	for _, e := range deleted {
-		event.SnapshotPruned(nested.Record.Task, nested.Share, e.Name).Publish(r.svc.Log)
-	}
+	return catalog.Pruning{Replica: replica, Keep: keep, Base: nested.Record.Snapshot}, len(replica.Snapshots) > 0, err
+}
+
+// pruneNested carries out the prunings that correspond to some replicas, and continues with their own parts.
+func (r *receiving) pruneNested(ctx context.Context, replicas []inventory.Replica, prunings []catalog.Pruning) error {
+	pool := r.svc.Catalog.In(r.pool)
+	plans, err := pool.PlanPruning(ctx, prunings)
 	if err != nil {
-		return err
+		return fmt.Errorf("prune nested subvolumes: %w", err)
 	}
-	return r.pruneParts(ctx, deleted)
+	var all []catalog.Entry
+	for i, nested := range replicas {
+		deleted, err := pool.Execute(ctx, plans[i])
+		for _, e := range deleted {
+			event.SnapshotPruned(nested.Record.Task, nested.Share, e.Name).Publish(r.svc.Log)
+		}
+		if err != nil {
+			return fmt.Errorf("prune %s: %w", nested.Name, err)
+		}
+		all = append(all, deleted...)
+	}
+	return r.pruneParts(ctx, all)
 }

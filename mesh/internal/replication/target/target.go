@@ -53,7 +53,7 @@ type Service struct {
 	Deps
 
 	shortages sync.Map // from inventory.Route to shortage
-	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruneNested has left to a run in progress
+	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruningOf has left to a run in progress
 
 	thinTurns operation.Turns // by pool
 }
