@@ -63,13 +63,21 @@ func readEnclosing(fs *os.File, id uint64) (forest, error) {
 // readEnclosing adds one subvolume and those that enclose it, unless f has them.
 func (f forest) readEnclosing(fs *os.File, id uint64) error {
 	for id >= rootInode && f[id] == nil {
-		for it, err := range search(fs, treeRoots, key{id, typeRootItem, 0}, key{id, typeRootBackref, ^uint64(0)}) {
-			if err != nil {
-				return err
-			}
-			f.add(it)
+		if err := f.read(fs, id); err != nil {
+			return err
 		}
 		id = f.at(id).ParentID
+	}
+	return nil
+}
+
+// read adds one subvolume, if it exists.
+func (f forest) read(fs *os.File, id uint64) error {
+	for it, err := range search(fs, treeRoots, key{id, typeRootItem, 0}, key{id, typeRootBackref, ^uint64(0)}) {
+		if err != nil {
+			return err
+		}
+		f.add(it)
 	}
 	return nil
 }

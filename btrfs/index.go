@@ -60,13 +60,26 @@ func (p *Pool) Stamps(ctx context.Context, v Version) (func(id uint64) Stamp, er
 	if err != nil {
 		return nil, err
 	}
-	return func(id uint64) Stamp {
-		t := f[id]
-		if t == nil || !t.linked || !t.ReadOnly {
-			return Stamp{}
+	return f.stampOf, nil
+}
+
+// StampsOf is like Stamps, but reads only some subvolumes, as they are now. All others get the zero Stamp.
+func (p *Pool) StampsOf(ids []uint64) (func(id uint64) Stamp, error) {
+	f := forest{}
+	for _, id := range ids {
+		if err := f.read(p.dir, id); err != nil {
+			return nil, err
 		}
-		return Stamp{t.UUID, inode{t.ParentID, t.dir}, t.name, t.CTransID, t.RTransID}
-	}, nil
+	}
+	return f.stampOf, nil
+}
+
+func (f forest) stampOf(id uint64) Stamp {
+	t := f[id]
+	if t == nil || !t.linked || !t.ReadOnly {
+		return Stamp{}
+	}
+	return Stamp{t.UUID, inode{t.ParentID, t.dir}, t.name, t.CTransID, t.RTransID}
 }
 
 // idleCache remembers values for as long as nothing on the file system changes. The kernel may evict

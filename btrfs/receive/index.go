@@ -40,15 +40,13 @@ type listing struct {
 	complete bool // no read failed with a transient error
 	replica  Replica
 	intact   map[string]*stamped // by directory
-
-	unstamped bool // all snapshots were read, so intact is empty and the listing is not worth storing
 }
 
-// maxUnstamped is the number of snapshots up to which reading each is cheaper than the stamps of a whole pool.
-const maxUnstamped = 2
+// maxStampedSingly is the number of snapshots up to which reading their stamps is cheaper than those of a whole pool.
+const maxStampedSingly = 64
 
 // stamped is an intact snapshot with the stamps its subvolume and sidecar had before they were
-// read.
+// read. That of the subvolume is zero if it was not known, and the next listing then reads the snapshot again.
 type stamped struct {
 	Received
 	subvolume btrfs.Stamp
@@ -151,7 +149,7 @@ func (t *Target) read(ctx context.Context, c *catalog, at place) (Replica, error
 	l := c.listings[at].Load()
 	if !l.complete || l.version != c.version {
 		l, err = t.relist(ctx, at, c, l.intact)
-		if err == nil && !l.unstamped {
+		if err == nil {
 			c.listings[at].Store(l)
 		}
 	}
@@ -180,12 +178,9 @@ func (t *Target) relist(ctx context.Context, at place, c *catalog, known map[str
 	if err != nil {
 		return l, err
 	}
-	stampOf := func(uint64) btrfs.Stamp { return btrfs.Stamp{} }
-	l.unstamped = c.partial && len(names) <= maxUnstamped
-	if !l.unstamped {
-		if stampOf, err = t.pool.Stamps(ctx, v); err != nil {
-			return l, err
-		}
+	stampOf, err := t.stamps(ctx, c, known)
+	if err != nil {
+		return l, err
 	}
 	found := make([]*Received, 0, len(names)) // pointers are much cheaper to sort
 	for _, name := range names {
@@ -216,13 +211,26 @@ func (t *Target) relist(ctx context.Context, at place, c *catalog, known map[str
 	return l, err
 }
 
+// stamps returns at least the present stamps of the known snapshots.
+func (t *Target) stamps(ctx context.Context, c *catalog, known map[string]*stamped) (func(uint64) btrfs.Stamp, error) {
+	if !c.partial || len(known) > maxStampedSingly {
+		return t.pool.Stamps(ctx, c.version)
+	}
+	var ids []uint64
+	for _, s := range known {
+		ids = append(ids, s.ID)
+	}
+	return t.pool.StampsOf(ids)
+}
+
 // inspect returns the snapshot in the directory name, or nil if its data is gone.
 // known is the previous result and may be nil.
 func (l *listing) inspect(dir *os.File, name string, known *stamped, stampOf func(uint64) btrfs.Stamp) *stamped {
 	var st unix.Stat_t
 	hasSidecar := unix.Fstatat(int(dir.Fd()), name+"/"+sidecarName, &st, unix.AT_SYMLINK_NOFOLLOW) == nil
 	sidecar := fileStamp{st.Ino, st.Size, st.Ctim}
-	if known != nil && known.sidecar == sidecar && known.subvolume == stampOf(known.ID) {
+	isStamped := known != nil && known.subvolume != (btrfs.Stamp{})
+	if isStamped && known.sidecar == sidecar && known.subvolume == stampOf(known.ID) {
 		l.intact[name] = known
 		return known
 	}
@@ -236,7 +244,7 @@ func (l *listing) inspect(dir *os.File, name string, known *stamped, stampOf fun
 		l.complete = l.complete && !transient
 	}
 	s.subvolume = stampOf(s.ID)
-	if s.Problem == "" && hasSidecar && s.subvolume != (btrfs.Stamp{}) {
+	if s.Problem == "" && hasSidecar {
 		l.intact[name] = s
 	}
 	return s
