@@ -80,9 +80,31 @@ func (svc *Service) Sync(ctx context.Context, tasks []state.Task, report func([]
 		if len(pending(all)) == 0 {
 			return true, nil
 		}
-		return false, report(all)
+		if err := report(all); err != nil {
+			return false, err
+		}
+		return false, pauseFor(ctx, len(pending(all)))
 	})
 	return all, err
+}
+
+// pauseFor delays the next look at many pending tasks. A look reads them all, so one after each step of each run would
+// cost the square of their number.
+func pauseFor(ctx context.Context, tasks int) error {
+	const (
+		fewTasks = 10
+		perTask  = 4 * time.Millisecond
+		longest  = 500 * time.Millisecond
+	)
+	if tasks <= fewTasks {
+		return nil
+	}
+	select {
+	case <-time.After(min(time.Duration(tasks-fewTasks)*perTask, longest)):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // PlanSync returns the state in which Sync would begin, without requesting anything.

@@ -120,3 +120,19 @@ func TestPruneReplica_ListsThePoolOnlyToDelete(t *testing.T) {
 	wantPruned(f, 1, 1, 1)
 	wantPruned(raw, 1, 1, 1)
 }
+
+func TestPruneTask_KeepsAPartUntilItsShareIsPruned(t *testing.T) {
+	f := newFixture(t)
+	raw := f.withNested("photos/raw")
+	raw.send("0")
+	f.sendWithPart(raw, "1", "2")
+	for step, want := range []struct {
+		of       *fixture
+		released int
+	}{{raw, 1}, {raw, 0}, {f, 1}, {raw, 1}} {
+		released, err := f.PruneTask(t.Context(), TaskState{Task: want.of.task})
+		if err != nil || len(released) != want.released {
+			t.Errorf("step %d released %d snapshots, %v; want %d", step, len(released), err, want.released)
+		}
+	}
+}

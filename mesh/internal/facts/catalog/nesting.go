@@ -3,7 +3,9 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -47,6 +49,33 @@ func (r reading) sourceNesting(all []btrfs.Snapshot) (nesting, error) {
 		}
 	}
 	return relate(list), nil
+}
+
+// enclosing returns the identities of the source snapshots that list one of some others as a part.
+func (r reading) enclosing(parts []btrfs.Snapshot) (found []btrfs.Snapshot, _ error) {
+	origins := map[btrfs.UUID]bool{}
+	for _, snap := range parts {
+		origins[snap.Origin] = true
+	}
+	isGiven := func(part model.Part) bool { return origins[part.Snapshot] }
+	for name, stored := range r.stored {
+		if stored.Provenance == nil || !slices.ContainsFunc(stored.Provenance.Parts, isGiven) {
+			continue
+		}
+		local, err := btrfs.ParseUUID(name)
+		if err != nil {
+			return nil, fmt.Errorf("read record %s: %w", name, err)
+		}
+		outer, err := r.disk.Subvolume(local)
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // a record can outlast its snapshot
+		case err != nil:
+			return nil, err
+		default:
+			found = append(found, btrfs.Snapshot{UUID: local, Origin: outer.Origin()})
+		}
+	}
+	return found, nil
 }
 
 // knownNesting is the nesting of the replicas of one source at one version of the pool. It is immutable.

@@ -46,6 +46,10 @@ func (p *Pool) PlanTaskRetentions(ctx context.Context, states []TaskState) ([]Pl
 	if err != nil {
 		return nil, err
 	}
+	return r.taskRetentions(states), nil
+}
+
+func (r sourceReading) taskRetentions(states []TaskState) []Plan {
 	reversions := r.stored.reversions()
 	held := byHolder(r.all)
 	plans := make([]Plan, len(states))
@@ -56,7 +60,7 @@ func (p *Pool) PlanTaskRetentions(ctx context.Context, states []TaskState) ([]Pl
 		}
 		plans[i] = taskRetention(s, entries, r.protected, r.clock.Now)
 	}
-	return plans, nil
+	return plans
 }
 
 // PruneTask applies the retention policies of a task, and returns the snapshots that it released.
@@ -65,14 +69,14 @@ func (p *Pool) PruneTask(ctx context.Context, s TaskState) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(held) == 0 || (len(held) == 1 && s.keepsAlone(held[0])) { // a plan would read the whole pool
+	if len(held) == 0 || (len(held) == 1 && s.keepsAlone(held[0])) {
 		return nil, nil
 	}
-	retention, err := p.PlanTaskRetention(ctx, s)
+	r, err := p.readAround(ctx, held)
 	if err != nil {
 		return nil, err
 	}
-	return p.Execute(ctx, retention)
+	return p.Execute(ctx, r.taskRetentions([]TaskState{s})[0])
 }
 
 // keepsAlone reports whether retention certainly keeps snap if the task has no other: a run uses it, or it is
@@ -98,7 +102,7 @@ func (p *Pool) ThinBacklog(ctx context.Context, t state.Task, copiedUntil time.T
 	return p.Execute(ctx, retention)
 }
 
-// sourceReading is a reading with all source snapshots and their protections.
+// sourceReading is a reading with source snapshots and their protections.
 type sourceReading struct {
 	reading
 	all       []btrfs.Snapshot
@@ -114,6 +118,26 @@ func (p *Pool) readSource(ctx context.Context) (sourceReading, error) {
 	if err != nil {
 		return sourceReading{}, err
 	}
+	return r.withSource(all)
+}
+
+// readAround is like readSource, but may omit the snapshots that cannot protect the given ones.
+func (p *Pool) readAround(ctx context.Context, snapshots []btrfs.Snapshot) (sourceReading, error) {
+	r, err := p.read()
+	if err != nil {
+		return sourceReading{}, err
+	}
+	if len(r.pins) > 0 { // a pin also protects the snapshots that were taken with it
+		return p.readSource(ctx)
+	}
+	enclosing, err := r.enclosing(snapshots)
+	if err != nil {
+		return sourceReading{}, err
+	}
+	return r.withSource(slices.Concat(snapshots, enclosing))
+}
+
+func (r reading) withSource(all []btrfs.Snapshot) (sourceReading, error) {
 	nesting, err := r.sourceNesting(all)
 	if err != nil {
 		return sourceReading{}, err

@@ -21,28 +21,53 @@ import (
 	"btrmesh/state/task"
 )
 
-// record stores the provenance of a new snapshot. together has the jobs of its whole
-// tree. A failure is only logged, because the data is worth more than its record: the snapshot is then
-// sent like one of an earlier release, and the next run replaces it.
-func (svc *Service) record(ctx context.Context, pool *pools.Pool, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob) {
-	provenance, err := svc.provenanceOf(ctx, pool, t, job, together)
-	if err == nil {
-		err = svc.Catalog.In(pool).Record(ctx, job.Snapshot, provenance)
-	}
+// record stores the provenance of the new snapshots of a tree. A failure is only logged, because the data is worth more
+// than its record: the snapshot is then sent like one of an earlier release, and the next run replaces it.
+func (svc *Service) record(ctx context.Context, pool *pools.Pool, tr tree, jobs []*btrfs.SnapshotJob) {
+	tasks, err := svc.tasksIn(pool)
 	if err != nil {
-		svc.Log.Warn("snapshot not recorded", "task", t.Name, "snapshot", job.Snapshot.Name, "err", err)
+		svc.Log.Warn("snapshots not recorded", "share", tr[0].share.Name, "err", err)
+		return
+	}
+	for i, job := range jobs {
+		if job.Err != nil {
+			continue
+		}
+		t := tr[i].tasks[0]
+		provenance, err := svc.provenanceOf(ctx, pool, tasks, t, job, jobs)
+		if err == nil {
+			err = svc.Catalog.In(pool).Record(ctx, job.Snapshot, provenance)
+		}
+		if err != nil {
+			svc.Log.Warn("snapshot not recorded", "task", t.Name, "snapshot", job.Snapshot.Name, "err", err)
+		}
 	}
 }
 
+// poolTasks are the tasks of one pool that are not archived.
+type poolTasks struct {
+	all     []state.Task
+	outline sharetree.PoolOutline[state.Task]
+}
+
+func (svc *Service) tasksIn(pool *pools.Pool) (poolTasks, error) {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return poolTasks{}, fmt.Errorf("read tasks: %w", err)
+	}
+	all = slices.DeleteFunc(all, func(t state.Task) bool { return t.Pool != pool.UUID || t.Phase == task.Archived })
+	return poolTasks{all: all, outline: sharetree.OfTasks(all, pool.UUID)}, nil
+}
+
 func (svc *Service) provenanceOf(
-	ctx context.Context, pool *pools.Pool, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob,
+	ctx context.Context, pool *pools.Pool, tasks poolTasks, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob,
 ) (model.Provenance, error) {
 	share := job.Share
 	forks, err := svc.forksOf(ctx, pool, t)
 	if err != nil {
 		return model.Provenance{}, err
 	}
-	parts, err := svc.partsOf(ctx, pool, share, presentAt(ctx, pool, job, together))
+	parts, err := svc.partsOf(ctx, pool, tasks, share, presentAt(ctx, pool, job, together))
 	if err != nil {
 		return model.Provenance{}, err
 	}
@@ -100,13 +125,11 @@ type livePart struct {
 
 // partsOf returns the parts that a snapshot of share would have now, without their snapshots. A part in earlier
 // counts even if it has been deleted or renamed since.
-func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.Share, earlier map[string]btrfs.Share) ([]livePart, error) {
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
-	}
-	tasks := slices.DeleteFunc(all, func(t state.Task) bool { return t.Pool != pool.UUID || t.Phase == task.Archived })
-	node := sharetree.OfTasks(tasks, pool.UUID).At(share.Name)
+func (svc *Service) partsOf(
+	ctx context.Context, pool *pools.Pool, inPool poolTasks, share btrfs.Share, earlier map[string]btrfs.Share,
+) (parts []livePart, err error) {
+	tasks := inPool.all
+	node := inPool.outline.At(share.Name)
 	share.Nested, err = withFrozenParts(ctx, pool, share, node)
 	if err != nil {
 		return nil, err
@@ -115,7 +138,6 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 	if err != nil {
 		return nil, err
 	}
-	var parts []livePart
 	for _, rel := range inventory.DirectlyNested(share) {
 		name := share.Name + "/" + rel
 		part := livePart{Part: model.Part{Path: strings.ToValidUTF8(rel, "\uFFFD")}}
@@ -239,7 +261,11 @@ func (svc *Service) listsPresentParts(ctx context.Context, pool *pools.Pool, sha
 	if len(share.Nested) == 0 || hasTooManyToList {
 		return true, nil
 	}
-	parts, err := svc.partsOf(ctx, pool, share, nil)
+	tasks, err := svc.tasksIn(pool)
+	if err != nil {
+		return false, err
+	}
+	parts, err := svc.partsOf(ctx, pool, tasks, share, nil)
 	if err != nil {
 		return false, err
 	}

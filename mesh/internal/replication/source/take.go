@@ -79,11 +79,7 @@ func (svc *Service) take(ctx context.Context, pool *pools.Pool, tr tree, holder 
 	} else if err := pool.SnapshotAll(ctx, jobs, svc.Now()); err != nil {
 		return nil, err
 	}
-	for i, job := range jobs {
-		if job.Err == nil {
-			svc.record(context.WithoutCancel(ctx), pool, tr[i].tasks[0], job, jobs)
-		}
-	}
+	svc.record(context.WithoutCancel(ctx), pool, tr, jobs)
 	return jobs, nil
 }
 
