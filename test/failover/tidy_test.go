@@ -161,3 +161,22 @@ func TestTidy_CompletesAnInterruptedDeletion(t *testing.T) {
 		}
 	})
 }
+
+func TestTidy_DeletesLeftoversOfAnIdleShare(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		b.Succeeds(b.TryFailover(a))
+		b.Write("photos/raw", map[string]string{"later": "work"})
+		time.Sleep(settling)
+		b.HandOverAll(a)
+		a.Succeeds(a.TryFailback(b))
+		a.WantSynced()
+		for _, m := range []*meshtest.Member{a, b} {
+			if done := tidyUp(m); len(done.Kept) > 0 {
+				t.Errorf("%s keeps %+v", m.Name, done.Kept)
+			}
+		}
+		a.WantReplicas("")
+		b.WantNoShare("docs")
+		b.WantFile(b.NewestPath("photos/raw@nas-a"), "later", "work")
+	})
+}

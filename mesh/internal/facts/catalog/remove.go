@@ -93,10 +93,18 @@ func (p *Pool) PlanRelease(ctx context.Context, t state.Task, elsewhere Evidence
 			share = t.ShareUUID
 		}
 		isLive := slices.ContainsFunc(live, func(s btrfs.Share) bool { return s.UUID == share || s.MadeFrom == e.Local })
-		isCopied := elsewhere(share) && !InBacklog(e.Source, t.Name)
+		isCopied := elsewhere(share) && !hasUnsentWork(t, e, h.entries[:i])
 		candidates[i] = candidate{share: share, selected: true, redundant: isLive || isCopied}
 	}
 	release := newPlan(Release, h.entries, candidates, h.protections)
 	release.tasks = []string{t.Name}
 	return release, nil
+}
+
+// hasUnsentWork reports whether e waits to be sent by t. A handover ends as soon as the target has the final state, so
+// the snapshots that still wait behind that one have nothing new.
+func hasUnsentWork(t state.Task, e Entry, earlier []Entry) bool {
+	isBase := func(sent Entry) bool { return sent.Origin == t.Base && sent.Share == e.Share }
+	followsFinalState := t.Phase == task.HandedOver && slices.ContainsFunc(earlier, isBase)
+	return InBacklog(e.Source, t.Name) && !followsFinalState
 }

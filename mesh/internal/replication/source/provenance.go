@@ -238,11 +238,19 @@ func unchangedSnapshot(ctx context.Context, pool *pools.Pool, share btrfs.Share)
 	return btrfs.UUID{}
 }
 
-// isRecordOutdated reports whether the newest snapshot of the task misdescribes the nested subvolumes of
+// isRecordOutdated reports whether the newest snapshot of the task misdescribes the history or the nested subvolumes of
 // its share, which then needs another one even if its files are the same.
 func (s *sending) isRecordOutdated(ctx context.Context) (bool, error) {
 	own := seq.Filter(catalog.HeldBy(s.here, s.task.Name), func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.share.UUID })
-	if len(own) == 0 || len(s.share.Nested) == 0 || lifecycle.PhaseOf(s.task) != task.Active {
+	if len(own) == 0 || lifecycle.PhaseOf(s.task) != task.Active {
+		return false, nil
+	}
+	if i := slices.IndexFunc(own, func(snap btrfs.Snapshot) bool { return snap.Origin == s.task.Base }); i >= 0 {
+		if isEarlier, err := s.svc.precedesTakeover(s.pool, own[i]); err != nil || isEarlier {
+			return true, err
+		}
+	}
+	if len(s.share.Nested) == 0 {
 		return false, nil
 	}
 	recorded, err := s.svc.Catalog.In(s.pool).ProvenanceOf(own[len(own)-1])

@@ -124,7 +124,8 @@ func takenWith(snap btrfs.Snapshot, tr tree, candidates [][]btrfs.Snapshot) (job
 	return jobs
 }
 
-// describesTree reports whether the snapshots are unmodified, and their records name the present parts and each other.
+// describesTree reports whether the snapshots are unmodified, and their records name the present history, the present
+// parts and each other.
 func (svc *Service) describesTree(ctx context.Context, pool *pools.Pool, jobs []*btrfs.SnapshotJob) (bool, error) {
 	origins := originsByShare(jobs)
 	namesAnother := func(part model.Part) bool {
@@ -138,6 +139,9 @@ func (svc *Service) describesTree(ctx context.Context, pool *pools.Pool, jobs []
 		}
 		if recorded.Unfinished || slices.ContainsFunc(recorded.Parts, namesAnother) || !isAsTaken(ctx, pool, job.Snapshot) {
 			return false, nil
+		}
+		if isEarlier, err := svc.precedesTakeover(pool, job.Snapshot); err != nil || isEarlier {
+			return false, err
 		}
 		if same, err := svc.listsPresentParts(ctx, pool, job.Share, recorded); err != nil || !same {
 			return false, err

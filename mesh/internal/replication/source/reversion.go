@@ -81,6 +81,25 @@ func (svc *Service) Save(ctx context.Context, pool *pools.Pool, subvolumes []Sub
 	})
 }
 
+// precedesTakeover reports whether a snapshot is from before the last failback, or failover in place, of its share. Even
+// if that changed no file, only a later snapshot shows that the share has the work of the other appliance.
+func (svc *Service) precedesTakeover(pool *pools.Pool, snap btrfs.Snapshot) (bool, error) {
+	reversions, err := svc.Catalog.In(pool).Reversions()
+	if err != nil {
+		return false, err
+	}
+	last, found := reversions.LastChanging(snap.ShareUUID)
+	if !found || !last.Kind.IsTakeover() {
+		return false, nil
+	}
+	recorded, err := svc.Catalog.In(pool).ProvenanceOf(snap)
+	if err != nil {
+		return false, err
+	}
+	part, _ := last.Part(snap.ShareUUID)
+	return recorded.Rollback != part.Rollback, nil
+}
+
 // revertedTo returns the local copy of the snapshot that the share was last reverted to, if the target has that
 // snapshot too. Otherwise it returns zero.
 func (s *sending) revertedTo(ctx context.Context) (btrfs.Snapshot, error) {
