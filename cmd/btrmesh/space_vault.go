@@ -32,7 +32,7 @@ func (s *session) vaultSpace(v control.VaultSpace) string {
 	}
 	text := plain(heading) + s.vaultUses(v).text(s.out, !s.has(flagNoHeader))
 	if v.Measured {
-		text += plain(s.Size("  The index and the data that awaits a prune use %s.", &v.OtherBytes))
+		text += plain(s.Size("  The index and the deleted data that awaits a prune use %s.", &v.OtherBytes))
 	}
 	return text + s.deletions(v.PoolSpace)
 }

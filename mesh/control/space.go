@@ -36,7 +36,7 @@ type MeasureVault struct {
 }
 
 // VaultSpace is the use of a vault. Until it is measured, the sizes of its uses are rough and lack HeldBy.
-// Afterwards, OtherBytes is its index and the data that awaits a prune.
+// Afterwards, OtherBytes is its index and the deleted data that awaits a prune.
 type VaultSpace struct {
 	PoolSpace
 	Measured      bool  `json:"measured"`

@@ -23,7 +23,7 @@ func Reaches(st control.Status) []Reach {
 	}
 	var all []Reach
 	for _, t := range st.Send {
-		if !t.Enabled || !t.Thins() || t.PartOf != "" {
+		if !t.Enabled || !t.Thins() {
 			continue
 		}
 		for _, c := range copies[subvolume{st.Node.Appliance, t.Pool, t.Share}] {

@@ -216,3 +216,27 @@ func TestThin_ApplyRestoresTheExportedSetting(t *testing.T) {
 		}
 	})
 }
+
+func TestWhenFull_HintsNoDeletionThatWouldNotSuffice(t *testing.T) {
+	withFillingPlace(t, thinTo("last=2"), func(p *fillingPlace) {
+		p.fill(5, 48*time.Hour)
+		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, 20*videoBytes)})
+		p.wantUnthinned("the run would still not fit")
+		if hints := p.a.HintsWith("snapshot delete"); len(hints) > 0 {
+			t.Errorf("the hints are %q", hints)
+		}
+	})
+}
+
+func TestThin_ReachIncludesParts(t *testing.T) {
+	withFillingPlace(t, thinTo("last=2"), func(p *fillingPlace) {
+		p.fill(3, 48*time.Hour)
+		kept := p.b.Committed(p.a, "photos/raw")[2]
+		_, err := p.b.DeleteSnapshots(p.b.Ctx(), control.DeleteSnapshots{Share: "photos/raw@nas-a", Before: kept.Dir})
+		p.b.Check(err)
+		time.Sleep(time.Minute)
+		if reaches := say.Reaches(p.a.Overview()); len(reaches) != 1 || !reaches[0].OldestAt.Equal(kept.Taken) {
+			t.Errorf("status has %+v, want a history back to %s", reaches, kept.Taken)
+		}
+	})
+}

@@ -159,7 +159,7 @@ func (svc *Service) updateRelief(ctx context.Context, disk *pools.Pool) (Relief,
 // relieveTimeout bounds how long a source waits for the advice in a refusal.
 const relieveTimeout = 2 * measureBudget
 
-// Relieve returns the first deletion that makes room in a pool, or false if there is none.
+// Relieve returns the first deletion that makes room in a pool, or false if deleting old snapshots is not enough.
 func (svc *Service) Relieve(ctx context.Context, disk *pools.Pool) (target.Relief, bool) {
 	ctx, cancel := context.WithTimeout(ctx, relieveTimeout)
 	defer cancel()
@@ -167,7 +167,7 @@ func (svc *Service) Relieve(ctx context.Context, disk *pools.Pool) (target.Relie
 	if err != nil {
 		svc.Log.Warn("cannot plan how to free space", "pool", disk.Name, "err", err)
 	}
-	if len(relief.Steps) == 0 {
+	if len(relief.Steps) == 0 || relief.Frees() < relief.Missing {
 		return target.Relief{}, false
 	}
 	first := relief.Steps[0]
