@@ -246,3 +246,12 @@ func TestDamage_CountsWhicheverCommandFindsIt(t *testing.T) {
 		})
 	}
 }
+
+//test:full
+func TestDiff_ListsDeletedPart(t *testing.T) {
+	t.Parallel()
+	a := lab.NewReader(t).A
+	lab.MustRun(t, "btrfs", "subvolume", "delete", a.Pool.Path()+"/photos/raw")
+	lab.MustRun(t, "touch", a.Pool.Path()+"/photos/new", a.Pool.Path()+"/photos/song")
+	wantRows(a, []string{"added\tnew", "deleted\traw/", "added\tsong"}, "snapshot", "diff", "photos", "latest")
+}

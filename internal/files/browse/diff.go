@@ -29,20 +29,46 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 		if !to.isLive() {
 			diff.To = new(to.describe())
 		}
-		stored := slices.DeleteFunc([]*snapshot{from, to}, (*snapshot).isLive)
-		for _, p := range h.parts(stored, true, nesting.Options{}) {
-			if p.State != nesting.Excluded {
-				h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, p.Path))+" separately")
-			}
-		}
 		preferCommonHolder(from, to)
 		below := filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}
+		ofParts, err := h.changedParts(ctx, below, from, to)
+		if err != nil {
+			return diff, err
+		}
 		diff.Changes, err = h.changes(ctx, below, from, to, limit+1)
+		diff.Changes = append(diff.Changes, ofParts...)
+		slices.SortStableFunc(diff.Changes, func(a, b control.FileChange) int {
+			return filetree.Compare(control.UnescapePath(a.Path), control.UnescapePath(b.Path))
+		})
 		if len(diff.Changes) > limit {
 			diff.Changes, diff.Next = diff.Changes[:limit], diff.Changes[limit-1].Path
 		}
 		return diff, err
 	})
+}
+
+// changedParts returns the nested subvolumes that the live share has lost, each standing for its content. It notes that
+// the others are not compared.
+func (h *history) changedParts(ctx context.Context, r filetree.Range, from, to *snapshot) ([]control.FileChange, error) {
+	var gone []*part
+	for _, p := range h.parts(slices.DeleteFunc([]*snapshot{from, to}, (*snapshot).isLive), true, nesting.Options{}) {
+		switch {
+		case p.State == nesting.Excluded:
+		case to.isLive() && !h.isPresent(p.Path):
+			gone = append(gone, p)
+		default:
+			h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, p.Path))+" separately")
+		}
+	}
+	roots, err := h.withParts(ctx, nil, gone, SearchQuery{Range: filetree.Range{Dir: r.Dir, After: r.After}})
+	if err != nil {
+		return nil, err
+	}
+	var changes []control.FileChange
+	for _, root := range roots {
+		changes = append(changes, control.FileChange{Change: control.FileDeleted, File: describeFile(root.Entry)})
+	}
+	return changes, nil
 }
 
 // chooseEnds returns the snapshots to compare. At least one has the requested directory.
