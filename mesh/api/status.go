@@ -22,6 +22,7 @@ import (
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/internal/text/warning"
 	"btrmesh/mesh/peers"
+	"btrmesh/state"
 )
 
 // filterStatus returns the parts of st that concern one appliance.
@@ -161,8 +162,14 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
 		a.frozenNotes(ctx), unusedVaultNotes(st), foreignVaultNotes(st.FoundVaults), noHistory)
+	policies, err := state.Read(a.Store, (*state.Tx).Policies)
+	if err != nil {
+		return st, err
+	}
+	awaitsShares := len(policies) > 0 && len(st.Send) == 0
 	for _, p := range here { // some conditions are detected only by reading the pool
-		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
+		isSource := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name })
+		if isSource || (awaitsShares && p.Path != "/") {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {
 				return warning.Folders(p.Name, p.Path, a.vaultDirectories())
 			})

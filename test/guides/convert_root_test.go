@@ -34,3 +34,16 @@ func TestManual_ConvertFolder(t *testing.T) {
 	r.A.Must("restore", "photos/scans/beach.jpg") // only a snapshot from before the conversion has it
 	wantPhoto(r, r.A, "photos/scans", "first")
 }
+
+//test:full
+func TestStatus_OffersConversionWithoutAnyShare(t *testing.T) {
+	t.Parallel()
+	a := lab.New(t, "nas-a").Nodes[0]
+	a.Start()
+	folder := filepath.Join(a.Pool.Path(), "music")
+	lab.MustRun(t, "install", "-D", "/dev/null", filepath.Join(folder, "song"))
+	a.Must("policy", "add", "everything", "--all", "--copies", "1", "--every", "5m")
+	if status := a.Must("status"); !strings.Contains(status, "btrmesh share convert "+folder) {
+		t.Errorf("status does not offer the conversion:\n%s", status)
+	}
+}
