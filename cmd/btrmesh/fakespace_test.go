@@ -47,7 +47,7 @@ func registerSpace(s *control.Server) {
 
 func fakeVaultSpace(share string, held ...control.SpaceHold) control.PoolSpace {
 	use := control.SpaceUse{Name: share, Kind: control.UseReplica, Snapshots: 9, UsedBytes: 5 * gib, HeldBy: held}
-	return control.PoolSpace{Appliance: "nas-a", Self: true, Pool: "vault/usb", StoredBytes: new(int64(5 * gib)), Uses: []control.SpaceUse{use}}
+	return control.PoolSpace{Appliance: "nas-a", Self: true, Pool: "vault/usb", StoredBytes: new(5 * gib), Uses: []control.SpaceUse{use}}
 }
 
 // registerMeasurements measures only the share docs.

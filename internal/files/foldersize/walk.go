@@ -95,7 +95,7 @@ func (w walker) addEntry(ctx context.Context, listing *Listing, dir *os.File, na
 		w.progress.bytes.Add(file.Bytes)
 		w.progress.files.Add(1)
 	}
-	return nil
+	return nil //nolint:nilerr // a deleted entry and an unreadable mount do not count
 }
 
 // isMountPoint also recognises a mount that cannot be examined, such as the FUSE mount of a user.
