@@ -166,7 +166,7 @@ func TestScope_FindsDeletionWhileClientWrites(t *testing.T) {
 	l.disk.shell("cd share; seq 1000 1300 | xargs touch")
 	l.replicate(l.source)
 	l.disk.shell("rm share/1100")
-	written := make(chan error)
+	written := make(chan error, 1)
 	go func() {
 		// The new names are as long as the deleted one, so the size of the directory says nothing.
 		client := exec.Command("sh", "-ec", "for n in $(seq 2000 2200); do mkdir $n; touch $n/x; rm -r $n; done")

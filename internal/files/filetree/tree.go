@@ -209,6 +209,9 @@ func (t *Tree) walk(ctx context.Context, r Range, visit, omit func(Item) error) 
 	}
 	defer release(dir)
 	children, err := dir.ReadDir(-1)
+	if errors.Is(err, fs.ErrNotExist) { // just deleted from a live share
+		return nil
+	}
 	if err != nil {
 		return err
 	}
