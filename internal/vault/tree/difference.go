@@ -2,8 +2,7 @@ package tree
 
 import (
 	"context"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // Difference is a path whose node differs between two trees. A path whose type has changed is both added and removed.
@@ -47,5 +46,5 @@ func visibleType(n *Node) uint32 {
 	if n == nil || n.isHidden() {
 		return 0
 	}
-	return n.Mode & unix.S_IFMT
+	return n.Mode & syscall.S_IFMT
 }
