@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -14,7 +15,15 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func main() { os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr)) }
+func init() { runtime.LockOSThread() } //nolint:gochecknoinits // only init is sure to run on the main thread
+
+// main leaves the main thread idle. The kernel delivers signals to that thread even while it waits for a file system that
+// hangs, and the program would then ignore SIGTERM and Ctrl-C.
+func main() {
+	code := make(chan int)
+	go func() { code <- run(os.Args, os.Stdin, os.Stdout, os.Stderr) }()
+	os.Exit(<-code)
+}
 
 // run is the whole program: it returns the exit code. Every error is printed
 // here, once.

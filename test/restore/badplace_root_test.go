@@ -3,8 +3,10 @@
 package restore
 
 import (
+	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -72,6 +74,12 @@ func withDyingDisk(t *testing.T, a *lab.Appliance) (target string, hang func(boo
 	return "nas-a:usb", hang
 }
 
+// mainThreadIO returns the kernel's count of the reads by the daemon's main thread.
+func mainThreadIO(t *testing.T, a *lab.Appliance) string {
+	t.Helper()
+	return regexp.MustCompile(`syscr: \d+`).FindString(lab.ReadText(t, fmt.Sprintf("/proc/%[1]d/task/%[1]d/io", a.Process.PID())))
+}
+
 // The log has the real delays.
 //
 //test:full
@@ -87,6 +95,7 @@ func TestHungMount_CommandsCompleteWhileItHangs(t *testing.T) {
 			lab.WriteRandom(t, file, 1<<10)
 			want := lab.ReadText(t, file)
 			target, hang := setUp(t, a)
+			idle := mainThreadIO(t, a)
 			a.Must("protect", "--to", target, "--yes")
 			a.Must("sync")
 			task := lab.Items[control.Task](a, "task", "list")[0]
@@ -127,6 +136,9 @@ func TestHungMount_CommandsCompleteWhileItHangs(t *testing.T) {
 			a.Must("task", "run", task.Name)
 			a.Run("status")
 			done("status")
+			if now := mainThreadIO(t, a); now != idle {
+				t.Errorf("the thread that gets signals does I/O, so it can hang: its calls went from %q to %q", idle, now)
+			}
 			if err := a.Process.Signal(syscall.SIGTERM); err != nil {
 				t.Fatal(err)
 			}
