@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -47,7 +48,7 @@ func (r *report) add(done result) {
 		r.faults = append(r.faults, o.faults...)
 		_, _ = fmt.Fprintf(r.table, "%.2f\t%.2f\t%s\t%s\n", o.seconds, done.cpu.Seconds(), o.verdict, name)
 		if o.verdict == failed {
-			r.failures = append(r.failures, name)
+			r.failures = append(r.failures, name+messagesIn(o.output))
 			r.printf("\nFAILED: %s\n%s\n", name, o.output)
 		}
 	}
@@ -55,6 +56,16 @@ func (r *report) add(done result) {
 		r.lastProgress = time.Now()
 		r.printf("%7s  %d of %d tests, %d failed  %s (%s)\n", r.elapsed(), r.ended, r.total, r.counts[failed], done.dir, done.mode)
 	}
+}
+
+// testMessage matches the start of a line that a test has logged.
+var testMessage = regexp.MustCompile(`\n    \w+\.go:\d+: .{1,200}`)
+
+// messagesIn returns the last messages of a test. In its output, they are buried under the logs of daemons.
+func messagesIn(output string) string {
+	const maxMessages = 6
+	messages := testMessage.FindAllString(output, -1)
+	return strings.Join(messages[max(len(messages)-maxMessages, 0):], "")
 }
 
 // summarize prints the results and the jobs that could not run for the given reason. It reports whether the run passed.
