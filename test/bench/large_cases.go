@@ -154,6 +154,10 @@ func (r *largeRig) sharePage(ctx context.Context) error {
 	if err := r.page(ctx, "page: the share", nil, containing("path=d00")); err != nil {
 		return err
 	}
+	// The top of the larger share has more rows. This folder has as many in both.
+	if err := r.page(ctx, "page: a folder", url.Values{"path": {"d00"}}, containing("path=d00%2")); err != nil {
+		return err
+	}
 	if err := r.files.remove(r.share()); err != nil {
 		return err
 	}
