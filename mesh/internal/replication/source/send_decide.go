@@ -100,23 +100,31 @@ func (s *sending) noteUnknownNewest() {
 	}
 }
 
-// relevantSnapshots lists the source snapshots that the run may use. If neither the target nor the task has any,
-// those of a plain share suffice, without their holders.
+// relevantSnapshots lists the source snapshots that the run may use. Those of a plain share usually suffice, and then
+// they name no holder but the task. Listing the pool for every part would cost the square of their number.
 func (s *sending) relevantSnapshots(ctx context.Context) ([]btrfs.Snapshot, error) {
-	isFirst := len(s.have.Snapshots) == 0 && len(s.have.Partial) == 0
 	isPlain := s.share.MadeFrom.IsZero() && len(s.share.Nested) == 0 && !s.isForwarding()
-	if !isFirst || !isPlain {
+	if !isPlain || len(s.have.Partial) > 0 || len(s.have.Own) > 0 {
 		return s.pool.Snapshots.Snapshots(ctx)
 	}
 	ofShare, err := s.pool.SnapshotsOf(ctx, s.share.UUID)
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.pool.SnapshotsHeldBy(ctx, s.task.Name, catalog.BacklogHolder(s.task.Name))
+	ofTask, err := s.pool.SnapshotsHeldBy(ctx, s.task.Name, catalog.BacklogHolder(s.task.Name))
 	if err != nil {
 		return nil, err
 	}
-	if len(list) > 0 {
+	hasParent := len(s.have.Snapshots) == 0
+	for _, kept := range ofTask {
+		i := slices.IndexFunc(ofShare, func(snap btrfs.Snapshot) bool { return snap.UUID == kept.UUID })
+		if i < 0 {
+			return s.pool.Snapshots.Snapshots(ctx)
+		}
+		ofShare[i] = kept
+		hasParent = hasParent || kept.Origin == s.have.Snapshots[0].UUID
+	}
+	if !hasParent {
 		return s.pool.Snapshots.Snapshots(ctx)
 	}
 	return ofShare, nil
