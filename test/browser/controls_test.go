@@ -38,10 +38,18 @@ func (b *tab) click(names ...string) {
 	}
 }
 
+// clickIn tries again if a live update has taken the control away just before the key press, as a user would.
 func (b *tab) clickIn(within, name string) {
 	b.Helper()
-	b.focus(within, name)
-	b.enter()
+	b.steps++
+	for hasMissed := true; hasMissed; hasMissed = evaluate[bool](b, "!!window.previousPage") {
+		b.focus(within, name)
+		evaluate[bool](b, `window.missedKey = false;
+			addEventListener("keydown", event => { window.missedKey = event.target === document.body; }, { once: true });
+			window.previousPage = true`)
+		b.do(chromedp.KeyEvent(kb.Enter))
+		b.waitFor(`window.missedKey || !window.previousPage && document.readyState === "complete"`)
+	}
 }
 
 // enter presses Enter and waits for a new page.

@@ -9,7 +9,7 @@ func TestLiveUpdates_FocusStaysOnItsLink(t *testing.T) {
 	page := openBrowser(t, start(t, "nas-a"))
 	const wanted, inserted = `<a href="/wanted">Wanted</a>`, `<a href="/inserted">Inserted</a>`
 	focused := evaluate[string](page, `{
-		document.body.insertAdjacentHTML("beforeend", '<p id="links">%[1]s</p>');
+		document.body.insertAdjacentHTML("beforeend", '<p id="links"><a href="/wanted?earlier">Wanted</a></p>');
 		document.querySelector("#links a").focus();
 		patch('<p id="links">%[2]s%[1]s</p>');
 		document.activeElement.outerHTML;
