@@ -128,6 +128,8 @@ var layers = map[string][]string{
 	"internal/vault/backend":             {},
 	"internal/vault/backend/backendtest": {"internal/vault/backend"},
 	"internal/vault/rest":                {"internal/vault/backend"},
+	"internal/vault/sftp":                {"internal/vault/backend"},
+	"internal/vault/sftp/sftptest":       {"internal/vault/sftp"},
 	"internal/vault/host":                {"internal/vault/backend", "internal/vault/rest"},
 	"internal/vault/format":              {},
 	"internal/vault/repo":                {"internal/vault/backend", "internal/vault/format"},
@@ -185,7 +187,7 @@ var foundation = []string{
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
 	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway", "internal/files/ondisk",
-	"internal/files/foldersize",
+	"internal/files/foldersize", "internal/vault/sftp",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.
@@ -235,6 +237,7 @@ var owners = map[string][]string{
 	"github.com/dgraph-io/badger/v4":   {"state"},
 	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
+	"github.com/pkg/sftp":              {"internal/vault/sftp"},
 	"github.com/minio/minio-go/v7":     {"internal/vault/s3", "internal/vault/s3/s3test"},
 	"github.com/restic/chunker":        {"internal/vault/format", "internal/vault/repo", "internal/vault/backup"},
 	"golang.org/x/sys/unix": {

@@ -62,7 +62,7 @@ func (d *Dir) Save(ctx context.Context, h Handle, content []byte) error {
 		if err := MakeDirectory(root, path.Dir(name)); err != nil {
 			return err
 		}
-		temp := name + tempMarker + rand.Text()
+		temp := TemporaryName(name)
 		err := writeFile(ctx, root, temp, content)
 		if err == nil {
 			err = root.Rename(temp, name)
@@ -105,8 +105,8 @@ func blameMedium(root *os.Root, readErr error) error {
 // diskResponds reads a byte from the disk. It prefers the reserve, because a small file may live in cached metadata.
 func diskResponds(root *os.Root) bool {
 	name := string(Config)
-	if info, err := root.Stat(reserveName); err == nil && info.Size() > 0 {
-		name = reserveName
+	if info, err := root.Stat(ReserveName); err == nil && info.Size() > 0 {
+		name = ReserveName
 	}
 	file, err := root.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -163,7 +163,7 @@ func (d *Dir) Sweep(ctx context.Context) error {
 	return d.with(ctx, func(root *os.Root) error {
 		for _, kind := range append([]Kind{Config}, directories...) {
 			err := walkKind(ctx, root, kind, func(name string, info fs.FileInfo) error {
-				if !isTemporary(info.Name()) {
+				if !IsTemporary(info.Name()) {
 					return nil
 				}
 				return removeFile(root, name)
@@ -176,7 +176,11 @@ func (d *Dir) Sweep(ctx context.Context) error {
 	})
 }
 
-func isTemporary(name string) bool {
+// TemporaryName returns a new name under which a file is written before it gets its own.
+func TemporaryName(name string) string { return name + tempMarker + rand.Text() }
+
+// IsTemporary reports whether a name without a directory is the TemporaryName of a repository's file.
+func IsTemporary(name string) bool {
 	const idDigits = 64
 	final, _, found := strings.Cut(name, tempMarker)
 	isID := len(final) == idDigits && strings.Trim(final, "0123456789abcdef") == ""

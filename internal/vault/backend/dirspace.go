@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reserveName is the file that holds the reserve. restic ignores unknown files at the top of a repository.
-const reserveName = "btrmesh-reserve"
+// ReserveName is the file that holds the reserve. restic ignores unknown files at the top of a repository.
+const ReserveName = "btrmesh-reserve"
 
 // Space implements Disk.
 func (d *Dir) Space(context.Context) (free, total int64, err error) {
@@ -35,7 +35,7 @@ func SpaceAt(path string) (free, total int64, err error) {
 // Reserve implements Disk. It writes random bytes, because not every file system can preallocate, and some compress.
 func (d *Dir) Reserve(ctx context.Context, size int64) error {
 	return d.with(ctx, func(root *os.Root) error {
-		if info, err := root.Stat(reserveName); err == nil && info.Size() >= size {
+		if info, err := root.Stat(ReserveName); err == nil && info.Size() >= size {
 			return nil
 		}
 		err := fillReserve(ctx, root, size)
@@ -44,7 +44,7 @@ func (d *Dir) Reserve(ctx context.Context, size int64) error {
 		if !isWriteOnce {
 			return err
 		}
-		if err := removeFile(root, reserveName); err != nil {
+		if err := removeFile(root, ReserveName); err != nil {
 			return err
 		}
 		return fillReserve(ctx, root, size)
@@ -52,7 +52,7 @@ func (d *Dir) Reserve(ctx context.Context, size int64) error {
 }
 
 func fillReserve(ctx context.Context, root *os.Root, size int64) error {
-	file, err := root.OpenFile(reserveName, os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
+	file, err := root.OpenFile(ReserveName, os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func extend(ctx context.Context, file *os.File, size int64) error {
 
 // Release implements Disk.
 func (d *Dir) Release(ctx context.Context) error {
-	return d.with(ctx, func(root *os.Root) error { return removeFile(root, reserveName) })
+	return d.with(ctx, func(root *os.Root) error { return removeFile(root, ReserveName) })
 }
 
 // IsInMemory reports whether a path exists on a file system that a restart empties. That includes /dev.
