@@ -114,7 +114,11 @@ func (r *vaultRig) protect(ctx context.Context, keep string) error {
 
 // restic runs restic on a repository of the server, and returns its output.
 func (r *vaultRig) restic(ctx context.Context, repository string, args ...string) ([]byte, error) {
-	common := []string{"--quiet", "--repo", vaultLocation(repository), "--password-file", r.path("key"), "--cache-dir", r.path("cache")}
+	return r.resticAt(ctx, vaultLocation(repository), args...)
+}
+
+func (r *vaultRig) resticAt(ctx context.Context, location string, args ...string) ([]byte, error) {
+	common := []string{"--quiet", "--repo", location, "--password-file", r.path("key"), "--cache-dir", r.path("cache")}
 	out, err := r.netns.command(ctx, "restic", append(common, args...)...).CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("restic %v: %w: %s", args, err, out)

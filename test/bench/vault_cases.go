@@ -23,7 +23,7 @@ type vaultCase func(context.Context, *vaultRig) error
 func vaultCases() map[string]vaultCase {
 	return map[string]vaultCase{
 		"aged-20": agedRecovery(20, 1), "aged-200": agedRecovery(200, 1), "aged-large": agedRecovery(20, 10),
-		"killed": killedRecovery, "rollback": scatteredRollback, "shares": manyShares,
+		"killed": killedRecovery, "rollback": scatteredRollback, "shares": manyShares, "sftp": overSFTP,
 	}
 }
 
@@ -45,6 +45,15 @@ type agedShare struct {
 }
 
 func newAgedShare(ctx context.Context, r *vaultRig, scale float64) (*agedShare, error) {
+	s, err := fillAgedShare(ctx, r, scale)
+	if err != nil {
+		return nil, err
+	}
+	return s, r.protect(ctx, keepEverything)
+}
+
+// fillAgedShare returns a share that is not protected yet.
+func fillAgedShare(ctx context.Context, r *vaultRig, scale float64) (*agedShare, error) {
 	s := &agedShare{
 		vaultRig: r, root: filepath.Join(r.owner.pool, shareName), imageSize: max(int64(agedImageSize*scale), agedBlockSize),
 		random: rand.NewChaCha8([32]byte{}),
@@ -58,7 +67,7 @@ func newAgedShare(ctx context.Context, r *vaultRig, scale float64) (*agedShare, 
 	if err := s.writeImage(0, s.imageSize); err != nil {
 		return nil, err
 	}
-	return s, r.protect(ctx, keepEverything)
+	return s, nil
 }
 
 func (s *agedShare) copySources(ctx context.Context, entries int) error {
@@ -96,18 +105,25 @@ func appendLine(path string) error {
 	return errors.Join(err, file.Close())
 }
 
-func (s *agedShare) age(ctx context.Context, runs int) error {
+func (s *agedShare) change() error {
 	choose := rand.New(s.random)
-	for range runs {
-		for range len(s.files) / 100 {
-			if err := appendLine(s.files[choose.IntN(len(s.files))]); err != nil {
-				return err
-			}
+	for range len(s.files) / 100 {
+		if err := appendLine(s.files[choose.IntN(len(s.files))]); err != nil {
+			return err
 		}
-		for range agedChangedBlocks {
-			if err := s.writeImage(choose.Int64N(s.imageSize/agedBlockSize)*agedBlockSize, agedBlockSize); err != nil {
-				return err
-			}
+	}
+	for range agedChangedBlocks {
+		if err := s.writeImage(choose.Int64N(s.imageSize/agedBlockSize)*agedBlockSize, agedBlockSize); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *agedShare) age(ctx context.Context, runs int) error {
+	for range runs {
+		if err := s.change(); err != nil {
+			return err
 		}
 		if err := s.owner.run(ctx, "sync"); err != nil {
 			return err
