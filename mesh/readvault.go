@@ -22,6 +22,10 @@ func ReadVault(ctx context.Context, access control.AddVault, askKey func() (stri
 	if err != nil {
 		return nil, err
 	}
+	hostKey, err := vaultpool.ParseHostKey(access.HostKey)
+	if err != nil {
+		return nil, err
+	}
 	at, err := vaultpool.ParseAddress(access.Location, access.Credentials)
 	if err != nil {
 		return nil, err
@@ -35,7 +39,9 @@ func ReadVault(ctx context.Context, access control.AddVault, askKey func() (stri
 		Name: func() string { return "" }, Dir: os.TempDir(), Log: slog.New(slog.DiscardHandler), Now: time.Now, DialHost: stream.DialHost,
 		MountAt: stall.NewMounts(btrfs.AwaitResponse).At,
 	})
-	visit, err := vaults.Visit(ctx, vaultpool.Request{Location: at, Credentials: []byte(access.Credentials), CACert: caCert, Key: key})
+	visit, err := vaults.Visit(ctx, vaultpool.Request{
+		Location: at, Credentials: []byte(access.Credentials), CACert: caCert, HostKey: hostKey, Key: key,
+	})
 	if err != nil {
 		return nil, err
 	}

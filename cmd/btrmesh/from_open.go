@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -25,6 +26,8 @@ func fromFlags() []cli.Flag {
 		flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
 		credentialsFlag(),
 		caCertFlag(),
+		sshKeyFlag(),
+		hostKeyFlag(),
 		flagFromDisk.define("read the replicas in the pool mounted at `PATH`, without a daemon"),
 	}
 }
@@ -43,7 +46,7 @@ func (s *session) runWithFrom(run func(*session) error) error {
 	case s.given(flagFrom) && s.given(flagOn):
 		return control.Usage("give either --from or --on.")
 	case !s.readsBackup() && s.hasVaultSecrets():
-		return control.Usage("--key-file, --credentials and --cacert need --from.")
+		return control.Usage("--key-file, --credentials, --cacert, --ssh-key and --host-key need --from.")
 	}
 	err := run(s)
 	if err != nil && s.readsBackup() && s.ctx.Err() != nil {
@@ -64,7 +67,7 @@ func (s *session) runWithFrom(run func(*session) error) error {
 }
 
 func (s *session) hasVaultSecrets() bool {
-	return s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagCACert)
+	return s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagCACert) || s.given(flagSSHKey) || s.given(flagHostKey)
 }
 
 var (
@@ -79,7 +82,7 @@ func (s *session) hintForBackup(hint string) string {
 	}
 	comment := hintComment.FindString(hint)
 	hint = strings.TrimSuffix(hint, comment)
-	for _, flag := range []textFlag{flagFrom, flagFromDisk, flagKeyFile, flagCredentials, flagCACert} {
+	for _, flag := range []textFlag{flagFrom, flagFromDisk, flagKeyFile, flagCredentials, flagCACert, flagSSHKey, flagHostKey} {
 		if s.given(flag) {
 			hint += " --" + flag.name() + shell.Command(" %s", s.text(flag))
 		}
@@ -128,12 +131,18 @@ func (s *session) openVaultBackup(location string) (*browse.Backup, error) {
 	if err := s.readServerFiles(&access); err != nil {
 		return nil, err
 	}
-	return mesh.ReadVault(s.ctx, access, s.recoveryKey)
+	askKey := sync.OnceValues(s.recoveryKey)
+	var backup *browse.Backup
+	err := s.withSSHPrompts(&access, func() (err error) {
+		backup, err = mesh.ReadVault(s.ctx, access, askKey)
+		return err
+	})
+	return backup, err
 }
 
 func (s *session) openDisk(dir string) (*browse.Backup, error) {
 	if s.hasVaultSecrets() {
-		return nil, s.withVaultsIn(dir, control.Usage("a backup disk takes no --key-file, --credentials or --cacert."))
+		return nil, s.withVaultsIn(dir, control.Usage("a backup disk takes no --key-file, --credentials, --cacert, --ssh-key or --host-key."))
 	}
 	ctx, gaps := control.WithSilences(s.ctx)
 	disk, err := browse.OpenDisk(ctx, dir)

@@ -3,14 +3,17 @@ package main
 import "btrmesh/mesh/say"
 
 var vaultDocs = map[string]commandDoc{
-	"vault": {group: groupSetUp, summary: "Keep encrypted copies on any disk, in a bucket or at a friend's"},
+	"vault": {group: groupSetUp, summary: "Keep encrypted copies on a disk, server or bucket, or at a friend's"},
 	"vault add": {
 		summary: "Create a vault and print its recovery sheet",
-		details: "LOCATION is a directory on another disk, s3:https://HOST/BUCKET, rest:https://HOST/PATH, or the code from a friend. " +
+		details: "LOCATION is a directory on another disk, sftp:USER@HOST:PATH, s3:https://HOST/BUCKET, rest:https://HOST/PATH, " +
+			"or the code from a friend. " +
 			"The vault counts as a copy once you have entered its key again. Then name it as a target: btrmesh protect --to NAME.\n\n" +
 			"A bucket's address and credentials file may be as its provider hands them out. " +
 			"Otherwise its credentials are the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..., " +
 			"and those of a REST server RESTIC_REST_USERNAME=... and RESTIC_REST_PASSWORD=...\n\n" +
+			"For an SSH server, the command asks you to confirm the host key. It then shows a new key to install there, or takes the " +
+			"account's password. In a credentials file, that is the line SFTP_PASSWORD=... With a port, write sftp://USER@HOST:PORT/PATH.\n\n" +
 			"Repeat the command to give a vault new credentials, or the location to which you have moved its files.",
 		examples: []string{
 			"sudo btrmesh vault add usb /mnt/usb/vault",

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"io"
 	"os"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
 
 	"btrmesh/internal/testkit/ptytest"
 	"btrmesh/mesh/control"
@@ -33,25 +33,35 @@ func TestInterrupt_StopsPrompt(t *testing.T) {
 	}
 }
 
-func TestRecoveryKey_IsShownWhileItIsTyped(t *testing.T) {
-	const key = "8NGC-0YQR-S08W"
-	terminal, err := ptytest.Open(80)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := terminal.Echo(); err != nil {
-		t.Fatal(err)
-	}
-	typed := make(chan error, 1)
-	time.AfterFunc(100*time.Millisecond, func() { typed <- terminal.Type(key) }) // a hidden prompt has turned the echo off by then
-	line := cli.NewContext(cli.NewApp(), flag.NewFlagSet("", flag.ContinueOnError), nil)
-	s := &session{ctx: t.Context(), line: line, in: terminal.TTY, err: screen{w: io.Discard}}
-	got, readErr := s.recoveryKey()
-	shown, err := terminal.Finish()
-	if err := errors.Join(readErr, <-typed, err); err != nil {
-		t.Fatal(err)
-	}
-	if got != key || !strings.Contains(shown, key) {
-		t.Errorf("read %q, and the terminal shows %q", got, shown)
+// typist answers the first prompt that is written to it.
+type typist struct{ answer func() error }
+
+func (t typist) Write(prompt []byte) (int, error) { return len(prompt), t.answer() }
+
+func TestRecoveryKey_IsHiddenWhileItIsTyped(t *testing.T) {
+	const key = "8NGC-0YQR-S08W-4BK4-0JYD-G4XZ-QE0V-7WMN"
+	for _, input := range []string{key, "RECOVERY SHEET for vault usb of nas-a\n\n  Recovery key  " + key} {
+		terminal, err := ptytest.Open(80)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := terminal.Echo(); err != nil {
+			t.Fatal(err)
+		}
+		owner := typist{sync.OnceValue(func() error { return terminal.Type(input) })}
+		line := cli.NewContext(cli.NewApp(), flag.NewFlagSet("", flag.ContinueOnError), nil)
+		s := &session{ctx: t.Context(), line: line, in: terminal.TTY, err: screen{w: owner}}
+		got, readErr := s.recoveryKey()
+		after, settingsErr := unix.IoctlGetTermios(int(terminal.TTY.Fd()), unix.TCGETS)
+		shown, err := terminal.Finish()
+		if err := errors.Join(readErr, settingsErr, err); err != nil {
+			t.Fatal(err)
+		}
+		if got != input || strings.Contains(shown, key) {
+			t.Errorf("read %q, and the terminal shows %q", got, shown)
+		}
+		if after.Lflag&unix.ECHO == 0 {
+			t.Error("the echo stays off")
+		}
 	}
 }

@@ -26,6 +26,8 @@ func recoverCommand() *cli.Command {
 			flagAt.define("if LOCATION is a code: `HOST[:PORT]` of the appliance that printed it, or of its gateway"),
 			credentialsFlag(),
 			caCertFlag(),
+			sshKeyFlag(),
+			hostKeyFlag(),
 			flagAsOf.define("first return a versioned bucket or a friend's vault to its state at `TIME`, before it was attacked"),
 		},
 	}.command()
@@ -36,7 +38,7 @@ func runRecover(s *session) error {
 		return control.Usage("give either --test or --dry-run.")
 	}
 	if !s.given(flagFrom) && (s.hasVaultSecrets() || s.given(flagAsOf) || s.given(flagAt)) {
-		return control.Usage("--key-file, --credentials, --cacert, --at and --as-of need --from.")
+		return control.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key, --at and --as-of need --from.")
 	}
 	scope := &control.RecoveryScope{Shares: s.args()}
 	if s.given(flagFrom) {

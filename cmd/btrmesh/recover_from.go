@@ -33,7 +33,7 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	case isVault:
 		return s.openVault(from, scope)
 	case s.hasVaultSecrets() || s.given(flagAsOf):
-		return false, control.Usage("--key-file, --credentials, --cacert and --as-of need the location of a vault in --from.")
+		return false, control.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key and --as-of need the location of a vault in --from.")
 	case isInvite:
 		scope.Sender, err = s.joinAsSuccessor(from)
 		return true, err
@@ -57,7 +57,7 @@ func (s *session) isPoolToRead(location string) bool {
 }
 
 // vaultLocation tells a location from the name of a place.
-var vaultLocation = regexp.MustCompile(`^(/|(s3|rest|friend):)|://`)
+var vaultLocation = regexp.MustCompile(`^(/|(s3|rest|sftp|friend):)|://`)
 
 // joinAsSuccessor pairs with the appliance that has printed a code, unless an earlier command has done so. It returns its ID.
 func (s *session) joinAsSuccessor(code string) (string, error) {
@@ -93,6 +93,9 @@ func (s *session) vaultToRecover(location string) (req control.AddVault, err err
 	req.DryRun = true
 	req.SkipDamaged = req.AsOf != "" && s.has(flagSkipDamaged)
 	if err := s.readServerFiles(&req); err != nil {
+		return control.AddVault{}, err
+	}
+	if err := s.askForSSHAccess(&req); err != nil {
 		return control.AddVault{}, err
 	}
 	req.Key, err = s.recoveryKey()

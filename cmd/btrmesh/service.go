@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/term"
 
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -136,30 +135,6 @@ func runWebPassword(s *session) error {
 		}
 		return lines
 	})
-}
-
-// visibleInput is like hiddenInput, but leaves the echo on. It suits a key that is copied from paper.
-func (s *session) visibleInput(prompt string) (string, error) {
-	if _, terminal := s.terminal(); terminal {
-		if _, err := fmt.Fprint(s.err.w, prompt+": "); err != nil {
-			return "", err
-		}
-	}
-	return s.typed()
-}
-
-// hiddenInput reads a secret from the terminal without echo, or from the first line of stdin.
-func (s *session) hiddenInput(prompt string) (string, error) {
-	f, terminal := s.terminal()
-	if !terminal {
-		return s.typed()
-	}
-	if _, err := fmt.Fprint(s.err.w, prompt+": "); err != nil {
-		return "", err
-	}
-	typed, err := term.ReadPassword(int(f.Fd()))
-	fmt.Fprintln(s.err.w) //nolint:errcheck // the line break that was not echoed
-	return string(typed), err
 }
 
 func metricsCommand() *cli.Command {

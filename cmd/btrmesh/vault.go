@@ -24,6 +24,8 @@ func vaultCommand() *cli.Command {
 				flagAt.define("with a friend's code: `HOST[:PORT]` of their appliance, or of its gateway"),
 				credentialsFlag(),
 				caCertFlag(),
+				sshKeyFlag(),
+				hostKeyFlag(),
 				flagKeyFile.define("read the recovery key from `FILE`, or create FILE with a new key; this confirms the key"),
 				flagReadData.define("let scheduled checks download everything, which a bucket's provider bills"),
 				flagTakeOver.define("open a vault that another appliance writes, which then stops"),
@@ -67,6 +69,9 @@ func runVaultAdd(s *session) (err error) {
 		return err
 	}
 	if err := s.readServerFiles(&req); err != nil {
+		return err
+	}
+	if err := s.askForSSHAccess(&req); err != nil {
 		return err
 	}
 	if req.Key, err = s.keyForAdding(req); err != nil {
@@ -129,7 +134,7 @@ func (s *session) offerConfirmation(vault, next string) error {
 	}
 	prompt := "Print or write down the sheet, then type the key from it (Enter: later)"
 	for {
-		key, err := s.visibleInput(prompt)
+		key, err := s.hiddenInput(prompt)
 		if err != nil {
 			return err
 		}

@@ -11,12 +11,15 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 )
 
 const (
 	flagCredentials textFlag = "credentials"
 	flagCACert      textFlag = "cacert"
+	flagSSHKey      textFlag = "ssh-key"
+	flagHostKey     textFlag = "host-key"
 	flagKeyFile     textFlag = "key-file"
 	flagAsOf        textFlag = "as-of"
 	flagReadData    boolFlag = "read-data"
@@ -27,11 +30,19 @@ const (
 const maxCredentialsBytes = 16 << 10
 
 func credentialsFlag() cli.Flag {
-	return flagCredentials.define("read the login of a bucket or a REST server from `FILE`")
+	return flagCredentials.define("read the login of a bucket or a server from `FILE`")
 }
 
 func caCertFlag() cli.Flag {
 	return flagCACert.define("trust the private CA or self-signed certificate in the PEM `FILE` for that server")
+}
+
+func sshKeyFlag() cli.Flag {
+	return flagSSHKey.define("log in to an SSH server with the private key in `FILE`")
+}
+
+func hostKeyFlag() cli.Flag {
+	return flagHostKey.define("trust the SSH server whose key has this `FINGERPRINT`, instead of asking")
 }
 
 // fileOf returns the content of the file that a flag names. An error omits the path, which may be a secret that was
@@ -61,9 +72,22 @@ func readAtMost(path string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, limit))
 }
 
-// readServerFiles adds the contents of --credentials and --cacert to a request.
+// readServerFiles adds --host-key and the contents of --credentials, --ssh-key and --cacert to a request that has its location.
 func (s *session) readServerFiles(req *control.AddVault) (err error) {
-	if s.given(flagCredentials) {
+	if err := s.rejectEmpty(flagHostKey); err != nil {
+		return err
+	}
+	req.HostKey = s.text(flagHostKey)
+	switch {
+	case s.given(flagSSHKey) && s.given(flagCredentials):
+		return control.Usage("give either --ssh-key or --credentials.")
+	case s.given(flagSSHKey) && !strings.HasPrefix(req.Location, sftp.Scheme):
+		return control.Usage("--ssh-key needs a location of the form sftp:USER@HOST:PATH.")
+	case s.given(flagSSHKey):
+		if req.Credentials, err = s.fileOf(flagSSHKey); err != nil {
+			return err
+		}
+	case s.given(flagCredentials):
 		if req.Credentials, err = s.fileOf(flagCredentials); err != nil {
 			return err
 		}
@@ -79,7 +103,12 @@ func (s *session) recoveryKey() (string, error) {
 	if s.given(flagKeyFile) {
 		return s.fileOf(flagKeyFile)
 	}
-	key, err := s.visibleInput("Recovery key")
+	return s.withoutEcho("Recovery key", s.typedKey)
+}
+
+// typedKey reads a key or a saved sheet from stdin.
+func (s *session) typedKey() (string, error) {
+	key, err := s.typed()
 	if err == nil && strings.TrimSpace(key) == "" {
 		return "", control.Errorf(control.CodeKeyNeeded, "no recovery key was given. Type it, or use --key-file.")
 	}

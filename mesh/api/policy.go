@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/parse"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/placement"
@@ -46,6 +48,9 @@ func (a *API) Policy(ctx context.Context, req control.PolicyRequest) (control.Po
 func (a *API) resolveTargets(given []string) ([]state.PolicyTarget, error) {
 	var targets []state.PolicyTarget
 	for _, to := range given {
+		if at, err := sftp.ParseLocation(to); err == nil {
+			return nil, fail.VaultNotAdded(at.String())
+		}
 		name, pool := a.splitTarget(to)
 		peer, err := a.resolvePeer(name)
 		if _, isPool := a.Engine.Pools.Named(to); isPool && err != nil && control.AsError(err).Code == control.CodeApplianceNotFound {

@@ -128,6 +128,9 @@ func (a *API) vaultRequest(ctx context.Context, req control.AddVault) (resolved 
 	if resolved.CACert, err = vaultpool.ParseCACert(req.CACert); err != nil {
 		return vaultpool.Request{}, err
 	}
+	if resolved.HostKey, err = vaultpool.ParseHostKey(req.HostKey); err != nil {
+		return vaultpool.Request{}, err
+	}
 	if req.Credentials != "" {
 		resolved.Credentials = []byte(req.Credentials)
 	}
@@ -200,6 +203,9 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 	}
 	if added.Vault != nil && added.Vault.Status().InMemory {
 		warnings = append(warnings, "the vault is in memory, so it does not count as a copy")
+	}
+	if added.Vault != nil && added.Vault.LacksSync() {
+		warnings = append(warnings, "the vault "+apiview.UnsyncedRisk)
 	}
 	if added.Vault != nil && added.ManifestErr == nil {
 		for _, c := range apiview.BucketConditions(added.Vault) {

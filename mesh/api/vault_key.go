@@ -23,7 +23,7 @@ func (a *API) sheetOf(v *vaultpool.Vault) control.VaultSheet {
 	location := v.State().Location
 	return control.VaultSheet{
 		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: apiview.VaultKind(location), CACert: v.State().CACert,
-		IsBucket: location.Kind() == vaultpool.InBucket, Key: v.Key().Text(),
+		IsBucket: location.Kind() == vaultpool.InBucket, Key: v.Key().Text(), HostKey: v.State().HostKey.Fingerprint,
 	}
 }
 

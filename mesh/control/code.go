@@ -107,6 +107,9 @@ const (
 	CodeKeyNeeded   = "key_needed"   // the location holds a vault, whose recovery key must be given
 	CodeWrongKey    = "wrong_key"    // the recovery key is malformed or does not open the vault
 
+	CodeHostKeyNeeded = "host_key_needed" // an SSH server has an unconfirmed or changed key; the argument host_key is its fingerprint
+	CodeLoginNeeded   = "login_needed"    // an SSH server refuses the login; the argument public_key, if any, is the key to install there
+
 	CodeDiscoverFailed = "discover_failed" // the local network cannot be searched
 
 	CodePortTaken    = "port_taken"         // another process uses the port

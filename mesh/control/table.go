@@ -197,6 +197,8 @@ var table = []row{
 		"work continues when that program ends; the lock of one that has crashed expires after 30 minutes"},
 	{CodeKeyNeeded, ExitUsage, "{text}"},
 	{CodeWrongKey, ExitNotAllowed, "{text}"},
+	{CodeHostKeyNeeded, ExitNotAllowed, "{text}"},
+	{CodeLoginNeeded, ExitNotAllowed, "{text}"},
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full: the first copy of {first_copy} does not fit. " +
 		"Give it more room, or leave out some shares.\nhint: btrmesh vault list\nhint: sudo btrmesh space {first_copy}"},
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full. Keep fewer snapshots with --keep-target, or give it more room.\n" +

@@ -25,6 +25,13 @@ const (
 	VaultInBucket     VaultKind = "bucket"
 	VaultOnRESTServer VaultKind = "rest"
 	VaultAtFriend     VaultKind = "friend"
+	VaultOnSSHServer  VaultKind = "sftp"
+)
+
+// The arguments of CodeHostKeyNeeded and CodeLoginNeeded.
+const (
+	ArgHostKey   = "host_key"
+	ArgPublicKey = "public_key"
 )
 
 // Vault is an encrypted repository in restic's format.
@@ -65,7 +72,7 @@ type AddVault struct {
 	Name        string `json:"name,omitempty"`        // with MustExist, the default is its name on its last appliance
 	Location    string `json:"location"`              // or the code from a friend
 	At          string `json:"at,omitempty"`          // with a code: the address of the friend's appliance or of its gateway
-	Credentials string `json:"credentials,omitempty"` // the content of the file
+	Credentials string `json:"credentials,omitempty"` // the content of the file; for an SSH server, it may be a private key
 	CACert      string `json:"cacert,omitempty"`      // PEM certificates to trust for its server, besides those of the system
 	Key         string `json:"key,omitempty"`         // confirms a new vault; empty: one is generated
 	ReadData    *bool  `json:"read_data,omitempty"`
@@ -73,6 +80,7 @@ type AddVault struct {
 	TakeOver    bool   `json:"take_over,omitempty"`    // from the appliance that writes it
 	AsOf        string `json:"as_of,omitempty"`        // first return a versioned bucket or a friend's vault to its state at this time
 	SkipDamaged bool   `json:"skip_damaged,omitempty"` // with AsOf: even if that state is incomplete
+	HostKey     string `json:"host_key,omitempty"`     // the fingerprint of an SSH server
 	Dry
 }
 
@@ -91,7 +99,7 @@ type VaultChange struct {
 	Plan     *Plan    `json:"plan,omitempty"`
 }
 
-// VaultSheet has all that a recovery needs, apart from the credentials of a bucket.
+// VaultSheet has all that a recovery needs, apart from the credentials of a bucket or a server.
 type VaultSheet struct {
 	Vault     string    `json:"vault"`
 	Appliance string    `json:"appliance"`
@@ -100,6 +108,7 @@ type VaultSheet struct {
 	IsBucket  bool      `json:"is_bucket"`
 	Key       string    `json:"key,omitempty"`    // omitted if the request gave it
 	CACert    string    `json:"cacert,omitempty"` // as in AddVault
+	HostKey   string    `json:"host_key,omitempty"`
 }
 
 // VaultRequest selects a vault.

@@ -19,6 +19,9 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 	if sheet.IsBucket {
 		from += " --credentials FILE"
 	}
+	if sheet.HostKey != "" {
+		from += shell.Command(" --host-key %s", sheet.HostKey)
+	}
 	restic := "restic"
 	if sheet.CACert != "" {
 		from += " --cacert FILE"
@@ -30,13 +33,16 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 		"",
 		"  Location      " + sheet.Location,
 		"  Recovery key  " + key,
-		"",
-		"To list the shares and get files back on any Linux machine, without changing the vault:",
-		"  sudo btrmesh replica list " + from,
-		"  sudo btrmesh restore SHARE/PATH --to DIR/ " + from,
-		"To restore all shares on a new appliance:",
-		"  " + step.Recover().String() + " " + from,
 	}
+	if sheet.HostKey != "" {
+		lines = append(lines, "  Host key      "+sheet.HostKey)
+	}
+	lines = append(lines, "",
+		"To list the shares and get files back on any Linux machine, without changing the vault:",
+		"  sudo btrmesh replica list "+from,
+		"  sudo btrmesh restore SHARE/PATH --to DIR/ "+from,
+		"To restore all shares on a new appliance:",
+		"  "+step.Recover().String()+" "+from)
 	repository := sheet.Location
 	if sheet.Kind == control.VaultAtFriend {
 		repository = "/DIRECTORY"
@@ -51,6 +57,10 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 		"If restic finds a lock of the lost appliance, add --no-lock.")
 	if sheet.IsBucket {
 		lines = append(lines, "Also note the login of the S3 account. restic needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+	}
+	if sheet.Kind == control.VaultOnSSHServer {
+		lines = append(lines, "Also note the password of the SSH account, because the appliance's own SSH key is lost with it.",
+			"The commands ask for the password. If the server takes only keys, install a new one and add --ssh-key FILE.")
 	}
 	if sheet.Kind == control.VaultOnRESTServer {
 		lines = append(lines, "If the server has a login, note that too. Give it to btrmesh with --credentials, "+

@@ -115,6 +115,8 @@ func vaultKind(v control.Vault) string {
 		return "Encrypted vault in an S3 bucket"
 	case v.Kind == control.VaultOnRESTServer:
 		return "Encrypted vault on a REST server"
+	case v.Kind == control.VaultOnSSHServer:
+		return "Encrypted vault on an SSH server"
 	case v.Kind == control.VaultAtFriend:
 		return "Encrypted vault at a friend's"
 	}
@@ -123,7 +125,7 @@ func vaultKind(v control.Vault) string {
 
 // isRemote reports whether a vault is reached over the network.
 func isRemote(v control.Vault) bool {
-	return v.IsBucket || v.Kind == control.VaultOnRESTServer || v.Kind == control.VaultAtFriend
+	return v.IsBucket || v.Kind == control.VaultOnRESTServer || v.Kind == control.VaultOnSSHServer || v.Kind == control.VaultAtFriend
 }
 
 func (l locale) vaultNotes(p storagePlace) []string {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 )
 
@@ -23,7 +24,7 @@ type vaultAccess struct {
 	knownLocation                string // for which the daemon has credentials; may be empty
 }
 
-func (a *vaultAccess) isBucket() bool { return s3.IsAddress(a.Location) }
+func (a *vaultAccess) isBucket() bool { return !a.isSSH() && s3.IsAddress(a.Location) }
 
 // locationFields must precede the credentialFields, whose rules depend on them. They also precede a keyField, because
 // browsers take a text field between two secrets for the start of another form.
@@ -31,7 +32,7 @@ func (a *vaultAccess) locationFields() []*field {
 	return []*field{
 		{
 			Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, trimmed),
-			Help:    "A directory, such as /mnt/usb/vault, the address of a bucket, or rest:https://HOST/PATH.",
+			Help:    "A directory, such as /mnt/usb/vault, the address of a bucket, sftp:USER@HOST:PATH, or rest:https://HOST/PATH.",
 			codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
 			conceal: mayHoldSecret, survivesError: true,
 		},
@@ -46,7 +47,8 @@ func (a *vaultAccess) locationFields() []*field {
 // mayHoldSecret reports whether a location may be a code, or a URL that was typed with a login in it.
 func mayHoldSecret(location string) bool {
 	code, _ := input.Invite(location)
-	isPublic := strings.HasPrefix(location, "/") || strings.HasPrefix(location, "friend:")
+	_, notSSH := sftp.ParseLocation(location) // it refuses a password
+	isPublic := notSSH == nil || strings.HasPrefix(location, "/") || strings.HasPrefix(location, "friend:")
 	return !isPublic && (strings.Contains(location, "@") || input.IsCode(code))
 }
 
@@ -63,6 +65,9 @@ func (a *vaultAccess) credentialFields() []*field {
 			read: into(&a.accessKey, credential), survivesError: true,
 		},
 		{Name: "secret-key", Label: "Secret key", Kind: secretField, OneOfSeveral: true, read: a.readSecretKey, survivesError: true},
+		a.sshPasswordField(),
+		a.hostKeyField(),
+		a.sshKeyField(),
 		{
 			Name: "cacert", Label: "CA certificate", Kind: linesField, Advanced: true, read: into(&a.CACert, trimmed),
 			Help:    "For a server with a private or self-signed certificate: the text of the PEM file.",
@@ -105,6 +110,9 @@ func (a *vaultAccess) readSecretKey(what, text string) (err error) {
 	}
 	hasAny := a.accessKey != "" || a.secretKey != ""
 	hasBoth := a.accessKey != "" && a.secretKey != ""
+	if hasAny && a.isSSH() {
+		return control.Usage("an SSH server takes no access key or secret key. Use the field for the SSH password.")
+	}
 	keepsStored := !hasAny && a.Location == a.knownLocation
 	if a.isBucket() && !hasBoth && !keepsStored {
 		return control.Usage("a bucket needs an access key and a secret key. Enter both.")
@@ -193,5 +201,8 @@ func (s *Server) sendVaultAccess(ctx context.Context, a *vaultAccess) (control.V
 	}
 	failure := *control.AsError(err)
 	failure.Facts = slices.DeleteFunc(slices.Clone(failure.Facts), func(fact string) bool { return strings.Contains(fact, " --") })
+	if failure.Code == control.CodeHostKeyNeeded {
+		failure.Facts = append(failure.Facts, "if it is right, enter it as the host key")
+	}
 	return control.VaultChange{}, &failure
 }

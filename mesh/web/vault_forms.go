@@ -31,7 +31,7 @@ func (s *Server) addVault(*http.Request) (*form, error) {
 	return &form{
 		Title: "Add a vault", Button: "Add vault",
 		Intro: []string{
-			"A vault keeps encrypted copies of your shares on any disk or in an S3 bucket. It needs no second appliance.",
+			"A vault keeps encrypted copies of your shares on any disk, on an SSH server or in an S3 bucket. It needs no second appliance.",
 			"Mount the disk or create the bucket first. Next, you get a recovery sheet with the key.",
 		},
 		Fields: slices.Concat([]*field{name}, a.locationFields(), []*field{key}, a.credentialFields(), []*field{takeOver}),

@@ -82,6 +82,7 @@ const (
 	diskOutgrown      trouble = "disk-outgrown"
 	targetSucceeded   trouble = "target-succeeded"
 	shareForgotten    trouble = "share-forgotten"
+	serverReinstalled trouble = "server-reinstalled"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -97,7 +98,7 @@ var (
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
-		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten,
+		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled,
 	}
 )
 
@@ -146,7 +147,7 @@ var impossibilities = []impossibility{
 	},
 	{
 		setups:   []setup{quickStart, btrfsDisk, relay, rockstor, mutual, namesakes},
-		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited},
+		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited, serverReinstalled},
 		reason:   "there is no vault",
 	},
 	{
@@ -226,5 +227,6 @@ var (
 		{threeTwoOne, clientSaves, diskOutgrown},
 		{mutual, plain, targetSucceeded},
 		{threeTwoOne, plain, shareForgotten},
+		{vaultDisk, plain, serverReinstalled},
 	}
 )

@@ -51,6 +51,7 @@ var troubleScripts = map[trouble]func(*drill){
 	diskOutgrown:      (*drill).moveToBiggerDisk,
 	targetSucceeded:   (*drill).succeedTarget,
 	shareForgotten:    (*drill).forgetShare,
+	serverReinstalled: (*drill).reinstallServer,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/vault/sftp/sftptest"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -51,6 +52,17 @@ func TestManual_FriendAndGateway(t *testing.T) {
 	if _, diag, code := spare.Run("vault", "check", "friend"); code == 0 || !strings.Contains(diag, "cannot be used") {
 		t.Errorf("an ended guest's check: exit %d, %s", code, diag)
 	}
+}
+
+//test:full
+func TestManual_SSHServer(t *testing.T) {
+	t.Parallel()
+	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b"))
+	server := r.StartSSHServer(t.TempDir())
+	r.A.Must("vault", "add", "box", sftptest.Location(server.Address, "nas-a"),
+		"--host-key", server.Fingerprint, "--ssh-key", server.KeyFile, "--key-file", r.A.Dir+"/box.key")
+	r.Follow("places.md", "An SSH server")
+	lab.WantShares("safe safe", r.A)
 }
 
 func TestManual_Vaults(t *testing.T) {

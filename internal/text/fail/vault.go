@@ -58,3 +58,20 @@ func VaultKeyRevoked(vault string) *control.Error {
 		Hint(shell.Command("to enter its new password: sudo btrmesh vault confirm %s", vault)).
 		Hint(shell.Command("to get a new sheet instead: sudo btrmesh vault rekey %s", vault))
 }
+
+// VaultNotAdded reports a location that was given in the place of a vault's name.
+func VaultNotAdded(location string) *control.Error {
+	return control.Usage("first add a vault at %s, and then give its name as the target.", location).
+		Hint(shell.Command("sudo btrmesh vault add NAME %s", location))
+}
+
+// HostKeyNeeded asks the owner to confirm the fingerprint of an SSH server. problem is a sentence without its full stop.
+func HostKeyNeeded(problem, fingerprint string) *control.Error {
+	return control.Fail(control.CodeHostKeyNeeded, "text", problem+".", control.ArgHostKey, fingerprint)
+}
+
+// SSHKeyRefused says how to install a key on an SSH server.
+func SSHKeyRefused(host, user, publicKey string) *control.Error {
+	return control.Fail(control.CodeLoginNeeded, "text", host+" does not accept the SSH key for "+user+" yet.", control.ArgPublicKey, publicKey).
+		Fact("add this line to .ssh/authorized_keys in that account's home, and try again:").Fact("%s", publicKey)
+}

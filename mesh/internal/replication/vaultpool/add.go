@@ -22,6 +22,7 @@ import (
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/rest"
 	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 )
 
@@ -31,6 +32,7 @@ type Request struct {
 	Location    Location
 	Credentials []byte
 	CACert      string          // PEM certificates to trust for the server
+	HostKey     sftp.HostKey    // of an SSH server; zero: the known one
 	Invite      *certs.Invite   // the code of the friend at Location, if it has not been used
 	Key         recoverykey.Key // zero: the known one, or a new one for a new vault
 	ReadData    *bool           // see State.ReadData; nil leaves it as it is
@@ -47,6 +49,13 @@ type Request struct {
 	IsInUse func(string) bool
 
 	newKey recoverykey.Key // for a new vault, if Key is zero
+}
+
+func (req Request) access() access {
+	return access{
+		location: req.Location, credentials: req.Credentials, caCert: req.CACert, hostKey: req.HostKey,
+		key: cmp.Or(req.Key, req.newKey), invite: req.Invite,
+	}
 }
 
 // Added is the result of Add.
@@ -92,17 +101,27 @@ func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
 	if req.Location.Kind() == AtFriend && req.Key.IsZero() && req.Invite == nil {
 		return Added{}, errKeyNeeded(req)
 	}
-	storage, err := s.open(access{
-		location: req.Location, credentials: req.Credentials, caCert: req.CACert, key: cmp.Or(req.Key, req.newKey), invite: req.Invite,
-	})
+	storage, err := s.open(req.access())
 	if err != nil {
 		return Added{}, err
 	}
 	defer closeStorage(storage) //nolint:errcheck // only idle connections
+	added, err := s.addIn(ctx, req, storage)
+	if added.Vault != nil && req.Location.Kind() == OnSSHServer {
+		s.claimOfferedKey(added.Vault, req.Credentials)
+	}
+	return added, err
+}
+
+// addIn is Add for a completed request and its storage.
+func (s *Set) addIn(ctx context.Context, req Request, storage backend.Backend) (Added, error) {
 	if !req.AsOf.IsZero() {
 		return s.revive(ctx, req, storage)
 	}
 	exists, err := hasRepository(ctx, req.Location, impatient(storage))
+	if server, isSSH := storage.(*sftp.Client); isSSH {
+		req.HostKey = server.HostKey() // now with its type
+	}
 	switch {
 	case req.Invite != nil && !req.MustExist && errors.Is(err, backend.ErrDenied):
 		return Added{}, s.suggestKnownVaults(req, control.AsError(explainAdd(req, err)))
@@ -130,11 +149,14 @@ func (s *Set) complete(req Request) (Request, error) {
 	if known == nil && req.Key.IsZero() && s.isTaken(req.Name) {
 		req.Key = keyIn(s.dirOf(req.Name))
 	}
+	if known != nil && req.Key.IsZero() {
+		req.Key = known.key
+	}
+	if req.Location.Kind() == OnSSHServer {
+		return s.completeSSH(req)
+	}
 	if known == nil {
 		return req, nil
-	}
-	if req.Key.IsZero() {
-		req.Key = known.key
 	}
 	if req.CACert == "" && req.Location == known.State().Location {
 		req.CACert = known.State().CACert
@@ -153,7 +175,7 @@ func (s *Set) complete(req Request) (Request, error) {
 func hasRepository(ctx context.Context, at Location, storage backend.Backend) (bool, error) {
 	_, err := storage.Size(ctx, backend.Handle{Kind: backend.Config})
 	isEmptyDirectory := at.IsDirectory() && errors.Is(err, backend.ErrUnavailable) && !errors.Is(err, stall.ErrSilent)
-	if errors.Is(err, fs.ErrNotExist) || isEmptyDirectory {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, sftp.ErrNoVault) || isEmptyDirectory {
 		return false, nil
 	}
 	return err == nil, err
@@ -163,6 +185,9 @@ func (s *Set) errNoRepository(req Request) error {
 	e := control.Errorf(control.CodeVaultNotFound, "there is no vault at %s.", req.Location)
 	if req.Location.IsDirectory() {
 		e = e.Fact("if it is on a disk, mount that first; the location is the directory with the file \"config\"")
+	}
+	if req.Location.Kind() == OnSSHServer {
+		e = e.Fact(sshPathRule)
 	}
 	if req.Location.Kind() == InBucket && req.MustExist {
 		e = e.Fact("if its files were deleted from a versioned bucket, recover --as-of TIME brings them back")
@@ -185,6 +210,8 @@ func explainAdd(req Request, err error) error {
 		return WrongKey(req.Key, "the key does not open the vault at %s. Nothing was changed.", req.Location)
 	case errors.Is(err, s3.ErrNotVersioned), errors.Is(err, s3.ErrNoVaultThen), errors.Is(err, rest.ErrNoVaultThen):
 		return control.Errorf(control.CodeVaultNotFound, "%v. Nothing was changed.", err)
+	case req.Location.Kind() == OnSSHServer:
+		return explainSSH(req, err)
 	}
 	failure := control.Errorf(control.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
 	if req.Location.Kind() == AtFriend {
@@ -253,8 +280,8 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 
 // newState returns the state of a vault that this appliance does not know yet. A key that the owner gives is confirmed.
 func (s *Set) newState(req Request) State {
-	state := State{Version: stateVersion, Location: req.Location, CreatedAt: s.Now(), RevivedTo: req.AsOf, Epoch: 1}
-	state.CACert = req.CACert
+	state := State{CreatedAt: s.Now(), RevivedTo: req.AsOf, Epoch: 1}
+	state.locate(req)
 	state.PrunedAt = state.CreatedAt
 	state.ReadData = req.ReadData != nil && *req.ReadData
 	if !req.Key.IsZero() {

@@ -252,7 +252,8 @@ func (v *Vault) isUnchangedBy(req Request) bool {
 	credentials, _ := os.ReadFile(filepath.Join(v.dir, credentialsFile)) // nil if there are none
 	hasSameAccess := req.Location == state.Location && req.Key == v.key && bytes.Equal(req.Credentials, credentials)
 	hasSameState := req.AsOf.IsZero() || req.AsOf.Equal(state.RevivedTo)
-	return hasSameAccess && hasSameState && req.MustExist && req.ReadData == nil && state.TakenOverBy == ""
+	hasSameServer := req.HostKey == state.HostKey
+	return hasSameAccess && hasSameServer && hasSameState && req.MustExist && req.ReadData == nil && state.TakenOverBy == ""
 }
 
 // rewrite changes the local files of a vault that is closed.
@@ -265,12 +266,11 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 		state.CheckedAt = time.Time{} // that check saw other storage
 		state.Stamp = 0
 	}
-	state.Location = req.Location
+	state.locate(req)
 	state.TakenOverBy = ""
 	state.KeyRevoked = false
 	state.NeedsCheck = true
 	state.RevivedTo = cmp.Or(req.AsOf, state.RevivedTo)
-	state.CACert = req.CACert
 	state.Outage = ""
 	state.Protection = s3.Protection{}
 	state.ExaminedAt = time.Time{}

@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/rest"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 )
 
@@ -66,6 +67,16 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 		withoutAddress, _, _ := strings.Cut(location, "@")
 		moved := shell.Command("if your friend's address has changed: sudo btrmesh vault add %s %s@ADDRESS", v.name, withoutAddress)
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), append(slices.Clone(friendHints), check, moved)
+	case errors.As(err, new(*sftp.HostKeyError)):
+		return fmt.Sprintf("vault %s is not used, because its server was reinstalled or another machine poses as it: %.300s", v.name, err),
+			[]string{
+				"to see the true fingerprints, run this on the server: " + showFingerprints,
+				"if the new one is among them: " + addAgain + " --host-key FINGERPRINT",
+			}
+	case errors.Is(err, sftp.ErrLoginRefused):
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{"to install its key or enter a password: " + addAgain}
+	case errors.Is(err, backend.ErrDenied) && state.Location.Kind() == OnSSHServer:
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{"once the account may use the directory: " + check}
 	case errors.Is(err, backend.ErrUntrusted):
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --cacert FILE"}
 	case errors.Is(err, rest.ErrAppendOnly):

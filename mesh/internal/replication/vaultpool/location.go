@@ -12,12 +12,13 @@ import (
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/rest"
 	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 )
 
 const maxLocationBytes = 1024
 
-// Location says where a vault is stored, in the form that restic takes: an absolute path, or "s3:" or "rest:" and a URL.
+// Location says where a vault is stored, in the form that restic takes: an absolute path, or "s3:", "rest:" or "sftp:" and an address.
 // A vault at a friend's has the form friend:ID@HOST.
 type Location string
 
@@ -42,19 +43,25 @@ func ParseLocation(text string) (Location, error) {
 			return "", control.Usage("%v.", err)
 		}
 		return Location(rest.Scheme + server.String()), nil
+	case strings.HasPrefix(text, sftp.Scheme):
+		server, err := sftp.ParseLocation(text)
+		if err != nil {
+			return "", control.Usage("%v.", err)
+		}
+		return Location(server.String()), nil
 	case strings.HasPrefix(text, friendScheme):
 		f, err := parseFriend(text)
 		return f.location(), err
 	}
 	return "", control.Usage("the location of a vault is an absolute path, s3:https://HOST/BUCKET, rest:https://HOST/PATH, " +
-		"or the code from a friend.")
+		"sftp:USER@HOST:PATH, or the code from a friend.")
 }
 
 // ParseAddress is like ParseLocation, but also takes the address of a bucket as its provider shows it. The credentials,
 // which may be empty, can supply the endpoint.
 func ParseAddress(text, credentials string) (Location, error) {
 	text = parse.Address(text)
-	if len(text) > maxLocationBytes || !s3.IsAddress(text) {
+	if len(text) > maxLocationBytes || strings.HasPrefix(text, sftp.Scheme) || !s3.IsAddress(text) {
 		return ParseLocation(text)
 	}
 	endpoint := ""
@@ -84,6 +91,7 @@ const (
 	InBucket
 	OnRESTServer
 	AtFriend
+	OnSSHServer
 )
 
 // Kind returns the kind of storage at l.
@@ -95,6 +103,8 @@ func (l Location) Kind() Kind {
 		return OnRESTServer
 	case strings.HasPrefix(string(l), friendScheme):
 		return AtFriend
+	case strings.HasPrefix(string(l), sftp.Scheme):
+		return OnSSHServer
 	}
 	return InBucket
 }
@@ -104,6 +114,7 @@ type access struct {
 	location    Location
 	credentials []byte
 	caCert      string
+	hostKey     sftp.HostKey
 	key         recoverykey.Key // identifies a guest to a friend
 	invite      *certs.Invite   // of a friend who does not know that key yet
 }
@@ -116,12 +127,16 @@ func (s *Set) open(a access) (backend.Backend, error) {
 	}
 	kind := a.location.Kind()
 	switch {
+	case kind == OnSSHServer:
+		return s.openSSHServer(a)
+	case a.hostKey != sftp.HostKey{}:
+		return nil, control.Usage("only an SSH server has a host key.")
 	case kind == InBucket:
 		return s.openBucket(a, trust)
 	case kind == OnRESTServer:
 		return s.openRESTServer(a, trust)
 	case len(a.credentials) > 0:
-		return nil, control.Usage("only a bucket or a REST server takes credentials.")
+		return nil, control.Usage("only a bucket or a server takes credentials.")
 	case kind == AtFriend:
 		return s.openFriend(a)
 	}

@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/pools"
@@ -164,11 +165,18 @@ func (v *Vault) locateDirectory(ctx context.Context) error {
 	return v.Update(func(s *State) { s.StoredOn = storedOn })
 }
 
-// measureSpace updates Status.Space and Status.InMemory. It fails only if the storage hangs.
+// measureSpace updates Status.Space and Status.InMemory. It fails only if the storage hangs or cannot be reached.
 func (v *Vault) measureSpace(ctx context.Context) error {
 	terms, _ := v.Terms() // zero unless the vault is at a friend's
 	space := SpaceAtFriend(terms)
 	inMemory := terms.InMemory
+	if server, isSSH := impatient(v.storage).(*sftp.Client); isSSH {
+		free, total, err := server.Space(ctx)
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		space = Space{Free: free, Total: total}
+	}
 	err := v.InDirectory(ctx, func(path string) error {
 		free, total, err := backend.NewDir(path).Space(ctx)
 		if err != nil {

@@ -17,7 +17,7 @@ func (v *Vault) FreeForData() *int64 {
 	switch {
 	case status.Problem != nil || status.Space.Total == 0:
 		return nil
-	case v.State().Location.IsDirectory():
+	case v.State().Location.IsDirectory(), v.State().Location.Kind() == OnSSHServer:
 		return status.Space.lessReserve()
 	}
 	return &status.Space.Free

@@ -12,10 +12,14 @@ import (
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/vault/sftp"
 )
 
-// stateVersion is the format version of vault.json. Fields may be added without raising it.
-const stateVersion = 1
+// The format versions of vault.json, which also cover the credentials. Fields may be added without raising them.
+const (
+	stateVersion    = 1
+	sshStateVersion = 2 // only for a vault on an SSH server, so that earlier releases still read the others
+)
 
 // State is what an appliance stores about a vault, apart from its secrets and snapshots.
 type State struct {
@@ -28,6 +32,8 @@ type State struct {
 
 	CACert   string     `json:"cacert,omitempty"`   // PEM certificates to trust for its server
 	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // see pools.View
+
+	HostKey sftp.HostKey `json:"host_key,omitzero"` // of its SSH server
 
 	Stamp backend.DirStamp `json:"stamp,omitempty"` // of its directory; zero until a probe has read it
 
@@ -88,6 +94,17 @@ type Harm struct {
 	LostSnapshots int       `json:"lost_snapshots,omitempty"` // they disappeared, and could not be put back
 }
 
+// locate takes the location and the identity of its server from a request.
+func (s *State) locate(req Request) {
+	s.Location = req.Location
+	s.CACert = req.CACert
+	s.HostKey = req.HostKey
+	s.Version = stateVersion
+	if req.Location.Kind() == OnSSHServer {
+		s.Version = sshStateVersion
+	}
+}
+
 // poolUUID returns the identity that the vault has as a pool.
 func (s State) poolUUID() btrfs.UUID { return btrfs.UUID(s.ID[:]) }
 
@@ -101,8 +118,8 @@ func readState(dir string) (State, error) {
 	if err := json.Unmarshal(content, &s); err != nil {
 		return State{}, fmt.Errorf("read %s: %w", path, err)
 	}
-	if s.Version != stateVersion {
-		return State{}, fmt.Errorf("read %s: its version is %d, want %d", path, s.Version, stateVersion)
+	if s.Version != stateVersion && s.Version != sshStateVersion {
+		return State{}, fmt.Errorf("read %s: its version is %d, want %d or %d", path, s.Version, stateVersion, sshStateVersion)
 	}
 	return s, nil
 }

@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/rest"
 	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/vault/sftp"
 )
 
 // briefPatience limits the retries of a request for which a user or a probe waits.
@@ -17,6 +18,8 @@ const briefPatience = 15 * time.Second
 func impatient(storage backend.Backend) backend.Backend {
 	switch remote := storage.(type) {
 	case *s3.Bucket:
+		return remote.WithPatience(briefPatience)
+	case *sftp.Client:
 		return remote.WithPatience(briefPatience)
 	case *rest.Client:
 		return remote.WithPatience(briefPatience)
@@ -29,6 +32,8 @@ func prepare(ctx context.Context, storage backend.Backend) error {
 	switch place := storage.(type) {
 	case backend.Watched:
 		return place.Run(ctx, func() error { return prepare(ctx, place.Disk) })
+	case *sftp.Client:
+		return place.WithPatience(briefPatience).Prepare(ctx)
 	case *backend.Dir:
 		return place.Prepare()
 	case *rest.Client:

@@ -122,7 +122,7 @@ func (s *Set) load(name string) (*Vault, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	storage, err := s.open(access{location: state.Location, credentials: credentials, caCert: state.CACert, key: key})
+	storage, err := s.open(access{location: state.Location, credentials: credentials, caCert: state.CACert, hostKey: state.HostKey, key: key})
 	if err != nil {
 		return nil, err
 	}

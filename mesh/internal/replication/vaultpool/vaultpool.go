@@ -10,6 +10,7 @@
 //	    snapshots/UUID      one snapshot, as it was committed
 //	    records/NAME        the catalog's pins and settings
 //	    cache/              disposable
+//	STATE/vaults/.ssh-key-HASH  a generated SSH key that no vault uses yet
 //
 // Only the storage's answer is evidence. Every session ends in Vault.noteOutcome. An outage counts until a probe succeeds,
 // and a sign of damage or a new location until a check has finished. The probe that ends an outage also looks for lost
@@ -58,7 +59,7 @@ type Deps struct {
 	MountAt func(path string) *stall.Mount
 	// Changed is called when a vault has become available or unavailable. It must not block.
 	Changed func()
-	Dial    s3.Dialer // opens the connections to buckets and REST servers; nil outside simulations
+	Dial    s3.Dialer // opens the connections to buckets and servers; nil outside simulations
 	// DialHost is stream.Endpoint.DialHost.
 	DialHost func(ctx context.Context, address string, host [16]byte, guest, caller *certs.Identity) (net.Conn, error)
 }

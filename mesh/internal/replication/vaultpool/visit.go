@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 )
 
@@ -37,7 +38,7 @@ func (s *Set) Visit(ctx context.Context, req Request) (*Visit, error) {
 		return nil, control.Errorf(control.CodeKeyNeeded, "the recovery key of the vault at %s is needed.", req.Location)
 	}
 	req.MustExist = true
-	storage, err := s.open(access{location: req.Location, credentials: req.Credentials, caCert: req.CACert, key: req.Key, invite: req.Invite})
+	storage, err := s.open(req.access())
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +110,7 @@ func (v *Vault) IsVisited() bool { return v.isVisited }
 func (v *Visit) Close() error { return errors.Join(v.close(), os.RemoveAll(v.dir)) }
 
 func explainVisit(req Request, err error) error {
-	if !errors.Is(err, backend.ErrDenied) || req.Location.Kind() == AtFriend {
+	if !errors.Is(err, backend.ErrDenied) || errors.Is(err, sftp.ErrLoginRefused) || req.Location.Kind() == AtFriend {
 		return explainAdd(req, err)
 	}
 	denied := control.Errorf(control.CodePoolAbsent, "%s cannot be read: %.300s.", req.Location, err)

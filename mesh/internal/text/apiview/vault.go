@@ -8,6 +8,9 @@ import (
 	"btrmesh/mesh/internal/replication/vaultpool"
 )
 
+// UnsyncedRisk completes a sentence about a vault for which LacksSync is true.
+const UnsyncedRisk = "can lose its newest files in a power cut, because its server cannot flush them to disk (it lacks fsync)"
+
 // Vault describes a vault, without its warnings and its damage.
 func Vault(v *vaultpool.Vault, isFull bool) control.Vault {
 	state, status := v.State(), v.Status()
@@ -45,6 +48,7 @@ func VaultKind(at vaultpool.Location) control.VaultKind {
 	return map[vaultpool.Kind]control.VaultKind{
 		vaultpool.InDirectory: control.VaultInDirectory, vaultpool.InBucket: control.VaultInBucket,
 		vaultpool.OnRESTServer: control.VaultOnRESTServer, vaultpool.AtFriend: control.VaultAtFriend,
+		vaultpool.OnSSHServer: control.VaultOnSSHServer,
 	}[at.Kind()]
 }
 

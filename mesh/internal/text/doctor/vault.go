@@ -34,6 +34,9 @@ func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (lis
 			list = append(list, apiview.Condition("vault.full", v.PoolName(), control.Degraded, []string{"btrmesh space"},
 				"vault %s is full.", v.Name()))
 		}
+		if v.LacksSync() {
+			list = append(list, apiview.Condition("vault.unsynced", v.PoolName(), control.Note, nil, "vault %s %s.", v.Name(), apiview.UnsyncedRisk))
+		}
 		if v.View().IsOpen() { // another finding covers the others
 			list = append(list, vaultFindings(ctx, v)...)
 		}
@@ -74,7 +77,7 @@ func judgeUnversioned(v *vaultpool.Vault) (level, text string) {
 	switch kind := v.State().Location.Kind(); {
 	case kind == vaultpool.InDirectory:
 		return control.Note, "is safe from an attacker on this appliance only while its disk is unplugged"
-	case kind == vaultpool.OnRESTServer:
+	case kind == vaultpool.OnRESTServer, kind == vaultpool.OnSSHServer:
 		return control.Note, "survives an attacker on this appliance only if its server keeps earlier states, for example in snapshots"
 	case !hasTerms:
 		return control.Degraded, "cannot be examined: your friend's appliance has not answered yet"

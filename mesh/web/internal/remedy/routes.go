@@ -96,6 +96,7 @@ var routes = []route{
 	{"pool list", "See the places", "/places"},
 
 	{"vault add --help", "Add a vault…", "/places?do=add-vault"},
+	{"vault add NAME", "Add a vault…", "/places?do=add-vault&location={1}"},
 	{"vault add OTHER-NAME", "Add it under another name…", "/places?do=add-vault&location={1}&take-over={take-over}"},
 	{"vault add --take-over", "Take the vault over…", "/vaults/{1}?do=change-vault&location={2}&take-over=yes"},
 	{"vault add", "Change credentials or location…", "/vaults/{1}?do=change-vault&location={2}"},

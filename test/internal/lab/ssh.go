@@ -1,0 +1,26 @@
+package lab
+
+import (
+	"context"
+	"net"
+
+	"btrmesh/internal/vault/sftp/sftptest"
+)
+
+// StartSSHServer serves home at one address for the test and for all appliances.
+func (l *Lab) StartSSHServer(home string) sftptest.Running {
+	l.T.Helper()
+	server := sftptest.Start(l.T, home)
+	for _, a := range l.Nodes {
+		var listener net.Listener
+		err := a.Within(func() (err error) {
+			listener, err = net.Listen("tcp", server.Address)
+			return err
+		})
+		if err != nil {
+			l.T.Fatal(err)
+		}
+		server.Serve(context.WithoutCancel(l.T.Context()), listener)
+	}
+	return server
+}
