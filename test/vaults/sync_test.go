@@ -76,3 +76,16 @@ func TestSync_GivesUpOnABucketThatGoesOffline(t *testing.T) {
 		})
 	}
 }
+
+func TestSync_NamesTheSizeLimitOfAProxy(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
+		isLarge := func(r *http.Request) bool { return r.ContentLength > 100<<10 }
+		server.Inject(s3test.When(isLarge, s3test.Refuse(http.StatusRequestEntityTooLarge, "", "")))
+		wantSyncGivesUp(a, "photos-cloud", func() {}, "limits the size of a request")
+		if state := a.Vault("cloud").State; state != control.VaultOK {
+			a.T.Errorf("the vault is %s, although it has room and can be read", state)
+		}
+		server.Inject(nil)
+		a.WantSynced()
+	})
+}

@@ -71,5 +71,8 @@ var (
 	ErrCorrupt     = errors.New("the storage cannot read the file") // a bad sector or checksum; other files are readable
 )
 
+// ErrTooLarge means that a server has refused one upload for its size. Smaller ones and reads still work.
+var ErrTooLarge = errors.New("the server, or a proxy in front of it, limits the size of a request (status 413)")
+
 // ErrUntrusted is the ErrUnavailable of a server whose certificate cannot be verified.
 var ErrUntrusted = fmt.Errorf("%w", ErrUnavailable)

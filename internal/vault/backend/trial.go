@@ -52,6 +52,19 @@ func Try(ctx context.Context, storage Backend) error {
 	return nil
 }
 
+// TryLargeFile fails if storage without a repository refuses a file of the size of a pack. A lack of space is no failure,
+// because a small share may still fit. An interruption has the same effect as one of Try.
+func TryLargeFile(ctx context.Context, storage Backend) error {
+	const size = 17 << 20 // a full pack with its header, rounded up
+	content := make([]byte, size)
+	sum := sha256.Sum256(content)
+	file := Handle{Kind: Key, Name: hex.EncodeToString(sum[:])}
+	if err := storage.Save(ctx, file, content); err != nil && !errors.Is(err, ErrFull) {
+		return fmt.Errorf("a vault must be able to write files of %d MiB: %w", size>>20, err)
+	}
+	return storage.Remove(ctx, file)
+}
+
 func tryReading(ctx context.Context, storage Backend, file Handle) error {
 	const start, end = 8, 24
 	part := make([]byte, end-start)

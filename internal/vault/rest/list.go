@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strings"
+	"time"
 
 	"btrmesh/internal/vault/backend"
 )
@@ -20,6 +21,9 @@ const (
 	maxNameSize  = 255
 )
 
+// vanishedPatience is how long a listing is repeated after status 404, which rest-server also sends if a file vanishes meanwhile.
+const vanishedPatience = time.Second
+
 var errBadListing = fmt.Errorf("%w: the server's listing is not in version 2 of restic's REST protocol", backend.ErrUnavailable)
 
 // List implements backend.Backend. It visits the files only after the whole listing has arrived.
@@ -27,6 +31,10 @@ func (c *Client) List(ctx context.Context, kind backend.Kind, visit func(backend
 	entries, err := c.entries(ctx, kind)
 	if errors.Is(err, fs.ErrNotExist) && kind == backend.Config {
 		return nil
+	}
+	pauses := backend.Backoff{Patience: min(c.patience, vanishedPatience)}
+	for errors.Is(err, fs.ErrNotExist) && pauses.Wait(ctx) {
+		entries, err = c.entries(ctx, kind)
 	}
 	if errors.Is(err, fs.ErrNotExist) { // some servers and proxies answer any failure so, and a prune would take it for an empty vault
 		return fmt.Errorf("list %s: %w: the server has no such directory", kind, backend.ErrUnavailable)

@@ -135,7 +135,9 @@ func errorOf(response *http.Response) error {
 		return fmt.Errorf("%w: %s", backend.ErrDenied, reason)
 	case http.StatusForbidden:
 		return fmt.Errorf("%w: %s", errForbidden, reason)
-	case http.StatusInsufficientStorage, http.StatusRequestEntityTooLarge:
+	case http.StatusRequestEntityTooLarge:
+		return backend.ErrTooLarge
+	case http.StatusInsufficientStorage:
 		if reason == ErrDiskFull.Error() {
 			return fmt.Errorf("%w: %w", backend.ErrFull, ErrDiskFull)
 		}

@@ -92,6 +92,39 @@ func TestList_MissingDirectoryIsNotEmpty(t *testing.T) {
 	})
 }
 
+func TestList_RetriesAfterAFileHasVanished(t *testing.T) {
+	withServer(t, func(n int64, w http.ResponseWriter, r *http.Request) {
+		if n == 1 {
+			http.NotFound(w, r)
+			return
+		}
+		_, _ = io.WriteString(w, `[{"name":"a","size":1}]`)
+	}, func(ctx context.Context, c *Client) {
+		var names string
+		err := c.List(ctx, backend.Lock, func(file backend.Info) error {
+			names += file.Name
+			return nil
+		})
+		if err != nil || names != "a" {
+			t.Errorf("listed %q: %v", names, err)
+		}
+	})
+}
+
+func TestTryLargeFile_TellsASizeLimitFromAFullServer(t *testing.T) {
+	for status, want := range map[int]error{http.StatusRequestEntityTooLarge: backend.ErrTooLarge, http.StatusInsufficientStorage: nil} {
+		withServer(t, func(_ int64, w http.ResponseWriter, r *http.Request) {
+			if r.ContentLength > 16<<20 {
+				w.WriteHeader(status)
+			}
+		}, func(ctx context.Context, c *Client) {
+			if err := backend.TryLargeFile(ctx, c); !errors.Is(err, want) {
+				t.Errorf("status %d: got %v, want %v", status, err, want)
+			}
+		})
+	}
+}
+
 func TestSave_DeletesNothingWhenWritingIsForbidden(t *testing.T) {
 	withServer(t, func(_ int64, w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodDelete {

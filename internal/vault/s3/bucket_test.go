@@ -123,6 +123,7 @@ func stallInBody(w http.ResponseWriter, r *http.Request, next http.Handler) {
 func TestBucket_RetriesTemporaryFailures(t *testing.T) {
 	faults := map[string]s3test.Fault{
 		"SlowDown":        s3test.Throttle(),
+		"RateLimit":       s3test.Refuse(http.StatusBadRequest, "RequestRateLimitExceeded", ""),
 		"TooManyRequests": reply(http.StatusTooManyRequests, ""),
 		"BadGateway":      reply(http.StatusBadGateway, "<html>Bad Gateway</html>"),
 		"Cut":             s3test.Cut(),
@@ -172,6 +173,7 @@ func TestBucket_ExplainsPermanentFailures(t *testing.T) {
 		{s3test.SkewClock(time.Hour), backend.ErrDenied, "2000-01-01 00:00:00 UTC on this machine and 2000-01-01 01:00:00 UTC at"},
 		{s3test.Refuse(404, "NoSuchBucket", ""), backend.ErrUnavailable, "the bucket bucket does not exist"},
 		{reply(404, "<html>Not Found</html>"), backend.ErrUnavailable, "status 404"},
+		{reply(413, "<html>Too Large</html>"), backend.ErrTooLarge, "size of a request"},
 		{s3test.Refuse(403, "QuotaExceeded", ""), backend.ErrFull, "quota"},
 		{s3test.Refuse(400, "XMinioAdminBucketQuotaExceeded", ""), backend.ErrFull, "quota"},
 		{s3test.Refuse(507, "XMinioStorageFull", ""), backend.ErrFull, "full"},

@@ -119,6 +119,8 @@ func (b *Bucket) explainReply(reply minio.ErrorResponse, serverTime time.Time) *
 		return failf(backend.ErrUnavailable, "the bucket %s does not exist at %s", bucket, host)
 	case isOverQuota(reply):
 		return failf(backend.ErrFull, "the bucket %s is full or over its quota", bucket)
+	case reply.StatusCode == http.StatusRequestEntityTooLarge:
+		return failf(backend.ErrTooLarge, "%v", backend.ErrTooLarge)
 	case is("InvalidObjectState"):
 		return failf(backend.ErrUnavailable, "the file is in an archive storage class and must be restored at the provider first")
 	case is("RequestTimeTooSkewed") || (isForbidden && isSkewed):
@@ -140,12 +142,13 @@ func (b *Bucket) explainReply(reply minio.ErrorResponse, serverTime time.Time) *
 		return failf(backend.ErrDenied, "%s denied access to the bucket %s (%s)", host, bucket, b.detail(reply))
 	}
 	failed := failf(backend.ErrUnavailable, "%s failed the request (%s)", host, b.detail(reply))
-	if is("SlowDown") || reply.StatusCode == http.StatusTooManyRequests {
+	isThrottled := is("SlowDown", "RequestRateLimitExceeded") // Wasabi sends the latter with status 400
+	if isThrottled || reply.StatusCode == http.StatusTooManyRequests {
 		failed = failf(backend.ErrUnavailable, "%s keeps asking for fewer requests", host)
 	}
 	// A copy can fail after the status 200 was sent. BadDigest means that the upload was damaged on its way.
-	failed.isTemporary = isTemporaryStatus(reply.StatusCode) ||
-		is("SlowDown", "InternalError", "RequestTimeout", "IncompleteBody", "BadDigest", "OperationAborted")
+	failed.isTemporary = isTemporaryStatus(reply.StatusCode) || isThrottled ||
+		is("InternalError", "RequestTimeout", "IncompleteBody", "BadDigest", "OperationAborted")
 	return failed
 }
 

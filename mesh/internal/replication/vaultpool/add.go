@@ -223,6 +223,9 @@ func explainAdd(req Request, err error) error {
 	if at, notBucket := s3.ParseLocation(string(req.Location)); notBucket == nil && !strings.ContainsAny(at.Host, ".:") {
 		failure = failure.Fact("if %s is the bucket, the provider's endpoint is missing; write s3:https://ENDPOINT/BUCKET", at.Host)
 	}
+	if errors.Is(err, backend.ErrTooLarge) {
+		return failure.Fact(raiseSizeLimit)
+	}
 	if errors.Is(err, backend.ErrUntrusted) {
 		return failure.Fact("a private or self-signed server needs its CA certificate, which must cover this host name").
 			Fact("give that certificate with --cacert FILE")

@@ -20,6 +20,9 @@ import (
 
 var errTakenOver = errors.New("another appliance has taken over the vault")
 
+// raiseSizeLimit is the remedy for backend.ErrTooLarge. The list of a huge directory can exceed any fixed limit.
+const raiseSizeLimit = "remove that limit; in nginx, set client_max_body_size 0"
+
 // isOtherVault reports whether the location holds a repository other than the expected one, as with rotating disks.
 func isOtherVault(err error) bool {
 	return errors.Is(err, repo.ErrOtherRepository) || errors.Is(err, repo.ErrWrongKey)
@@ -113,6 +116,9 @@ func (v *Vault) explain(err error) error {
 	case errors.Is(err, repo.ErrDamaged):
 		return &Error{control.Errorf(control.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
 			Fact("if a check and the next run do not repair them, delete them").Hint(shell.Command("sudo btrmesh vault check %s", v.name)), err}
+	case errors.Is(err, backend.ErrTooLarge):
+		return &Error{control.Errorf(control.CodeRunFailed, "vault %s has refused a file: %v.", v.name, backend.ErrTooLarge).
+			Fact(raiseSizeLimit).Hint("once the limit is removed: sudo btrmesh sync"), err}
 	case errors.Is(err, rest.ErrDiskFull):
 		return &Error{control.Errorf(control.CodeNoSpace, "vault %s is full, because your friend's disk is. Ask your friend to free space.", v.name).
 			Hint("ask your friend to run: btrmesh space"), err}

@@ -54,7 +54,13 @@ func tryNew(ctx context.Context, at Location, storage backend.Backend) error {
 	if at.Kind() == AtFriend {
 		return nil
 	}
-	return backend.Try(ctx, impatient(storage))
+	if err := backend.Try(ctx, impatient(storage)); err != nil {
+		return err
+	}
+	if _, mayHaveProxy := storage.(*rest.Client); mayHaveProxy { // a bucket would keep and bill the deleted file
+		return backend.TryLargeFile(ctx, impatient(storage))
+	}
+	return nil
 }
 
 // tryExisting fails if the server of a repository refuses deletions, unless the request may serve a recovery, which only reads.
