@@ -57,8 +57,12 @@ func (r *Repository) AddKey(ctx context.Context, password string, now time.Time,
 }
 
 // RemoveKeys deletes key files, except the one with which r was opened. It deletes nothing unless that one is intact.
-// The caller holds a session, whose lock keeps restic from removing keys meanwhile.
+// The caller holds a session, whose lock keeps restic from removing keys meanwhile. It returns a *LockedError while another
+// program holds any lock, because that one might be removing our key.
 func (r *Repository) RemoveKeys(ctx context.Context, ids []format.ID) error {
+	if err := r.locker.excludeOthers(ctx); err != nil {
+		return err
+	}
 	own := r.identity.keyHandle()
 	if _, err := loadUnlisted(ctx, r.store, own); err != nil {
 		return fmt.Errorf("check the remaining key: %w", err)

@@ -16,8 +16,9 @@ import (
 
 const (
 	ledgerName     = "locks-v1"
-	settleDelay    = 10 * time.Millisecond // between writing a lock and looking for others
-	cleanUpTimeout = 10 * time.Second      // for requests that outlive a cancelled session
+	settleDelay    = 10 * time.Millisecond  // between writing a lock and looking for others
+	lagDelay       = 200 * time.Millisecond // restic's allowance for storage whose listings lag behind
+	cleanUpTimeout = 10 * time.Second       // for requests that outlive a cancelled session
 	maxLockFiles   = 1024
 	maxLockListing = 5 // attempts to get a listing whose files all still exist
 )
@@ -88,7 +89,11 @@ func (l *locker) acquire(ctx context.Context, purpose access) (*lease, error) {
 	if err := l.write(ctx, held); err != nil && !purpose.toleratesUnlocked(err) {
 		return nil, err
 	}
-	err := sleep(ctx, settleDelay)
+	delay := settleDelay
+	if held.exclusive {
+		delay = lagDelay
+	}
+	err := sleep(ctx, delay)
 	if err == nil {
 		err = l.inspect(ctx, purpose, held.file)
 	}
@@ -134,6 +139,24 @@ func (l *locker) isAlone(held *lease) bool {
 	l.turn.wait()
 	defer l.turn.end()
 	return !held.file.IsZero() && len(l.ledger) == 1
+}
+
+// excludeOthers fails if another program holds any lock. Of two lock holders that call it, at most one succeeds. Unlike an
+// exclusive lock, it does not wait for the sessions of this process.
+func (l *locker) excludeOthers(ctx context.Context) error {
+	if err := l.turn.take(ctx); err != nil {
+		return err
+	}
+	defer l.turn.end()
+	return l.inspect(ctx, deleting, l.currentFile())
+}
+
+// currentFile returns the lock file of the running sessions, or zero.
+func (l *locker) currentFile() format.ID {
+	if l.current == nil {
+		return format.ID{}
+	}
+	return l.current.file
 }
 
 // keepDuring refreshes a lease while work runs. If the lease is lost, it cancels work and returns ErrLockLost.
@@ -275,7 +298,7 @@ func (l *locker) inspect(ctx context.Context, purpose access, own format.ID) err
 }
 
 func (l *locker) loadOthers(ctx context.Context, own format.ID) (map[format.ID]otherLock, error) {
-	files, err := list(ctx, l.store, backend.Lock)
+	files, err := l.listSince(ctx, own)
 	if err != nil {
 		return nil, err
 	}
@@ -303,6 +326,19 @@ func (l *locker) loadOthers(ctx context.Context, own format.ID) (map[format.ID]o
 		}
 	}
 	return others, nil
+}
+
+// listSince lists the lock files. A listing that lacks own, unless that is zero, lags behind and may also lack an earlier
+// lock of another program. It is then repeated after a pause, which other storage is spared.
+func (l *locker) listSince(ctx context.Context, own format.ID) (listing, error) {
+	files, err := list(ctx, l.store, backend.Lock)
+	if err != nil || own.IsZero() || files.has(own) {
+		return files, err
+	}
+	if err := sleep(ctx, lagDelay); err != nil {
+		return nil, err
+	}
+	return list(ctx, l.store, backend.Lock)
 }
 
 func (l *locker) recordSightings(files listing, own format.ID) {

@@ -187,3 +187,37 @@ func TestPrune_WaitsForSessions(t *testing.T) {
 		}))
 	})
 }
+
+// laggingLocks lists no lock file before a time.
+type laggingLocks struct {
+	backend.Backend
+	until time.Time
+}
+
+func (l laggingLocks) List(ctx context.Context, kind backend.Kind, visit func(backend.Info) error) error {
+	if kind == backend.Lock && time.Now().Before(l.until) {
+		return nil
+	}
+	return l.Backend.List(ctx, kind, visit)
+}
+
+func TestLock_IsSeenInAListingThatLags(t *testing.T) {
+	for _, purpose := range []access{writing, deleting} {
+		synctest.Test(t, func(t *testing.T) {
+			f := inMemory(t)
+			f.plantLock(format.Lock{Time: time.Now(), Exclusive: true})
+			late := f.client(laggingLocks{f.memory, time.Now().Add(150 * time.Millisecond)}, "")
+			expectLocked(t, late.session(t.Context(), purpose, func(context.Context, *Reader) error { return nil }))
+		})
+	}
+}
+
+func TestRemoveKeys_ExcludesOtherPrograms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
+		remove := func(ctx context.Context, _ *Reader) error { return f.RemoveKeys(ctx, nil) }
+		f.read(remove)
+		f.plantLock(format.Lock{Time: time.Now()})
+		expectLocked(t, f.Read(t.Context(), remove))
+	})
+}
