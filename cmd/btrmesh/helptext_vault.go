@@ -56,6 +56,12 @@ var vaultDocs = map[string]commandDoc{
 		details:  "The daemon does this every day, and when the vault is full. It waits for the runs that are in progress.",
 		examples: []string{"sudo btrmesh vault prune usb --dry-run"},
 	},
+	"vault unlock": {
+		summary: "Remove the lock that a lost appliance has left in a vault",
+		details: "Such a lock otherwise expires after 30 minutes. The command waits 15 seconds, in which an appliance that is " +
+			"still at work stops. It leaves the locks of restic alone.",
+		examples: []string{"sudo btrmesh vault unlock usb --dry-run"},
+	},
 	"vault host": {
 		summary: "Let a friend keep a vault on this appliance",
 		details: "It prints a code for the friend, who does not become a member and reaches nothing else. You see only sizes and times. " +

@@ -203,6 +203,9 @@ func (s *session) unsearched(gaps []control.Silence) error {
 	e := control.Errorf(control.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched in full.")
 	for _, gap := range gaps {
 		e = e.Fact("%s%s: %s", gap.Appliance, say.Prefixed(":", gap.Pool), gap.Reason)
+		if gap.Hint != "" {
+			e = e.Hint(gap.Hint)
+		}
 	}
 	if slices.ContainsFunc(gaps, func(gap control.Silence) bool { return gap.RetryAt.IsZero() }) {
 		return e.Hint("btrmesh pool list --all")

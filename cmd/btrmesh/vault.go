@@ -47,6 +47,7 @@ func vaultCommand() *cli.Command {
 			flags: []cli.Flag{flagReadData.define("read all data instead of a sample"), cancel},
 		},
 		leaf{name: "prune", args: []string{"NAME"}, dry: true, long: true, run: runVaultPrune, flags: []cli.Flag{cancel}},
+		leaf{name: "unlock", args: []string{"NAME"}, dry: true, long: true, run: runVaultUnlock},
 		leaf{name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove},
 		vaultHostCommand())
 }
@@ -226,6 +227,12 @@ func runVaultPrune(s *session) error {
 		return s.block(s.VaultPrune(req.Vault, *done.Pruned, true))
 	}
 	return s.say("✓ %s", s.VaultPrune(req.Vault, *done.Pruned, false))
+}
+
+func runVaultUnlock(s *session) error {
+	return ask(s, control.RouteVaultUnlock, control.UnlockVault{Vault: s.arg(0), Dry: s.dry}, func(c control.VaultChange) []string {
+		return append([]string{"✓ " + say.VaultUnlock(c) + "."}, indentedWarnings(c.Warnings)...)
+	})
 }
 
 func runVaultRemove(s *session) error {

@@ -99,6 +99,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteVaultSheet, a.VaultSheet)
 	control.HandleStream(s, control.RouteVaultCheck, a.CheckVault)
 	control.HandleStream(s, control.RouteVaultPrune, a.PruneVault)
+	control.Handle(s, control.RouteVaultUnlock, a.UnlockVault)
 	control.Handle(s, control.RouteVaultRemove, a.RemoveVault)
 	control.Handle(s, control.RouteAlerts, a.Alerts)
 	control.Handle(s, control.RouteAlertAdd, a.AddAlertChannel)

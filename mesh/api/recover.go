@@ -52,14 +52,17 @@ func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recover
 	return options, nil
 }
 
-// lockExpiry returns when the lock that causes a gap expires. It returns zero for other gaps.
-func (a *API) lockExpiry(gap model.Gap) time.Time {
+// describeRecoveryGap adds the ways past the lock of a vault, if one causes the gap.
+func (a *API) describeRecoveryGap(gap model.Gap) control.Silence {
+	silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason}
 	name, isVault := model.VaultOf(gap.Pool)
 	v := a.svc.Vaults.Named(name)
 	if !isVault || v == nil || gap.Appliance != a.Name() {
-		return time.Time{}
+		return silence
 	}
-	return v.Status().LockExpiry()
+	silence.RetryAt = v.Status().LockExpiry()
+	silence.Hint = v.UnlockHint()
+	return silence
 }
 
 // RecoveryPlan returns the work that Recover would do.
@@ -80,7 +83,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		shown.Grants = append(shown.Grants, control.RecoveredGrant{Grant: a.svc.View.Grant(g, nil), Pool: g.PoolName})
 	}
 	for _, gap := range plan.Plan.Gaps {
-		silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason, RetryAt: a.lockExpiry(gap)}
+		silence := a.describeRecoveryGap(gap)
 		control.NoteSilence(ctx, silence)
 		shown.Gaps = append(shown.Gaps, silence)
 		place := gap.Appliance + say.Prefixed(":", gap.Pool)

@@ -69,6 +69,7 @@ var (
 	RouteVaultSheet   = Route[VaultRequest, VaultSheet]{"GET", "/v1/vaults/{vault}/sheet", Change, "vault.sheet"}
 	RouteVaultCheck   = Route[CheckVault, Operation]{"POST", "/v1/vaults/{vault}/check", Change, "vault.check"}
 	RouteVaultPrune   = Route[PruneVault, Operation]{"POST", "/v1/vaults/{vault}/prune", Change, "vault.prune"}
+	RouteVaultUnlock  = Route[UnlockVault, VaultChange]{"POST", "/v1/vaults/{vault}/unlock", Change, "vault.unlock"}
 	RouteVaultRemove  = Route[RemoveVault, VaultChange]{"POST", "/v1/vaults/{vault}/remove", Change, "vault.remove"}
 
 	RouteGuests     = Route[None, []Guest]{"GET", "/v1/guests", Read, "guest.list"}

@@ -137,6 +137,12 @@ type LimitVault struct {
 	Dry
 }
 
+// UnlockVault removes the locks that other appliances have left in a vault. One that is still at work stops.
+type UnlockVault struct {
+	Vault string `json:"-" query:"vault"`
+	Dry
+}
+
 // RemoveVault makes the appliance forget a vault and its key. The repository stays.
 type RemoveVault struct {
 	Vault string `json:"-" query:"vault"`

@@ -118,3 +118,11 @@ func (Style) VaultContents(c control.VaultChange) []control.Fact {
 // RekeyLimits says what a new recovery key does not protect against.
 const RekeyLimits = "the data is not re-encrypted. Anyone who has opened the vault with the old key, or has that key and an earlier copy " +
 	"or version of its files, can also read all later data. In that case, add a new vault"
+
+// VaultUnlock describes the result of unlocking a vault, without a full stop.
+func VaultUnlock(c control.VaultChange) string {
+	if c.Unchanged {
+		return "No other appliance has locked vault " + c.Vault.Name
+	}
+	return "Removed the locks of other appliances from vault " + c.Vault.Name
+}

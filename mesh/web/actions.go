@@ -111,6 +111,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"change-vault":  withVault((*Server).changeVault),
 	"limit-vault":   withVault((*Server).limitVault),
 	"check-vault":   withVault((*Server).checkVault),
+	"unlock-vault":  withVault((*Server).unlockVault),
 	"prune-vault":   withVault((*Server).pruneVault),
 	"stop-vault":    withVault((*Server).stopVaultWork),
 	"remove-vault":  (*Server).removeVault,

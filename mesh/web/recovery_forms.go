@@ -226,7 +226,13 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || len(p.Grants) > 0 || req.Scope.Disk != "":
 		return p, err
 	case len(p.Gaps) > 0:
-		return p, control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
+		e := control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
+		for _, gap := range p.Gaps {
+			if gap.Hint != "" {
+				e = e.Hint(gap.Hint)
+			}
+		}
+		return p, e
 	}
 	return p, control.Usage("there is nothing to recover. First choose “It is lost” on each appliance that holds the copies, " +
 		"or choose Recover from a vault.")

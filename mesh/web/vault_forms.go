@@ -207,6 +207,21 @@ func (s *Server) pruneVault(v control.Vault) *form {
 	}
 }
 
+func (s *Server) unlockVault(v control.Vault) *form {
+	unlock := func(ctx context.Context, _ *job) (outcome, error) {
+		change, err := s.API.UnlockVault(ctx, control.UnlockVault{Vault: v.Name})
+		return withWarnings(outcome{Notice: say.VaultUnlock(change), next: vaultURL(v.Name)}, change.Warnings), err
+	}
+	return &form{
+		Title: "Unlock vault " + v.Name + "?", Button: "Unlock",
+		Intro: []string{
+			"This removes the lock that a lost appliance has left, which otherwise expires after 30 minutes.",
+			"It takes 15 seconds. If that appliance is still at work in the vault, it stops.",
+		},
+		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Unlocking vault "+v.Name, unlock) },
+	}
+}
+
 // stopIfCancelled stops the check or prune of a job that the user has cancelled. It would otherwise continue unobserved.
 func (s *Server) stopIfCancelled(ctx context.Context, v control.Vault) error {
 	if !cancelledByUser(ctx) {

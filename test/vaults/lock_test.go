@@ -25,18 +25,55 @@ func (l lockLeaver) Remove(ctx context.Context, h backend.Handle) error {
 	return l.Backend.Remove(ctx, h)
 }
 
+// dieDuringPrune returns when the lock that it leaves expires.
+func dieDuringPrune(a *meshtest.Member, v meshtest.Vault) time.Time {
+	a.Halt()
+	pruner, err := repo.Open(a.T.Context(), lockLeaver{backend.NewDir(v.Dir)}, v.Key, repo.Options{Host: "nas-a"})
+	must(a.T, err)
+	expiry := time.Now().Add(30 * time.Minute)
+	_, err = pruner.Prune(a.T.Context(), repo.PruneOptions{})
+	must(a.T, err)
+	must(a.T, pruner.Close())
+	return expiry
+}
+
+func TestVault_UnlockLetsARecoveryStartAtOnce(t *testing.T) {
+	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+		expiry := dieDuringPrune(a, v)
+		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+		must(a.T, err)
+		would, err := spare.UnlockVault(spare.Ctx(), control.UnlockVault{Vault: "usb", Dry: control.Dry{DryRun: true}})
+		if err != nil || !strings.Contains(would.Plan.Would, `the lock of "nas-a"`) {
+			a.T.Fatalf("the dry run returned %+v, %v", would.Plan, err)
+		}
+		plan, err := spare.RecoveryPlan(spare.Ctx(), control.Recover{})
+		if err != nil || len(plan.Gaps) != 1 || !strings.HasSuffix(plan.Gaps[0].Hint, "vault unlock usb") {
+			a.T.Fatalf("the plan is %+v, %v; want a gap with the hint to unlock", plan, err)
+		}
+
+		_, err = spare.UnlockVault(spare.Ctx(), control.UnlockVault{Vault: "usb"})
+		must(a.T, err)
+		must(a.T, spare.RecoverAll())
+		spare.WantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
+		spare.Write("photos", map[string]string{"one": "changed"})
+		spare.WantSynced()
+		if left := time.Until(expiry); left < 25*time.Minute {
+			a.T.Errorf("the recovery ended only %v before the lock would have expired", left)
+		}
+
+		a.Start()
+		time.Sleep(time.Minute)
+		_, err = a.UnlockVault(a.Ctx(), control.UnlockVault{Vault: "usb"})
+		meshtest.WantError(a.T, err, control.CodePoolAbsent, "taken over")
+	})
+}
+
 func TestVault_RecoveryNamesTheLockOfACrashedPruneAndOutlastsIt(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
-		a.Halt()
-		pruner, err := repo.Open(a.T.Context(), lockLeaver{backend.NewDir(v.Dir)}, v.Key, repo.Options{Host: "nas-a"})
-		must(a.T, err)
-		expiry := time.Now().Add(30 * time.Minute)
-		_, err = pruner.Prune(a.T.Context(), repo.PruneOptions{})
-		must(a.T, err)
-		must(a.T, pruner.Close())
+		expiry := dieDuringPrune(a, v)
 		left := files(a.T, v, "locks/*")
 
-		_, err = spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		must(a.T, err)
 		meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete, `"nas-a"`, expiry.UTC().Format(time.RFC3339))
 		if locks := files(a.T, v, "locks/*"); len(left) != 1 || !slices.Contains(locks, left[0]) {

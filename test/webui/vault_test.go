@@ -53,6 +53,7 @@ func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 		a.WantText(a.Does("/vaults/usb", "check-vault", url.Values{"read-data": {"yes"}}), "Vault usb is intact. Checked all")
 		a.WantText(a.Does("/vaults/usb", "prune-vault", url.Values{"dry-run": {"yes"}}), "Would free")
 		a.WantText(a.Does("/vaults/usb", "prune-vault", url.Values{}), "Freed")
+		a.WantText(a.Does("/vaults/usb", "unlock-vault", url.Values{}), "No other appliance has locked vault usb")
 		wantRefused(a, "/vaults/usb", url.Values{"do": {"change-vault"}, "location": {dir + "2"}}, "no vault at")
 		a.Check(os.Rename(dir, dir+"2"))
 		a.WantText(a.Does("/vaults/usb", "change-vault", url.Values{"location": {dir + "2"}}), "print the recovery sheet again")

@@ -28,7 +28,7 @@ func newEditor(s *Reader) *editor { return &editor{session: s, store: spendingRe
 
 func (e *editor) remove(ctx context.Context, kind backend.Kind, id format.ID) error {
 	r := e.session.repo
-	if err := r.locker.refreshIfDue(ctx, e.session.round.lease); err != nil {
+	if err := r.locker.confirmIfDue(ctx, e.session.round.lease); err != nil {
 		return err
 	}
 	if kind == backend.Index {

@@ -28,13 +28,17 @@ var (
 	errCacheDamaged = errors.New("the cached index is damaged")
 )
 
-// LockedError reports a lock of another program. Host is empty if the lock file is unreadable.
-type LockedError struct {
-	Host      string
-	PID       int
-	Time      time.Time
-	Exclusive bool
+// Holder describes a lock of another program. It is zero if the lock file is unreadable.
+type Holder struct {
+	Host        string
+	PID         int
+	Time        time.Time
+	Exclusive   bool
+	IsAppliance bool // the program is btrmesh, so Unlock removes the lock
 }
+
+// LockedError reports a lock that excludes a session.
+type LockedError struct{ Holder }
 
 func (e *LockedError) Error() string {
 	if e.Time.IsZero() {

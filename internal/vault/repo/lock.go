@@ -38,6 +38,7 @@ type lease struct {
 	exclusive bool
 	file      format.ID // zero if the storage took no lock file
 	written   time.Time
+	confirmed time.Time // when its file was last known to exist
 	sessions  int
 	lost      bool
 }
@@ -53,6 +54,7 @@ type locker struct {
 	turn    turn
 	ledger  lockLedger
 	current *lease
+	quietAt time.Time // from when the holders of the locks that Unlock has removed change nothing
 }
 
 func newLocker(store backend.Backend, local cache, key *format.Key, options Options) *locker {
@@ -71,6 +73,9 @@ func (l *locker) acquire(ctx context.Context, purpose access) (*lease, error) {
 		return nil, err
 	}
 	defer l.turn.end()
+	if err := l.awaitQuiet(ctx); err != nil {
+		return nil, err
+	}
 	if l.current != nil && !l.current.lost {
 		// The lease may be a reader's, which is less strict about old locks.
 		if err := l.inspect(ctx, purpose, l.current.file); err != nil {
@@ -222,13 +227,30 @@ func (l *locker) confirm(ctx context.Context, held *lease) error {
 	return l.verify(ctx, held)
 }
 
+// confirmIfDue is confirm for a series of deletions. It makes a request only once in confirmEvery.
+func (l *locker) confirmIfDue(ctx context.Context, held *lease) error {
+	if err := l.refreshIfDue(ctx, held); err != nil {
+		return err
+	}
+	if err := l.turn.take(ctx); err != nil {
+		return err
+	}
+	defer l.turn.end()
+	if held.file.IsZero() || l.options.now().Sub(held.confirmed).Abs() < confirmEvery {
+		return nil
+	}
+	return l.verify(ctx, held)
+}
+
 func (l *locker) verify(ctx context.Context, held *lease) error {
 	if !held.lost {
+		asked := l.options.now()
 		found, err := exists(ctx, l.store, handle(backend.Lock, held.file))
 		if err != nil {
 			return err
 		}
 		held.lost = !found
+		held.confirmed = asked
 	}
 	if held.lost {
 		return ErrLockLost
@@ -259,6 +281,7 @@ func (l *locker) write(ctx context.Context, held *lease) error {
 	}
 	held.file = id
 	held.written = now
+	held.confirmed = now
 	return nil
 }
 
@@ -273,10 +296,7 @@ func (l *locker) discard(ctx context.Context, file format.ID) {
 
 // inspect fails if a lock other than own conflicts with the purpose. It removes abandoned locks.
 func (l *locker) inspect(ctx context.Context, purpose access, own format.ID) error {
-	others, err := l.loadOthers(ctx, own)
-	for attempt := 1; errors.Is(err, errLocksChanged) && attempt < maxLockListing; attempt++ {
-		others, err = l.loadOthers(ctx, own)
-	}
+	others, err := l.others(ctx, own)
 	if err != nil {
 		return err
 	}
@@ -290,11 +310,20 @@ func (l *locker) inspect(ctx context.Context, purpose access, own format.ID) err
 				return err
 			}
 		case conflicting:
-			conflict = &LockedError{Host: other.Hostname, PID: other.PID, Time: other.Time, Exclusive: other.Exclusive}
+			conflict = &LockedError{other.holder()}
 		case compatible:
 		}
 	}
 	return conflict
+}
+
+// others returns the locks other than own.
+func (l *locker) others(ctx context.Context, own format.ID) (map[format.ID]otherLock, error) {
+	others, err := l.loadOthers(ctx, own)
+	for attempt := 1; errors.Is(err, errLocksChanged) && attempt < maxLockListing; attempt++ {
+		others, err = l.loadOthers(ctx, own)
+	}
+	return others, err
 }
 
 func (l *locker) loadOthers(ctx context.Context, own format.ID) (map[format.ID]otherLock, error) {

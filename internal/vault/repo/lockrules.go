@@ -56,6 +56,10 @@ type otherLock struct {
 	watched     time.Duration // since we first saw this file
 }
 
+func (o otherLock) holder() Holder {
+	return Holder{Host: o.Hostname, PID: o.PID, Time: o.Time, Exclusive: o.Exclusive, IsAppliance: o.Owner != ""}
+}
+
 type verdict int
 
 const (

@@ -29,6 +29,7 @@ var unsimulated = map[string]string{
 	"RouteRecoveryPreview":  "only reads; it is a POST because it may carry a key",
 	"RouteVaultLimit":       "changes only the speed of uploads",
 	"RouteVaultRekey":       "changes only the key files of a vault",
+	"RouteVaultUnlock":      "changes only the lock files of a vault",
 	"RoutePoolForget":       "does what RouteTaskArchive does, for a source disk that visits; the simulation has none",
 	"RouteTidy":             "deletes whole shares, which the oracle takes for a loss; the drills cover it",
 	"RouteShareForget":      "only combines policy edit, task archive, task disable --release and replica delete",

@@ -111,6 +111,8 @@ func (v *Vault) explain(err error) error {
 	switch {
 	case errors.As(err, new(*Error)):
 		return err
+	case isLocked && locked.IsAppliance:
+		return &Error{fail.VaultLocked(v.name, locked.Host, locked.Time).Hint(unlockHint(v.name)), err}
 	case isLocked:
 		return &Error{fail.VaultLocked(v.name, locked.Host, locked.Time), err}
 	case errors.Is(err, repo.ErrDamaged):

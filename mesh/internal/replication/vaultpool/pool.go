@@ -50,14 +50,17 @@ func (d disk) Replicas(context.Context) ([]receive.Replica, error) {
 	return d.vault.Replicas(), nil
 }
 
-// whyUnread explains why the snapshots of a vault that was taken over are unknown. The lock of the former owner is
-// never removed early: nothing tells a crashed prune from one that still deletes data.
+// whyUnread explains why the snapshots of a vault that was taken over are unknown.
 func whyUnread(lock *repo.LockedError) error {
 	if lock == nil {
 		return errors.New("its snapshots have not been listed yet")
 	}
+	remedy := "read files now with restore --from"
+	if lock.IsAppliance {
+		remedy = "after vault unlock"
+	}
 	return fmt.Errorf("a program on %q, such as a prune, has locked it; if that has crashed, the lock expires at %s; "+
-		"repeat the command then, or read files now with restore --from", lock.Host, lock.Expires().UTC().Format(time.RFC3339))
+		"repeat the command then, or %s", lock.Host, lock.Expires().UTC().Format(time.RFC3339), remedy)
 }
 
 func (d disk) Find(_ context.Context, source, share string) (receive.Replica, bool, error) {

@@ -110,6 +110,7 @@ var routes = []route{
 	{"vault rekey", "Replace the key…", "/vaults/{1}?do=rekey-vault"},
 	{"vault remove", "Remove the vault…", "/vaults/{1}?do=remove-vault"},
 	{"vault sheet", "Show the recovery sheet", "/vaults/{1}/sheet"},
+	{"vault unlock", "Unlock the vault…", "/vaults/{1}?do=unlock-vault"},
 
 	{"policy add --share", "Protect…", "/?do=protect&share={share}&every={every}"},
 	{"policy add", "Add a policy…", "/policies?do=add-policy"},
