@@ -39,6 +39,17 @@ func follow[R any](
 	return o.Follow(ctx, func(status operation.Status, result R) error { return send(describe(status, result)) })
 }
 
+// reportWaiting returns a function that sends the progress of the automatic work for which a command waits. send may be nil.
+func reportWaiting(send func(control.Operation) error) func(operation.Status) error {
+	return func(status operation.Status) error {
+		if send == nil {
+			return nil
+		}
+		status.Step = "waiting for the automatic " + status.Kind
+		return send(describeOperation(status))
+	}
+}
+
 func describeVerification(status operation.Status, result *verify.Result) control.Operation {
 	shown := describeOperation(status)
 	if result == nil {

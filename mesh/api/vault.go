@@ -273,7 +273,9 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 	if req.Cancel {
 		return a.cancelVaultWork(ctx, v, send)
 	}
-	o, err := a.svc.VaultJobs.StartCheck(ctx, v, vaultjobs.CheckRequest{ReadAll: req.ReadData, ByOwner: true})
+	o, err := operation.StartPatiently(ctx, func() (*operation.Handle[vaultjobs.Checked], error) {
+		return a.svc.VaultJobs.StartCheck(ctx, v, vaultjobs.CheckRequest{ReadAll: req.ReadData, ByOwner: true})
+	}, reportWaiting(send))
 	if err != nil {
 		return err
 	}
@@ -322,7 +324,9 @@ func (a *API) PruneVault(ctx context.Context, req control.PruneVault, send func(
 	if req.Cancel {
 		return a.cancelVaultWork(ctx, v, send)
 	}
-	o, err := a.svc.VaultJobs.StartPrune(ctx, v, req.DryRun)
+	o, err := operation.StartPatiently(ctx, func() (*operation.Handle[repo.PruneResult], error) {
+		return a.svc.VaultJobs.StartPrune(ctx, v, req.DryRun)
+	}, reportWaiting(send))
 	if err != nil {
 		return err
 	}

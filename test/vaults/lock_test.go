@@ -116,3 +116,37 @@ func TestBucket_RecoveryWorksAsSoonAsTheLockHasExpired(t *testing.T) {
 		spare.WantFile("photos", "one", "good")
 	})
 }
+
+func TestVault_CommandsWaitForTheAutomaticCheck(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+		for _, command := range []func(func(control.Operation) error) error{
+			func(send func(control.Operation) error) error {
+				return a.CheckVault(a.Ctx(), control.CheckVault{Vault: "cloud", ReadData: true}, send)
+			},
+			func(send func(control.Operation) error) error {
+				return a.PruneVault(a.Ctx(), control.PruneVault{Vault: "cloud"}, send)
+			},
+		} {
+			time.Sleep(time.Minute)
+			server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				time.Sleep(time.Second)
+				next.ServeHTTP(w, r)
+			})
+			_, err := a.AddVault(a.Ctx(), add) // makes a check due
+			must(a.T, err)
+			for deadline := time.Now().Add(time.Minute); len(a.Operations()) == 0 && time.Now().Before(deadline); {
+				time.Sleep(time.Second)
+			}
+			var sent []control.Operation
+			must(a.T, command(func(o control.Operation) error {
+				sent = append(sent, o)
+				return nil
+			}))
+			end := sent[len(sent)-1]
+			isOwnResult := end.Pruned != nil || end.Checked != nil && end.Checked.ReadAll
+			if sent[0].Step != "waiting for the automatic check" || !isOwnResult {
+				a.T.Errorf("the command began with %+v and ended with %+v", sent[0], end)
+			}
+		}
+	})
+}

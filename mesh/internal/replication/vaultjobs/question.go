@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/state"
 )
 
@@ -65,7 +66,7 @@ func (svc *Service) consult(ctx context.Context, t state.Task) error {
 }
 
 func (svc *Service) awaitCheck(ctx context.Context, v *vaultpool.Vault, req CheckRequest) error {
-	checking, err := svc.StartCheck(ctx, v, req)
+	checking, err := svc.StartCheck(operation.Automatically(ctx), v, req)
 	if err != nil {
 		return err
 	}

@@ -181,7 +181,7 @@ func (svc *Service) upkeep(ctx context.Context, v *vaultpool.Vault) error {
 		failures = append(failures, svc.awaitCheck(ctx, v, req))
 	}
 	if isPruneDue(v.State(), v.Status(), svc.careOf(v).isFull, tasks, svc.Now()) {
-		pruning, err := svc.StartPrune(ctx, v, false)
+		pruning, err := svc.StartPrune(operation.Automatically(ctx), v, false)
 		if err == nil {
 			err = pruning.Wait(ctx)
 		}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/runs"
 )
 
@@ -36,6 +35,7 @@ type Status struct {
 // Operation is one execution of a job. It is safe for concurrent use.
 type Operation struct {
 	unlimited bool // see IsUnlimited
+	automatic bool // see Automatically
 
 	job    Job
 	now    func() time.Time
@@ -95,14 +95,14 @@ func Start[R any](ctx context.Context, s *Set, job Job, work Work[R]) (*Handle[R
 		s.mu.Unlock()
 		same, hasSameResult := latest.(*Handle[R])
 		staysLimited := IsUnlimited(ctx) && !latest.operation().unlimited
-		if other := latest.operation().job; other != job || !hasSameResult || staysLimited {
-			return nil, fail.OperationRunning(other.Description, other.CancelHint)
+		if latest.operation().job != job || !hasSameResult || staysLimited {
+			return nil, latest.operation().refusal()
 		}
 		return same, nil
 	}
 	own, cancel := context.WithCancelCause(WithQuickPreview(context.WithoutCancel(ctx), false))
 	o := &Operation{
-		job: job, now: s.now, cancel: cancel, done: make(chan struct{}), unlimited: IsUnlimited(ctx),
+		job: job, now: s.now, cancel: cancel, done: make(chan struct{}), unlimited: IsUnlimited(ctx), automatic: isAutomatic(ctx),
 		status: Status{Kind: job.Kind, Subject: job.Subject, StartedAt: s.now()},
 	}
 	h := &Handle[R]{Operation: o}
