@@ -54,3 +54,29 @@ func TestRestic_EditIsNoMassChange(t *testing.T) {
 		spare.WantCondition("guard.mass_change", false)
 	})
 }
+
+func TestRestic_FirstRestoreAfterRewriteAndPruneSucceeds(t *testing.T) {
+	for name, restore := range map[string]func(a *meshtest.Member, snapshot string){
+		"file": func(a *meshtest.Member, snapshot string) {
+			if got, err := a.RestoredFile(control.RestoreFile{Path: "photos/one", At: snapshot}); err != nil || got != "good" {
+				a.T.Errorf("restored %q: %v", got, err)
+			}
+		},
+		"share": func(a *meshtest.Member, snapshot string) {
+			a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "old", Snapshot: snapshot}))
+			a.WantFile("old", "one", "good")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRestic(t, func(a, _ *meshtest.Member, u *resticUser) {
+				for i := range 3 { // until only the vault has the first state
+					a.Write("photos", map[string]string{"one": fmt.Sprint(i)})
+					a.WantSynced()
+					time.Sleep(time.Minute)
+				}
+				u.run("rewrite --exclude deep --forget; prune --max-unused 0")
+				restore(a, u.first)
+			})
+		})
+	}
+}

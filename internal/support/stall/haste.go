@@ -68,6 +68,17 @@ func Commit(ctx context.Context) {
 	if h := hasteOf(ctx); h != nil {
 		h.isCommitted.Store(true)
 	}
+	if committed, isWatched := ctx.Value(commitKey{}).(*atomic.Bool); isWatched {
+		committed.Store(true)
+	}
+}
+
+type commitKey struct{}
+
+// WatchCommit lets a caller with its own reason to repeat some work find out whether that has called Commit.
+func WatchCommit(ctx context.Context) (_ context.Context, isCommitted func() bool) {
+	committed := new(atomic.Bool)
+	return context.WithValue(ctx, commitKey{}, committed), committed.Load
 }
 
 // Ask sends a query to a place on the network. A hurried request cancels the query after Brief. It does not wait for it

@@ -70,11 +70,20 @@ func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error)
 	return svc.browse(stall.Patient(ctx), use)
 }
 
-// BrowsePromptly is like Browse for one request, which waits for a slow place only if it needs that place. It may call use twice.
+// BrowsePromptly is like Browse for one request, which waits for a slow place only if it needs that place. It may call use
+// again after a failure, until use has called stall.Commit.
 func (svc *Service) BrowsePromptly(ctx context.Context, use func(context.Context, *browse.Browser) error) error {
-	return stall.Attempt(ctx, func(ctx context.Context) error {
+	attempt := func(ctx context.Context) error {
 		return svc.browse(ctx, func(b *browse.Browser) error { return use(ctx, b) })
-	})
+	}
+	rewrites := svc.Vaults.Rewrites()
+	ctx, isCommitted := stall.WatchCommit(ctx)
+	err := stall.Attempt(ctx, attempt)
+	wasOutdated := svc.Vaults.Rewrites() != rewrites
+	if err != nil && wasOutdated && !isCommitted() {
+		return stall.Attempt(ctx, attempt)
+	}
+	return err
 }
 
 func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error) error {

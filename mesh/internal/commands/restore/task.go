@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/state"
 )
@@ -33,7 +35,11 @@ func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) 
 		CancelHint:  shell.Command("sudo btrmesh task cancel %s", t.Name),
 	}
 	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
-		return svc.restoreTask(ctx, t, req, Progress{o}, false)
+		outcome, err := svc.restoreTask(ctx, t, req, Progress{o}, false)
+		if errors.Is(err, vaultpool.ErrRewritten) {
+			return svc.restoreTask(ctx, t, req, Progress{o}, false)
+		}
+		return outcome, err
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -25,6 +26,9 @@ import (
 // ErrNoSnapshot means that a vault does not have a snapshot.
 var ErrNoSnapshot = errors.New("the snapshot is not in the vault")
 
+// ErrRewritten means that restic has replaced a snapshot since it was chosen. The vault now lists its successor.
+var ErrRewritten = errors.New("restic has rewritten the snapshot")
+
 // IsDamage reports whether err means that the vault has lost data of a snapshot.
 func IsDamage(err error) bool {
 	return errors.As(err, new(*repo.DamageError)) || errors.As(err, new(*tree.MissingBlobError)) ||
@@ -37,6 +41,28 @@ func (v *Vault) openTree(ctx context.Context, r *repo.Reader, local btrfs.UUID) 
 		return nil, err
 	}
 	return tree.Open(ctx, r, s.Tree, s.Facts.Path)
+}
+
+// readChosen is like read, for snapshots that were chosen from the local record. If the index has lost files, restic may have
+// rewritten them and pruned their trees. It then lists the snapshots first, so that this is not taken for damage.
+func (v *Vault) readChosen(ctx context.Context, chosen []snapshot, do func(context.Context, *repo.Reader) error) error {
+	return v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+		if v.isVisited || !r.NeedsCheck() {
+			return do(ctx, r)
+		}
+		if err := v.reconcileOnce(ctx, r); err != nil && !errors.Is(err, errTakenOver) { // the data may still be readable
+			v.set.Log.Warn("snapshots not listed before a read", "vault", v.name, "err", err)
+		}
+		if slices.ContainsFunc(chosen, v.isRewritten) {
+			return ErrRewritten
+		}
+		return do(ctx, r)
+	})
+}
+
+func (v *Vault) isRewritten(s snapshot) bool {
+	now, found := v.snapshot(s.Facts.Local)
+	return found && now.Tree != s.Tree
 }
 
 // Download describes a snapshot to read.
@@ -65,7 +91,12 @@ func (v *Vault) writeStream(ctx context.Context, w io.Writer, d Download, from s
 	if err != nil {
 		return err
 	}
-	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) error {
+	chosen := []snapshot{s}
+	base, hasBase := v.snapshot(d.Base)
+	if hasBase {
+		chosen = append(chosen, base)
+	}
+	err = v.readChosen(ctx, chosen, func(ctx context.Context, r *repo.Reader) error {
 		r.LimitReads(d.Limits.Wait)
 		if err := r.CacheTrees(ctx, s.Tree); err != nil {
 			return err
@@ -75,7 +106,7 @@ func (v *Vault) writeStream(ctx context.Context, w io.Writer, d Download, from s
 			return err
 		}
 		head := tree.StreamHead{Snapshot: s.Facts.Snapshot, CTransID: s.Facts.CTransID, From: from}
-		if base, hasBase := v.snapshot(d.Base); hasBase {
+		if hasBase {
 			r.SaveTraffic() // the blobs of an increment lie scattered among those that the receiver has
 			head.BaseSnapshot = base.Facts.Snapshot
 			head.BaseCTransID = base.Facts.CTransID
@@ -132,7 +163,11 @@ func (v *Vault) Files(history []model.Snapshot) browse.Store {
 			snapshots = append(snapshots, browse.VaultSnapshot{Snapshot: browse.SnapshotOf(entry), Root: s.Tree, Path: s.Facts.Path})
 		}
 	}
-	return fileStore{browse.NewVault(slices.Clip(snapshots), v.read), v, byOrigin}
+	chosen := slices.Collect(maps.Values(byOrigin))
+	read := func(ctx context.Context, do func(context.Context, *repo.Reader) error) error {
+		return v.readChosen(ctx, chosen, do)
+	}
+	return fileStore{browse.NewVault(slices.Clip(snapshots), read), v, byOrigin}
 }
 
 // fileStore tells a deleted snapshot from a damaged one.
@@ -160,7 +195,7 @@ func (v *Vault) Compare(
 		return backup.Differences{}, fmt.Errorf("open the source snapshot: %w", err)
 	}
 	defer func() { err = errors.Join(err, source.Close()) }()
-	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) (err error) {
+	err = v.readChosen(ctx, []snapshot{s}, func(ctx context.Context, r *repo.Reader) (err error) {
 		found, err = backup.Compare(ctx, r, source, s.Tree, s.Facts.Path, progress)
 		return err
 	})

@@ -151,6 +151,14 @@ func (in standIns) provenanceOf(outer facts) string {
 	})
 }
 
+// Rewrites returns a number that changes whenever a vault notices that restic has replaced the tree of a snapshot.
+func (s *Set) Rewrites() (count uint64) {
+	for _, v := range s.All() {
+		count += v.edits.Load()
+	}
+	return count
+}
+
 // Caveats are the traces of other programs in a vault that a recovery has to mention.
 type Caveats struct {
 	Vault   string
