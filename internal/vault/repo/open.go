@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )
@@ -91,9 +93,11 @@ func Open(ctx context.Context, store backend.Backend, password string, options O
 		if err != nil {
 			continue
 		}
-		_, err = id.confirm(ctx, store)
+		configIntact, err := id.confirm(ctx, store)
 		if err == nil {
-			return newRepository(store, id, password, key, config, options), nil
+			r := newRepository(store, id, password, key, config, options)
+			r.rounds.isConfirmed = configIntact && options.Visitor
+			return r, nil
 		}
 		if !errors.Is(err, ErrOtherRepository) {
 			return nil, err
@@ -103,6 +107,15 @@ func Open(ctx context.Context, store backend.Backend, password string, options O
 }
 
 func openStored(ctx context.Context, store backend.Backend, password string, options Options) (*Repository, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var keyFiles [][]byte
+	var keys errgroup.Group
+	defer keys.Wait() //nolint:errcheck // checked below, unless the config has failed
+	defer cancel()
+	keys.Go(func() (err error) {
+		keyFiles, err = loadKeyFiles(ctx, store)
+		return err
+	})
 	configFile, err := loadUnlisted(ctx, store, configHandle)
 	if isMissing(err) {
 		return nil, ErrNoRepository
@@ -110,8 +123,7 @@ func openStored(ctx context.Context, store backend.Backend, password string, opt
 	if err != nil {
 		return nil, err
 	}
-	keyFiles, err := loadKeyFiles(ctx, store)
-	if err != nil {
+	if err := keys.Wait(); err != nil {
 		return nil, err
 	}
 	if len(keyFiles) == 0 {
@@ -125,7 +137,9 @@ func openStored(ctx context.Context, store backend.Backend, password string, opt
 		id := identity{Config: configFile, KeyFile: keyFile}
 		key, config, err := id.unlock(password)
 		if err == nil {
-			return newRepository(store, id, password, key, config, options), nil
+			r := newRepository(store, id, password, key, config, options)
+			r.rounds.isConfirmed = options.Visitor
+			return r, nil
 		}
 		if !errors.Is(err, ErrWrongKey) {
 			failure = err

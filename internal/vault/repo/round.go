@@ -33,7 +33,8 @@ func (r *round) serves(purpose access, now time.Time) bool {
 
 // rounds tracks the round that new sessions join.
 type rounds struct {
-	beginning turn // so that sessions which start together share one round
+	beginning   turn // so that sessions which start together share one round
+	isConfirmed bool // Open has read the config for the first round of a visitor; guarded by beginning
 
 	mu      sync.Mutex
 	current *round // may be nil
@@ -75,13 +76,21 @@ func (all *rounds) isShared(r *round) bool {
 	return r.sessions > 1
 }
 
-func (r *Repository) beginRound(ctx context.Context, purpose access) (*round, error) {
-	configIntact, err := r.identity.confirm(ctx, r.store)
-	if err != nil {
-		return nil, err
+func (r *Repository) confirmIdentity(ctx context.Context) error {
+	if r.rounds.isConfirmed {
+		r.rounds.isConfirmed = false
+		return nil
 	}
-	if !configIntact {
+	configIntact, err := r.identity.confirm(ctx, r.store)
+	if err == nil && !configIntact {
 		r.health.alarm()
+	}
+	return err
+}
+
+func (r *Repository) beginRound(ctx context.Context, purpose access) (*round, error) {
+	if err := r.confirmIdentity(ctx); err != nil {
+		return nil, err
 	}
 	held, err := r.locker.acquire(ctx, purpose)
 	if err != nil {

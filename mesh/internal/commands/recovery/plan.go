@@ -120,6 +120,10 @@ func (s *lostShare) nameIn(outer *lostShare) string {
 // Plan returns the work that Recover would do.
 func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) {
 	defer svc.VaultJobs.Vaults.Hold(ctx)()
+	if options.Vault != nil {
+		options.Vault = new(*options.Vault)
+		options.Vault.IsPreview = true
+	}
 	p, err := svc.plan(ctx, options)
 	if err != nil {
 		return Rebuild{}, err

@@ -41,6 +41,7 @@ type Request struct {
 	MustExist   bool
 	TakeOver    bool // even if another appliance writes it
 	DryRun      bool
+	IsPreview   bool // the Visit only plans, so it need not download again what a dry run has read
 
 	// CheckName and CheckNew may refuse the name of a vault that this appliance does not know, and the location of a new one.
 	CheckName func(string) error

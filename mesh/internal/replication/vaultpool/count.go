@@ -9,15 +9,15 @@ import (
 	"btrmesh/internal/vault/tree"
 )
 
-// countAll counts the files of a snapshot. It remembers the result, which both the plan and the run of a restore need.
+// countAll counts the files of a snapshot. It remembers the result, which the preview, the plan and the run of a restore need.
 func (v *Vault) countAll(ctx context.Context, r *repo.Reader, local btrfs.UUID) (btrfs.Changes, error) {
 	s, err := v.presentSnapshot(local)
 	if err != nil {
 		return btrfs.Changes{}, err
 	}
-	v.mu.Lock()
-	last := v.counted[s.Facts.Share]
-	v.mu.Unlock()
+	v.set.mu.Lock()
+	last := v.set.counted[s.Facts.Path]
+	v.set.mu.Unlock()
 	if last.tree == s.Tree {
 		return last.files, nil
 	}
@@ -32,9 +32,9 @@ func (v *Vault) countAll(ctx context.Context, r *repo.Reader, local btrfs.UUID) 
 	if err != nil {
 		return btrfs.Changes{}, err
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.counted[s.Facts.Share] = countedTree{tree: s.Tree, files: files}
+	v.set.mu.Lock()
+	defer v.set.mu.Unlock()
+	v.set.counted[s.Facts.Path] = countedTree{tree: s.Tree, files: files}
 	return files, nil
 }
 

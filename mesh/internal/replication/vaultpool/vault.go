@@ -54,9 +54,8 @@ type Vault struct {
 	snapshots    map[btrfs.UUID]snapshot
 	replicas     replicaList
 	records      map[string][]byte
-	counted      map[string]countedTree // by replica
-	endBriefHold func()                 // may be nil
-	ignored      map[format.ID]bool     // snapshot files that have been deleted, or that btrmesh did not write
+	endBriefHold func()             // may be nil
+	ignored      map[format.ID]bool // snapshot files that have been deleted, or that btrmesh did not write
 }
 
 // Status is the condition of a vault's storage, as far as this process has seen it.
@@ -99,7 +98,7 @@ func (s *Set) newVault(name, dir string, state State, key recoverykey.Key, stora
 		set: s, name: name, dir: dir, key: key, storage: storage, state: state, instance: rand.Uint64(),
 		probing: newTurn(), saving: newTurn(), changing: newTurn(), opening: newTurn(),
 		snapshots: map[btrfs.UUID]snapshot{}, records: map[string][]byte{}, ignored: map[format.ID]bool{},
-		counted: map[string]countedTree{}, limit: throttle.New(state.LimitBytesPerSecond),
+		limit: throttle.New(state.LimitBytesPerSecond),
 	}
 }
 

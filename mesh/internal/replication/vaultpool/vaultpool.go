@@ -72,9 +72,10 @@ type Set struct {
 	adding    chan struct{} // held while a vault is added or removed
 	inspected inspection    // guarded by adding
 
-	mu     sync.Mutex
-	vaults []*Vault // sorted by name; replaced, but never modified
-	broken []Broken
+	mu      sync.Mutex
+	counted map[string]countedTree // by the path of the share in a snapshot
+	vaults  []*Vault               // sorted by name; replaced, but never modified
+	broken  []Broken
 }
 
 // Broken is a vault whose local files cannot be read.
@@ -87,7 +88,10 @@ var _ pools.Vaults = (*Set)(nil)
 
 // New returns an empty Set. It does no I/O.
 func New(d Deps) *Set {
-	return &Set{Deps: d, attention: make(chan struct{}, 1), adding: make(chan struct{}, 1)}
+	return &Set{
+		Deps: d, attention: make(chan struct{}, 1), adding: make(chan struct{}, 1),
+		counted: map[string]countedTree{},
+	}
 }
 
 // Load reads the local files of all vaults. It does not contact their storage.

@@ -25,6 +25,9 @@ type Visit struct {
 	*Vault
 
 	Owner string // the name of the appliance that writes it; empty if it has no manifest
+
+	cache    string // a directory
+	giveBack func() // nil unless the cache is borrowed
 }
 
 // Visit opens the vault of a request, of which it uses the name, the location, the secrets and AsOf. The error is one
@@ -44,6 +47,11 @@ func (s *Set) Visit(ctx context.Context, req Request) (*Visit, error) {
 	}
 	visit := &Visit{Vault: s.newVault(req.Name, s.dirOf(visitPrefix+rand.Text()), s.newState(req), req.Key, storage)}
 	visit.isVisited = true
+	visit.cache = filepath.Join(visit.dir, cacheDir)
+	if giveBack, ok := s.borrowInspection(req); ok {
+		visit.cache = s.inspectionCache()
+		visit.giveBack = giveBack
+	}
 	if err := visit.begin(ctx, req); err != nil {
 		visit.tellWriter(ctx, err)
 		return nil, errors.Join(explainVisit(req, err), visit.Close())
@@ -68,7 +76,7 @@ func (v *Visit) begin(ctx context.Context, req Request) error {
 	if !exists {
 		return v.set.errNoRepository(req)
 	}
-	options := repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Now: v.set.Now, Visitor: true, ExpectsSession: func() bool { return true }}
+	options := repo.Options{CacheDir: v.cache, Now: v.set.Now, Visitor: true, ExpectsSession: func() bool { return true }}
 	if v.repository, v.key, err = openTyped(ctx, v.witnessed(files), req.Key, options); err != nil {
 		return err
 	}
@@ -106,8 +114,13 @@ func (v *Visit) learn(found contents) {
 // IsVisited reports whether v belongs to a Visit.
 func (v *Vault) IsVisited() bool { return v.isVisited }
 
-// Close ends the visit and deletes its cache.
-func (v *Visit) Close() error { return errors.Join(v.close(), os.RemoveAll(v.dir)) }
+// Close ends the visit and deletes its own cache.
+func (v *Visit) Close() error {
+	if v.giveBack != nil {
+		defer v.giveBack()
+	}
+	return errors.Join(v.close(), os.RemoveAll(v.dir))
+}
 
 func explainVisit(req Request, err error) error {
 	if !errors.Is(err, backend.ErrDenied) || errors.Is(err, sftp.ErrLoginRefused) || req.Location.Kind() == AtFriend {
