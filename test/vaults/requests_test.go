@@ -3,6 +3,8 @@ package vaults
 import (
 	"fmt"
 	"net/http"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,5 +52,37 @@ func TestBucket_ManySmallSharesShareTheirRequests(t *testing.T) {
 			spare.WantFile(name, "old", "old "+name)
 			spare.WantFile(name, "log", "new "+name)
 		}
+	})
+}
+
+func TestBucket_RecoveryDownloadsNothingTwice(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+		a.WantSynced()
+		a.Halt()
+		var downloaded sync.Map
+		server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			isCacheable := strings.Contains(r.URL.Path, "/index/") || strings.Contains(r.URL.Path, "/data/")
+			if r.Method == http.MethodGet && isCacheable {
+				if _, isRepeated := downloaded.LoadOrStore(r.URL.Path+r.Header.Get("Range"), true); isRepeated {
+					a.T.Errorf("%s was downloaded again", r.URL.Path)
+				}
+			}
+			next.ServeHTTP(w, r)
+		})
+		add.MustExist = true
+		add.TakeOver = true
+		add.DryRun = true
+		_, err := spare.AddVault(spare.Ctx(), add)
+		spare.Check(err)
+		_, err = spare.RecoveryPlan(spare.Ctx(), control.Recover{Scope: &control.RecoveryScope{Vault: &add}})
+		spare.Check(err)
+		add.DryRun = false
+		_, err = spare.AddVault(spare.Ctx(), add)
+		spare.Check(err)
+		_, err = spare.RecoveryPlan(spare.Ctx(), control.Recover{})
+		spare.Check(err)
+		server.Inject(nil) // the check that follows a recovery reads files again
+		spare.Check(spare.RecoverAll())
+		spare.WantFile("photos", "one", "good")
 	})
 }

@@ -42,6 +42,9 @@ type Info struct {
 	Size int64
 }
 
+// ParallelLoads is how many small reads a session may have in flight. A backend may queue some of them.
+const ParallelLoads = 32
+
 // Backend is a place for files. It is safe for concurrent use, and retries temporary failures itself.
 //
 // An error for a missing file wraps fs.ErrNotExist, but only if the place itself was reached. Other errors wrap one

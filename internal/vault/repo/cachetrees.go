@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"btrmesh/internal/vault/format"
 )
@@ -58,8 +59,13 @@ func (s *Reader) CacheTrees(ctx context.Context, root format.ID) error {
 func (s *Reader) fetchTreePacks(ctx context.Context, trees []location) error {
 	loads, ctx := errgroup.WithContext(ctx)
 	loads.SetLimit(parallelLoads)
+	inFlight := semaphore.NewWeighted(maxBytesInFlight)
 	for _, where := range trees {
 		loads.Go(func() error {
+			if err := inFlight.Acquire(ctx, where.packSize); err != nil {
+				return context.Cause(ctx)
+			}
+			defer inFlight.Release(where.packSize)
 			if _, err := s.fetchTrees(ctx, where, 0, where.packSize); !isDamage(err) {
 				return err
 			}

@@ -19,7 +19,7 @@ const (
 	// Each segment outweighs the next by this factor, so a lookup visits few and a small addition rewrites little.
 	segmentRatio = 3
 
-	parallelLoads     = 12
+	parallelLoads     = backend.ParallelLoads
 	parallelLoadBytes = 8 << 20
 )
 

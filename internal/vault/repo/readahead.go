@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -66,7 +67,7 @@ func (s *Reader) startReadAhead(ctx context.Context, ids []format.ID) (*readAhea
 	}
 	limits := fewRequests
 	if s.savesTraffic.Load() {
-		limits = littleTraffic
+		limits = littleTraffic(slots)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	planned := planDownloads(slots, limits)
@@ -133,6 +134,25 @@ func (s *Reader) locateAll(ids []format.ID) ([]slot, error) {
 		}
 	}
 	return slots, nil
+}
+
+// littleTraffic returns limits with which the downloads exceed the slots by at most a fifth. They spend that on the smallest
+// gaps in all packs, because reading any gap saves one request.
+func littleTraffic(slots []slot) spanLimits {
+	const step = 1 << 10
+	limitsOf := func(steps int) spanLimits {
+		return spanLimits{size: fewRequests.size, gap: int64(steps) * step, freeGap: int64(steps) * step}
+	}
+	trial := make([]slot, len(slots))
+	trafficOf := func(steps int) (bytes int64) {
+		copy(trial, slots)
+		for _, d := range planDownloads(trial, limitsOf(steps)) {
+			bytes += int64(d.size())
+		}
+		return bytes
+	}
+	allowed := trafficOf(0) * 6 / 5
+	return limitsOf(sort.Search(int(fewRequests.freeGap/step), func(steps int) bool { return trafficOf(steps+1) > allowed }))
 }
 
 // planDownloads assigns the slots to requests, and returns those in the order in which they must start.

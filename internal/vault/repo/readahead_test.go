@@ -88,7 +88,7 @@ func TestLoadEach_DownloadsTheFirstBlobsFirst(t *testing.T) {
 		const fileSize = 7 << 20 // each takes a request of its own
 		const concurrent = maxBytesInFlight / fileSize
 		f := inMemory(t)
-		files := seeds(fileSize, fileSize+2*parallelLoads, 2)
+		files := seeds(fileSize, fileSize+2*3*concurrent, 2)
 		f.backup(files...)
 		var ids []format.ID
 		for _, seed := range files {
@@ -139,6 +139,22 @@ func TestPlanDownloads_FitsTheRing(t *testing.T) {
 		if planned != len(slots) {
 			t.Errorf("seed %d: planned %d of %d slots", seed, planned, len(slots))
 		}
+	}
+}
+
+func TestLittleTraffic_ReadsTheSmallestGaps(t *testing.T) {
+	var slots []slot
+	add := func(pack byte, offset, length uint32) {
+		e := format.Entry{ID: format.ID{byte(len(slots))}, Offset: offset, Length: length}
+		slots = append(slots, slot{location: location{Entry: e, pack: format.ID{pack}}})
+	}
+	add(1, 0, 5<<20)
+	for i := range uint32(50) {
+		add(2, i*10_000, 1000)
+		add(3, i*100_000, 1000)
+	}
+	if got := len(planDownloads(slots, littleTraffic(slots))); got != 1+1+50 {
+		t.Errorf("planned %d requests, want one for each of the first two packs and 50 for the third", got)
 	}
 }
 

@@ -15,9 +15,8 @@ type spanLimits struct {
 }
 
 var (
-	forUpkeep     = spanLimits{size: packSize, gap: 64 << 10, percent: 400}
-	fewRequests   = spanLimits{size: packSize / 2, gap: 1 << 20, freeGap: 320 << 10, percent: 300}
-	littleTraffic = spanLimits{size: packSize / 2, gap: 1 << 20, percent: 120}
+	forUpkeep   = spanLimits{size: packSize, gap: 64 << 10, percent: 400}
+	fewRequests = spanLimits{size: packSize / 2, gap: 1 << 20, freeGap: 320 << 10, percent: 300}
 )
 
 // span is a range of a pack that one request reads.

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -27,6 +28,8 @@ type Config struct {
 	Token string      // a friend's invite, sent until the host knows this guest
 	Dial  Dialer      // nil dials the host of URL, or the proxy that the environment names
 	TLS   *tls.Config // nil trusts the system's authorities
+
+	MaxConnections int // zero: backend.ParallelLoads
 }
 
 // Client is a backend.Backend on a REST server. It is safe for concurrent use.
@@ -42,7 +45,8 @@ var _ backend.Backend = (*Client)(nil)
 
 // New returns a Client. It does no I/O.
 func New(c Config) *Client {
-	return &Client{config: c, connections: newConnections(c.Dial, c.TLS), terms: new(atomic.Pointer[Terms]), patience: usualPatience}
+	connections := newConnections(c.Dial, c.TLS, cmp.Or(c.MaxConnections, backend.ParallelLoads))
+	return &Client{config: c, connections: connections, terms: new(atomic.Pointer[Terms]), patience: usualPatience}
 }
 
 // WithPatience returns a Client on the same connections that repeats a failed request for only so long.

@@ -17,12 +17,10 @@ const (
 	// askFirstAbove is the size from which an upload waits for the server's consent, so that a refusal is cheap and is
 	// not lost in a broken connection.
 	askFirstAbove = 256 << 10
-	// maxConnections is half of what a friend's appliance allows.
-	maxConnections = 12
 )
 
 // newConnections returns a pool of HTTP/1.1 connections. With HTTP/2, a retry could reuse the connection that stalled.
-func newConnections(dial Dialer, trust *tls.Config) *http.Transport {
+func newConnections(dial Dialer, trust *tls.Config, maxConnections int) *http.Transport {
 	connections := &http.Transport{
 		TLSClientConfig:        trust,
 		TLSHandshakeTimeout:    time.Minute,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"btrmesh/internal/support/throttle"
+	"btrmesh/internal/vault/backend"
 )
 
 const (
@@ -37,7 +38,7 @@ func newConnections(dial Dialer, trust *tls.Config) *http.Transport {
 		DialContext:            dial,
 		TLSHandshakeTimeout:    maxStallLimit,
 		IdleConnTimeout:        time.Minute,
-		MaxIdleConnsPerHost:    16,
+		MaxIdleConnsPerHost:    backend.ParallelLoads,
 		MaxResponseHeaderBytes: 1 << 20,
 		DisableCompression:     true,
 		Protocols:              new(http.Protocols),

@@ -112,6 +112,7 @@ func (s *Set) openFriend(a access) (*rest.Client, error) {
 		conn, err := s.DialHost(ctx, f.address, f.id, guest, caller)
 		return conn, explainDial(f, err)
 	}
+	config.MaxConnections = 12 // half of what a friend's appliance allows
 	return rest.New(config), nil
 }
 
