@@ -142,14 +142,18 @@ func (b *Bucket) explainReply(reply minio.ErrorResponse, serverTime time.Time) *
 		return failf(backend.ErrDenied, "%s denied access to the bucket %s (%s)", host, bucket, b.detail(reply))
 	}
 	failed := failf(backend.ErrUnavailable, "%s failed the request (%s)", host, b.detail(reply))
-	isThrottled := is("SlowDown", "RequestRateLimitExceeded") // Wasabi sends the latter with status 400
-	if isThrottled || reply.StatusCode == http.StatusTooManyRequests {
+	if asksForFewerRequests(reply.Code) || reply.StatusCode == http.StatusTooManyRequests {
 		failed = failf(backend.ErrUnavailable, "%s keeps asking for fewer requests", host)
 	}
 	// A copy can fail after the status 200 was sent. BadDigest means that the upload was damaged on its way.
-	failed.isTemporary = isTemporaryStatus(reply.StatusCode) || isThrottled ||
+	failed.isTemporary = isTemporaryStatus(reply.StatusCode) || asksForFewerRequests(reply.Code) ||
 		is("InternalError", "RequestTimeout", "IncompleteBody", "BadDigest", "OperationAborted")
 	return failed
+}
+
+// asksForFewerRequests reports whether an error code throttles the client. Wasabi reportedly sends its own with status 400.
+func asksForFewerRequests(code string) bool {
+	return code == "SlowDown" || code == "RequestRateLimitExceeded"
 }
 
 // isOverQuota knows the replies of Ceph, MinIO, Garage and Backblaze B2, since S3 itself has no quota.

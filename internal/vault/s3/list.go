@@ -93,7 +93,7 @@ func (p *pager) fetch(x *exchange, connections http.RoundTripper, request *http.
 			err = checkPage(response)
 		}
 		isTemporary := errors.Is(err, errNotAListing) || isTemporaryNetworkError(x.networkErr) ||
-			(err == nil && isTemporaryStatus(response.StatusCode))
+			(err == nil && isTemporaryStatus(response.StatusCode)) || x.isThrottled()
 		if isTemporary && pauses.Wait(request.Context()) {
 			continue
 		}
@@ -102,6 +102,12 @@ func (p *pager) fetch(x *exchange, connections http.RoundTripper, request *http.
 		}
 		return response, nil
 	}
+}
+
+// isThrottled reports whether the latest reply asks for fewer requests.
+func (x *exchange) isThrottled() bool {
+	var reply minio.ErrorResponse
+	return x.hasS3Error && xml.Unmarshal(x.document, &reply) == nil && asksForFewerRequests(reply.Code)
 }
 
 // checkPage rejects other documents, such as a proxy's error page, which minio-go would take for an empty last page.
