@@ -200,4 +200,10 @@ func TestRecover_SaysWhenToRepeatItAfterACrashedPrune(t *testing.T) {
 	if !regexp.MustCompile(`hint: once the lock has expired, after .*: sudo btrmesh recover --pool tank\n$`).MatchString(diag) || code == 0 {
 		t.Errorf("exit %d: %s", code, diag)
 	}
+	if !strings.Contains(diag, "sudo btrmesh vault unlock usb\n") {
+		t.Errorf("no hint removes the lock: %s", diag)
+	}
+	spare.Must("vault", "unlock", "usb")
+	spare.Must("recover", "--pool", "tank", "--yes")
+	lab.WantSameShare(t, "photos", a, spare)
 }
