@@ -116,7 +116,8 @@ func (v *Vault) explain(err error) error {
 	case isLocked:
 		return &Error{fail.VaultLocked(v.name, locked.Host, locked.Time), err}
 	case errors.Is(err, ErrRewritten):
-		return &Error{control.Errorf(control.CodeSnapshotNotFound, "restic has rewritten snapshots in vault %s. Repeat the command.", v.name), err}
+		outdated := control.Errorf(control.CodeSnapshotNotFound, "restic has rewritten snapshots in vault %s. Repeat the command.", v.name)
+		return &Error{outdated, err}
 	case errors.Is(err, repo.ErrDamaged):
 		return &Error{control.Errorf(control.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
 			Fact("if a check and the next run do not repair them, delete them").Hint(shell.Command("sudo btrmesh vault check %s", v.name)), err}
