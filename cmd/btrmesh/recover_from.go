@@ -33,7 +33,8 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	case isVault:
 		return s.openVault(from, scope)
 	case s.hasVaultSecrets() || s.given(flagAsOf):
-		return false, control.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key and --as-of need the location of a vault in --from.")
+		return false, control.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key and --as-of " +
+			"need the location of a vault in --from.")
 	case isInvite:
 		scope.Sender, err = s.joinAsSuccessor(from)
 		return true, err

@@ -72,6 +72,7 @@ func HostKeyNeeded(problem, fingerprint string) *control.Error {
 
 // SSHKeyRefused says how to install a key on an SSH server.
 func SSHKeyRefused(host, user, publicKey string) *control.Error {
-	return control.Fail(control.CodeLoginNeeded, "text", host+" does not accept the SSH key for "+user+" yet.", control.ArgPublicKey, publicKey).
+	text := host + " does not accept the SSH key for " + user + " yet."
+	return control.Fail(control.CodeLoginNeeded, "text", text, control.ArgPublicKey, publicKey).
 		Fact("add this line to .ssh/authorized_keys in that account's home, and try again:").Fact("%s", publicKey)
 }

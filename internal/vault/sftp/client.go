@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,6 +35,7 @@ type Config struct {
 	Location Location
 	HostKey  HostKey
 	Login    Login
+	Spare    *Spare                                                               // may be nil
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error) // nil: directly
 
 	quietLimit time.Duration // after which a stalled or idle connection is closed; 0: the default
@@ -54,9 +54,8 @@ var _ backend.Disk = (*Client)(nil)
 
 // link is the state that a Client shares with those of WithPatience.
 type link struct {
-	config  Config
-	latest  atomic.Pointer[connection] // nil before the first login; it may have ended
-	workers sync.WaitGroup
+	config Config
+	latest atomic.Pointer[connection] // nil before the first login; it may have ended
 
 	// Turns, which are held across I/O.
 	reserving  chan struct{}
@@ -97,15 +96,14 @@ func (l *link) LacksSync() bool {
 	return c != nil && !c.channels[0].has(fsyncExtension)
 }
 
-// Close ends the connection, and waits for the abandoned operations.
+// Close ends the connection and waits for the abandoned operations, or leaves the connection to Config.Spare.
 func (l *link) Close() error {
 	l.connecting <- struct{}{}
-	l.isClosed = true
-	<-l.connecting
-	if c := l.latest.Load(); c != nil {
-		c.end(errClosed)
+	defer func() { <-l.connecting }()
+	if c := l.latest.Load(); c != nil && !l.isClosed {
+		l.config.Spare.put(c, l.config)
 	}
-	l.workers.Wait()
+	l.isClosed = true
 	return nil
 }
 
@@ -131,6 +129,13 @@ func (l *link) connected(ctx context.Context, since time.Time) (*connection, err
 	}
 	config := l.config
 	config.HostKey = l.HostKey()
+	if ended := l.latest.Load(); ended != nil {
+		ended.close()
+	}
+	if c := config.Spare.take(config); c != nil {
+		l.latest.Store(c)
+		return c, nil
+	}
 	c, err := connect(ctx, config)
 	if ctx.Err() == nil {
 		l.loginErr = err
@@ -140,7 +145,7 @@ func (l *link) connected(ctx context.Context, since time.Time) (*connection, err
 		return nil, err
 	}
 	l.latest.Store(c)
-	l.workers.Go(func() { c.watch(config.quietLimit) })
+	c.workers.Go(func() { c.watch(config.quietLimit) })
 	return c, nil
 }
 
@@ -159,10 +164,12 @@ func (l *link) attempt(ctx context.Context, operation func(*session) error) erro
 	ch := c.leastBusy()
 	ch.begin()
 	result := make(chan error, 1)
-	l.workers.Go(func() { ch.run(operation, result) })
+	c.unanswered.Add(1)
+	c.workers.Go(func() { ch.run(operation, result) })
 	done()
 	select {
 	case err := <-result:
+		c.unanswered.Add(-1)
 		return err
 	case <-ctx.Done():
 		return ctx.Err()

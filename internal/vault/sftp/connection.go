@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -29,6 +30,9 @@ type connection struct {
 	socket   net.Conn
 	hostKey  HostKey
 	channels []*channel
+
+	workers    sync.WaitGroup
+	unanswered atomic.Int32 // operations that are running or were abandoned
 
 	ending sync.Once
 	ended  chan struct{}
@@ -140,6 +144,12 @@ func (c *connection) end(cause error) {
 		close(c.ended)
 		_ = c.socket.Close() // package ssh may have closed it
 	})
+}
+
+// close ends the connection, and waits for its operations.
+func (c *connection) close() {
+	c.end(errClosed)
+	c.workers.Wait()
 }
 
 // failure returns why the connection has ended, or nil.

@@ -68,7 +68,9 @@ func TestParseLogin_Refusals(t *testing.T) {
 
 func TestParseHostKey(t *testing.T) {
 	good := "SHA256:" + strings.Repeat("a", 43)
-	for text, want := range map[string]string{good: good, "256 " + good + " box (ED25519)": good, good + "a": "", good[:40]: "", "MD5:00": ""} {
+	for text, want := range map[string]string{
+		good: good, "256 " + good + " box (ED25519)": good, good + "a": "", good[:40]: "", "MD5:00": "",
+	} {
 		if got, err := ParseHostKey(text); got.Fingerprint != want || (err != nil) != (want == "") {
 			t.Errorf("%q: got %v, %v", text, got, err)
 		}

@@ -41,8 +41,15 @@ func (s *Set) openSSHServer(a access) (backend.Backend, error) {
 	if err != nil {
 		return nil, control.Usage("%v.", err)
 	}
-	return sftp.New(sftp.Config{Location: at, HostKey: a.hostKey, Login: login, Dial: s.Dial}), nil
+	config := sftp.Config{Location: at, HostKey: a.hostKey, Login: login, Dial: s.Dial}
+	if s.isAppliance() {
+		config.Spare = &s.spareSSH
+	}
+	return sftp.New(config), nil
 }
+
+// isAppliance is false in a program that makes a single visit, and keeps neither a key nor a connection.
+func (s *Set) isAppliance() bool { return !s.Me.IsZero() }
 
 // completeSSH adds the host key and the login that a request for an SSH server omits.
 func (s *Set) completeSSH(req Request) (_ Request, err error) {
@@ -56,8 +63,7 @@ func (s *Set) completeSSH(req Request) (_ Request, err error) {
 			return Request{}, err
 		}
 	}
-	isAppliance := !s.Me.IsZero() // a program that only visits has nowhere to keep a key
-	if req.Credentials == nil && isAppliance {
+	if req.Credentials == nil && s.isAppliance() {
 		req.Credentials, err = s.offeredKey(req.Location)
 	}
 	return req, err

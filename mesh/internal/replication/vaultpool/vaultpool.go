@@ -44,6 +44,7 @@ import (
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/pools"
 )
 
@@ -71,6 +72,7 @@ type Set struct {
 	attention chan struct{} // see Attention
 	adding    chan struct{} // held while a vault is added or removed
 	inspected inspection    // guarded by adding
+	spareSSH  sftp.Spare
 
 	mu      sync.Mutex
 	counted map[string]countedTree // by the path of the share in a snapshot
@@ -129,6 +131,7 @@ func (s *Set) Close() error {
 	for _, v := range s.All() {
 		failures = append(failures, v.close())
 	}
+	s.spareSSH.Close()
 	return errors.Join(failures...)
 }
 

@@ -35,7 +35,8 @@ func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (lis
 				"vault %s is full.", v.Name()))
 		}
 		if v.LacksSync() {
-			list = append(list, apiview.Condition("vault.unsynced", v.PoolName(), control.Note, nil, "vault %s %s.", v.Name(), apiview.UnsyncedRisk))
+			list = append(list, apiview.Condition("vault.unsynced", v.PoolName(), control.Note, nil,
+				"vault %s %s.", v.Name(), apiview.UnsyncedRisk))
 		}
 		if v.View().IsOpen() { // another finding covers the others
 			list = append(list, vaultFindings(ctx, v)...)
