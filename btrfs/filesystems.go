@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
+
+	"btrmesh/internal/machine/container"
 )
 
 // FileSystem is a mounted file system of any type.
@@ -13,7 +15,7 @@ type FileSystem struct {
 	Path     string // its mount point
 	Type     string // such as "ext4"
 	Device   string // such as "/dev/sdb1" or "server:/export"
-	IsSystem bool   // the root file system is the same one
+	IsSystem bool   // the root file system is the same one; in the container image, that of the host
 	ReadOnly bool
 }
 
@@ -39,9 +41,11 @@ func fileSystemsIn(table []*mountinfo.Info) (disks []FileSystem) {
 		if m.FSType == "autofs" {
 			continue
 		}
+		isRoot := m.Major == root.Major && m.Minor == root.Minor
 		disks = append(disks, FileSystem{
 			Path: m.Mountpoint, Type: m.FSType, Device: m.Source,
-			IsSystem: m.Major == root.Major && m.Minor == root.Minor, ReadOnly: m.Options == "ro" || strings.HasPrefix(m.Options, "ro,"),
+			IsSystem: isRoot || container.IsSystemVolume(m.Mountpoint, m.Root),
+			ReadOnly: m.Options == "ro" || strings.HasPrefix(m.Options, "ro,"),
 		})
 	}
 	return disks

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/openfiles"
 )
 
@@ -63,7 +64,11 @@ func checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error 
 // inUse returns the error for a file that is open for writing.
 func (t fileTree) inUse(share string, number uint64, writers []string) *InUseError {
 	if len(writers) == 0 {
-		writers = []string{fmt.Sprintf("a loop device, the NFS server or a hidden process (%q)", t.describe(number, ""))}
+		hidden := "a hidden process"
+		if container.IsInside() {
+			hidden = `a process of the host, which "pid: host" in compose.yaml would name`
+		}
+		writers = []string{fmt.Sprintf("a loop device, the NFS server or %s (%q)", hidden, t.describe(number, ""))}
 	}
 	return &InUseError{Share: share, By: writers}
 }

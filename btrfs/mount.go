@@ -12,6 +12,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
 )
 
@@ -63,6 +64,9 @@ func InspectMounts(inspect func(path string) Mount) ([]Mount, error) {
 	var inspected []Mount
 	for _, e := range table {
 		m := inspect(e.Path)
+		if !m.Used && container.IsSystemVolume(e.Path, e.Shows.Path) { // hints must not make a pool of the host's system disk
+			continue
+		}
 		_, err := os.Stat(e.Source)
 		m.Gone = errors.Is(err, fs.ErrNotExist)
 		inspected = append(inspected, m)

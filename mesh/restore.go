@@ -2,7 +2,6 @@ package mesh
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,10 +17,7 @@ func Restore(stateDir, file string) (b state.Backup, err error) {
 	if b, err = state.ReadBackupFile(file); err != nil {
 		return b, fail.UnreadableBackup(file, err)
 	}
-	if err := os.MkdirAll(stateDir, 0o700); err != nil {
-		return b, fmt.Errorf("restore: %w", err)
-	}
-	if err := checkPrivate(stateDir); err != nil {
+	if err := prepareStateDir(stateDir); err != nil {
 		return b, err
 	}
 	for _, name := range []string{stateName, mirrorName} {

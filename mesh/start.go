@@ -17,6 +17,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/platform"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/fail"
@@ -39,10 +40,7 @@ const (
 // Init creates the state directory and the appliance's identity. If they exist, it changes nothing and
 // created is false.
 func Init(stateDir string) (identity *certs.Identity, created bool, err error) {
-	if err := os.MkdirAll(stateDir, 0o700); err != nil {
-		return nil, false, fmt.Errorf("init: %w", err)
-	}
-	if err := checkPrivate(stateDir); err != nil {
+	if err := prepareStateDir(stateDir); err != nil {
 		return nil, false, err
 	}
 	key := filepath.Join(stateDir, keyName)
@@ -55,6 +53,38 @@ func Init(stateDir string) (identity *certs.Identity, created bool, err error) {
 		return nil, false, explainIdentity(key, err)
 	}
 	return identity, created, nil
+}
+
+// prepareStateDir creates the state directory if it is missing, and fails if it is no place for keys.
+func prepareStateDir(dir string) error {
+	if err := checkPersistent(dir); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("state directory: %w", err)
+	}
+	if isNewVolume(dir) {
+		if err := os.Chmod(dir, 0o700); err != nil {
+			return fmt.Errorf("state directory: %w", err)
+		}
+	}
+	return checkPrivate(dir)
+}
+
+func checkPersistent(stateDir string) error {
+	if err := container.CheckPersistent(stateDir + "/"); err != nil {
+		return fail.NotPersistent("the state", stateDir, err)
+	}
+	return nil
+}
+
+// isNewVolume reports whether dir is an empty directory of a container. Engines create those readable by everyone.
+func isNewVolume(dir string) bool {
+	if !container.IsInside() {
+		return false
+	}
+	entries, err := os.ReadDir(dir)
+	return err == nil && len(entries) == 0
 }
 
 // checkPrivate returns an error if dir is not writable or is accessible to other users.
@@ -97,6 +127,12 @@ func Check(cfg Config) error {
 		if err := checkPool(p); err != nil {
 			return err
 		}
+	}
+	if err := checkPersistent(cfg.StateDir); err != nil {
+		return err
+	}
+	if isNewVolume(cfg.StateDir) {
+		return nil
 	}
 	if err := checkPrivate(cfg.StateDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -83,6 +83,8 @@ var layers = map[string][]string{
 	"internal/machine/mkfs":      {},
 	"internal/machine/openfiles": {},
 	"internal/machine/caller":    {},
+	"internal/machine/container": {"internal/machine/mounts"},
+	"package/internal/image":     {},
 	"internal/support/jitter":    {},
 	"internal/support/stall":     {},
 	"internal/support/throttle":  {},
@@ -298,7 +300,7 @@ func TestLayers(t *testing.T) {
 		allowed = append(allowed, "internal/text/step", "internal/machine/openfiles",
 			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
 			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/support/throttle",
-			"internal/text/glossary", "internal/machine/caller", "internal/machine/rockstor")
+			"internal/text/glossary", "internal/machine/caller", "internal/machine/container", "internal/machine/rockstor")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/text/fail", "internal/text/input", "internal/text/setting", "internal/text/sharecount", "state/task")
 		}

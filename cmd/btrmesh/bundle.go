@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/machine/container"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -24,6 +26,9 @@ var urlParseError = regexp.MustCompile(`parse \\"(?:[^"\\\n]|\\.)*`)
 // because the bundle is most useful when the daemon does not answer.
 func runBundle(s *session) error {
 	path := cmp.Or(s.text(flagOutput), "btrmesh-"+time.Now().Format("20060102-150405")+".tar.gz")
+	if err := container.CheckPersistent(path); err != nil {
+		return fail.NotPersistent("the bundle", path, err)
+	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

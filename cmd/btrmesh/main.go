@@ -10,7 +10,9 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	_ "time/tzdata" // the container image has no zone files
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
@@ -39,7 +41,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if e.Code == control.CodeReadOnlyUser || e.Code == control.CodeSocketDenied { // the daemon does not know the line to suggest
 		e = control.Fail(e.Code, "socket", e.Args["socket"], "cures", withSudo(args))
 	}
-	text := e.Text()
+	text := container.Hints(e.Text())
 	if wantsJSON(args) {
 		text = string(e.JSON())
 	}

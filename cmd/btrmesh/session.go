@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"btrmesh/internal/files/browse"
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/glossary"
 	"btrmesh/mesh/control"
@@ -126,13 +127,13 @@ func (s *session) note(lines ...string) error {
 	return err
 }
 
-// plain returns lines without their control characters.
+// plain returns lines without their control characters. In a container, it adapts their commands to the host.
 func plain(lines ...string) string {
 	var b strings.Builder
 	for _, line := range lines {
 		b.WriteString(control.Plain(line) + "\n")
 	}
-	return b.String()
+	return container.Hints(b.String())
 }
 
 // terminal returns stdin and reports whether it is a terminal.

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/machine/container"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -131,7 +132,7 @@ func poolPlaces(c conf.Config) []pools.Place {
 // warnUnknownEnv logs unknown BTRMESH_* variables. They are not errors, because container managers derive
 // such variables from the name of a service.
 func (s *session) warnUnknownEnv(log *slog.Logger) {
-	known := []string{poolsVariable}
+	known := []string{poolsVariable, container.Variable}
 	for _, f := range s.line.Command.Flags {
 		if f, ok := f.(cli.DocGenerationFlag); ok {
 			known = append(known, f.GetEnvVars()...)

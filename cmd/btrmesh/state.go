@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
@@ -127,6 +128,9 @@ func runStateBackup(s *session) error {
 	}
 	if file == "" {
 		file = fmt.Sprintf("btrmesh-%s-%s.backup", a.Appliance, time.Now().Format("20060102"))
+	}
+	if err := container.CheckPersistent(file); err != nil {
+		return fail.NotPersistent("the backup", file, err)
 	}
 	if err := writeAtomic(file, content, 0o600); err != nil {
 		return fmt.Errorf("write the backup: %w", err)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/machine/container"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
@@ -164,6 +166,9 @@ func (s *session) createKeyFile(dry control.AddVault, missing error) (string, er
 
 // newKeyInFile generates a key and, except in a dry run, writes it to --key-file.
 func (s *session) newKeyInFile() (string, error) {
+	if err := container.CheckPersistent(s.text(flagKeyFile)); err != nil {
+		return "", fail.NotPersistent("the key", s.text(flagKeyFile), err)
+	}
 	key := recoverykey.New().Text()
 	if s.dry.DryRun {
 		return key, nil

@@ -5,7 +5,22 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"btrmesh/internal/machine/container"
 )
+
+func TestDeliver_AdaptsHintsToTheContainer(t *testing.T) {
+	t.Setenv(container.Variable, "nas")
+	var sent string
+	ch := channel{check: func() error { return nil }, send: func(_ context.Context, m Message) error {
+		sent = m.Body()
+		return nil
+	}}
+	err := ch.deliver(t.Context(), Message{Hints: []string{"sudo btrmesh sync"}})
+	if err != nil || !strings.Contains(sent, " exec -it nas btrmesh sync") {
+		t.Errorf("sent %q: %v", sent, err)
+	}
+}
 
 func TestDeliver_RemovesControlCharacters(t *testing.T) {
 	const name = "a\x1b[2J\nb\u202ec"

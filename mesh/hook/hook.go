@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"btrmesh/internal/machine/container"
 )
 
 // Moment is the point at which a hook runs. It is the prefix of the hook's file name.
@@ -116,12 +118,17 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 	if os.Getenv("INVOCATION_ID") != "" && suggestsSandbox(err, output) {
 		err = fmt.Errorf("%w (the service's sandbox may be the cause; see reference/hooks.md in the manual)", err)
 	}
+	if container.IsInside() && errors.Is(err, fs.ErrNotExist) { // the hook exists, so its interpreter is missing
+		return &Error{Hook: path, Err: errNoShell}
+	}
 	hint := "sudo " + path
 	if errors.Is(err, fs.ErrPermission) {
 		hint = "sudo chmod +x " + path
 	}
 	return &Error{Hook: path, Err: err, Said: lastLine(string(output)), Cure: hint}
 }
+
+var errNoShell = errors.New("the container has no shell or libraries, so a hook must be a statically linked program")
 
 var errNotKilled = errors.New("the hook is still running, because killing it requires CAP_KILL")
 

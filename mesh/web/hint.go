@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/mesh/web/internal/remedy"
 )
 
@@ -33,6 +34,9 @@ func (roots webRoots) remedies(hints []string) (list []shownRemedy) {
 		r := shownRemedy{Remedy: remedy.Of(hint)}
 		if strings.HasPrefix(hint, "--") || r.Label == remedy.Overview && r.On == "" {
 			continue
+		}
+		if r.On == "" {
+			r.Command = container.Hints(r.Command)
 		}
 		if r.Label != "" {
 			if root := roots(r.On); root != "" {

@@ -10,6 +10,7 @@ import (
 	"path"
 	"strings"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -26,7 +27,7 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"shareURL": shareURL, "taskURL": taskURL,
 		"runURL": runURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
 		"vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
-		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark,
+		"remedies": roots.remedies, "onHost": container.Hints, "pair": pair, "icon": icon, "mark": mark,
 		"silence": say.Silence,
 		"plain":   plain, "capital": capital, "join": strings.Join,
 		"headline":   headline,

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -28,6 +29,9 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.Re
 	name, err := b.destinationPath(h, file, req)
 	if err != nil {
 		return destination{}, err
+	}
+	if err := container.CheckPersistent(name); err != nil {
+		return destination{}, fail.NotPersistent("restored files", control.EscapePath(name), err)
 	}
 	dest, err := b.openDestination(name)
 	if err != nil {

@@ -12,6 +12,9 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
+// DiskParents are the directories below which a path is meant to be on another disk.
+var DiskParents = []string{"/mnt", "/mnt2", "/media", "/run/media"}
+
 // Location identifies a directory, whichever mount leads to it.
 type Location struct {
 	Major, Minor int    // the device number of its file system
@@ -56,6 +59,8 @@ type Mount struct {
 	ReadOnly bool
 	// Automatic is set if the system mounts it on demand. In between, its Type is "autofs".
 	Automatic bool
+	// Receives is set if mounts and unmounts propagate to it from another mount.
+	Receives bool
 
 	Subvolume uint64 // on btrfs, the ID of the subvolume that contains Shows
 	// Folder is the path of Shows in that subvolume. It is "." for the whole, and empty if the kernel no longer knows it.
@@ -75,13 +80,20 @@ func Read() (Table, error) {
 }
 
 // Locate returns the location of an absolute path without symbolic links, or zero if no mount contains it.
-func (t Table) Locate(name string) (found Location) {
-	longest := 0
+func (t Table) Locate(name string) Location {
+	m := t.Containing(name)
+	if m.Path == "" {
+		return Location{}
+	}
+	return m.Shows.Join(strings.TrimPrefix(name, m.Path))
+}
+
+// Containing returns the mount that an absolute path without symbolic links is on, or zero if there is none.
+func (t Table) Containing(name string) (found Mount) {
 	for _, m := range t {
-		rel, contains := Location{Path: m.Path}.Rel(Location{Path: name})
-		if contains && len(m.Path) > longest {
-			found = m.Shows.Join(rel)
-			longest = len(m.Path)
+		contains := Location{Path: m.Path}.Contains(Location{Path: name})
+		if contains && len(m.Path) > len(found.Path) {
+			found = m
 		}
 	}
 	return found
@@ -162,6 +174,7 @@ func describe(e *mountinfo.Info) Mount {
 	m := Mount{
 		Path: e.Mountpoint, Shows: Location{e.Major, e.Minor, root}, Deleted: isDeleted,
 		Type: e.FSType, Source: e.Source, ReadOnly: strings.HasPrefix(e.Options+",", "ro,"),
+		Receives: strings.Contains(e.Optional, "master:") || strings.Contains(e.Optional, "shared:"),
 	}
 	_, options, _ := strings.Cut(e.VFSOptions, ",subvolid=")
 	id, name, isNamed := strings.Cut(options, ",subvol=")

@@ -12,7 +12,7 @@ func TestTable_ListsVisibleMounts(t *testing.T) {
 	entries, err := mountinfo.GetMountsFromReader(strings.NewReader(`1 1 8:1 / / rw - ext4 /dev/sda1 rw
 2 1 0:30 /my\040photos /srv rw - btrfs /dev/sdb rw,subvolid=256,subvol=/my\040photos
 3 2 0:40 / /srv/old rw - autofs systemd-1 rw
-4 3 8:33 / /srv/old ro,noatime - ext4 /dev/sdc1 ro
+4 3 8:33 / /srv/old ro,noatime master:7 - ext4 /dev/sdc1 ro
 5 2 8:49 / /srv/a/hidden rw - ext4 /dev/sdd1 rw
 6 5 8:65 / /srv/a/hidden/too rw - ext4 /dev/sde1 rw
 7 2 0:30 /docs/2026 /srv/a rw - btrfs /dev/sdb rw,subvolid=257,subvol=/docs
@@ -29,7 +29,7 @@ func TestTable_ListsVisibleMounts(t *testing.T) {
 		{Path: "/srv", On: root.Join("srv"), Shows: pool.Join("my photos"), Type: "btrfs", Source: "/dev/sdb", Subvolume: 256, Folder: "."},
 		{
 			Path: "/srv/old", On: pool.Join("my photos/old"), Shows: Location{8, 33, "/"}, Type: "ext4", Source: "/dev/sdc1",
-			ReadOnly: true, Automatic: true,
+			ReadOnly: true, Automatic: true, Receives: true,
 		},
 		{
 			Path: "/srv/a", On: pool.Join("my photos/a"), Shows: pool.Join("docs/2026"), Type: "btrfs", Source: "/dev/sdb",

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )
@@ -106,6 +107,18 @@ func TestLock_ProcessOnThisHost(t *testing.T) {
 		f.plantLock(format.Lock{Time: time.Now(), Exclusive: true, Hostname: host, PID: impossiblePID})
 		f.prune()
 		f.plantLock(format.Lock{Time: time.Now(), Hostname: host, PID: os.Getpid()})
+		expectLocked(t, f.tryPrune())
+	})
+}
+
+func TestLock_ProcessOutsideTheContainer(t *testing.T) {
+	t.Setenv(container.Variable, "btrmesh")
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
+		const invisiblePID = 1<<22 + 1
+		host, err := os.Hostname()
+		f.must(err)
+		f.plantLock(format.Lock{Time: time.Now(), Hostname: host, PID: invisiblePID})
 		expectLocked(t, f.tryPrune())
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )
@@ -94,6 +95,9 @@ func judgeLock(other otherLock, purpose access, now time.Time) verdict {
 
 // holderDied applies restic's test to a lock of restic. Appliances may share a host name, so it is not used for theirs.
 func holderDied(lock format.Lock) bool {
+	if container.IsInside() { // it has the name of its host, but does not see the processes there
+		return false
+	}
 	host, err := os.Hostname()
 	isLocalRestic := err == nil && lock.Hostname == host && lock.Owner == "" && lock.PID > 0
 	return isLocalRestic && errors.Is(unix.Kill(lock.PID, 0), unix.ESRCH)
@@ -106,9 +110,9 @@ func ownerMark(options Options, fallback string) string {
 	if err != nil || options.CacheDir == "" {
 		return fallback
 	}
-	container, err := os.Readlink("/proc/self/ns/pid")
+	namespace, err := os.Readlink("/proc/self/ns/pid")
 	if err != nil {
 		return fallback
 	}
-	return format.Hash(fmt.Appendf(nil, "%q %q %q %q", boot, container, options.Host, options.CacheDir)).String()
+	return format.Hash(fmt.Appendf(nil, "%q %q %q %q", boot, namespace, options.Host, options.CacheDir)).String()
 }

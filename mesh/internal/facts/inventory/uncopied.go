@@ -18,7 +18,7 @@ import (
 )
 
 // DiskParents are the directories below which an owner or a NAS system mounts further disks.
-var DiskParents = []string{"/mnt", "/mnt2", "/media", "/run/media", "/srv"}
+var DiskParents = slices.Concat(mounts.DiskParents, []string{"/srv"})
 
 // systemMounts may be file systems of their own, but hold no data of the owner.
 var systemMounts = []string{"/boot", "/efi", "/nix", "/opt", "/swap", "/tmp", "/usr", "/var"}

@@ -68,6 +68,12 @@ func (keys Keys) merge(stored []state.KeyPlace, now time.Time) []state.KeyPlace 
 // IsEmpty reports whether no share can have the keys.
 func (keys Keys) IsEmpty() bool { return len(keys.known) == 0 }
 
+// IsStateDir reports whether a subvolume is the state directory itself.
+func (keys Keys) IsStateDir(subvolume btrfs.UUID) bool {
+	i := state.IndexOfKeyPlace(keys.current, subvolume)
+	return i >= 0 && filepath.Dir(keys.current[i].Paths[0]) == "."
+}
+
 // KeyPresence says whether a share has the keys.
 type KeyPresence uint8
 

@@ -25,6 +25,11 @@ type Added struct {
 
 // Add creates a vault, opens an existing one, or changes the location or the credentials of a known one.
 func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, error) {
+	if req.Location.IsDirectory() {
+		if err := checkPersistent(string(req.Location)); err != nil {
+			return Added{}, err
+		}
+	}
 	req.CheckName = svc.checkName
 	req.CheckNew = svc.checkNewLocation
 	req.IsInUse = func(name string) bool {

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/container"
+	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -19,9 +21,6 @@ import (
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
-
-// mountParents are the directories below which a path is meant to be on another disk.
-var mountParents = []string{"/mnt", "/mnt2", "/media", "/run/media"}
 
 // harmlessEntries may be in the directory of a new vault. An interrupted creation leaves all but the first.
 var harmlessEntries = []string{"lost+found", "data", "index", "keys", "locks", "snapshots"}
@@ -77,6 +76,14 @@ func (svc *Service) admit(dir string) (string, error) {
 	return resolved, nil
 }
 
+// checkPersistent fails if a vault in dir would vanish with the container. Unlike admit, it also applies to existing vaults.
+func checkPersistent(dir string) error {
+	if err := container.CheckPersistent(dir + "/"); err != nil {
+		return fail.NotPersistent("a vault", dir, err)
+	}
+	return nil
+}
+
 // isHarmless reports whether an entry of dir is one that a new vault can take over. Anything in it could be mistaken
 // for a damaged file of the vault, apart from the key of an interrupted creation.
 func isHarmless(dir string, e fs.DirEntry) bool {
@@ -99,8 +106,17 @@ func (svc *Service) checkMounted(dir string) error {
 			return errNotMounted(dir, "nothing is mounted at "+point).Hint(shell.Command("sudo mount %s", point))
 		}
 	}
-	for _, parent := range mountParents {
-		if nesting.Contains(parent, dir) && isOnSameDevice(dir, parent) && isOnSameDevice(parent, "/") {
+	table, err := mounts.Read()
+	if err != nil {
+		return err
+	}
+	mount := table.Containing(dir)
+	for _, parent := range mounts.DiskParents {
+		if !nesting.Contains(parent, dir) {
+			continue
+		}
+		isOnRoot := isOnSameDevice(dir, parent) && isOnSameDevice(parent, "/")
+		if isOnRoot || container.IsSystemVolume(mount.Path, mount.Shows.Path) {
 			return errNotMounted(dir, "it would be on the system's own disk")
 		}
 	}
@@ -163,6 +179,9 @@ func existingAncestor(path string) string {
 // CheckGuestDirectory fails if dir cannot hold a vault, or overlaps one of this appliance. A guest can read and delete
 // a repository that is there already, so a directory outside the pools must be the caller's own. For root, all are.
 func (svc *Service) CheckGuestDirectory(dir string, isCallersOwn bool) error {
+	if err := checkPersistent(dir); err != nil {
+		return err
+	}
 	if existingAncestor(dir) == "/" {
 		return errNotMounted(dir, "none of its directories exists")
 	}

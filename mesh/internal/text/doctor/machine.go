@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/mesh/control"
 )
 
@@ -16,6 +17,8 @@ import (
 // See systemd.exec(5) and sd_watchdog_enabled(3).
 func checkSupervision(*Service, context.Context, []control.Appliance) []control.Condition {
 	switch {
+	case container.IsInside(): // its engine restarts it, by a policy that cannot be read from here
+		return nil
 	case os.Getenv("INVOCATION_ID") == "":
 		return []control.Condition{{
 			Level: control.Degraded,

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -29,7 +30,8 @@ const (
 // gets only a notice, since a policy for all shares would leave it out anyway.
 func (svc *Service) withheldForKeys(me state.Appliance) (list []control.Condition) {
 	for _, s := range svc.Withheld() {
-		if s.Reason != placement.HoldsKeys {
+		isStateVolume := container.IsInside() && svc.Keys.IsStateDir(s.Share.UUID)
+		if s.Reason != placement.HoldsKeys || isStateVolume {
 			continue
 		}
 		subject := s.Share.PoolName + ":" + s.Share.Name
@@ -50,7 +52,11 @@ func (svc *Service) holdsKeysHints(share string) []string {
 	if vaults := svc.VaultJobs.Vaults.All(); len(vaults) > 0 {
 		encrypt = shell.Command("sudo btrmesh protect %s --to %s --every 1h  # a copy in a vault is encrypted", share, vaults[0].Name())
 	}
-	return []string{encrypt, shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", codeHoldsKeys, share)}
+	hints := []string{encrypt}
+	if container.IsInside() {
+		hints = append(hints, "or stop the container, move its state to a subvolume of its own, and name that in compose.yaml")
+	}
+	return append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", codeHoldsKeys, share))
 }
 
 // trackKeys updates and returns the records of the subvolumes that have or had this appliance's keys.
