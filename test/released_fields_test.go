@@ -23,7 +23,8 @@ var releasedFields = []string{
 // exportData returns an importer for the compiled packages that the program depends on.
 func exportData(t *testing.T, files *token.FileSet) types.Importer {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "btrmesh/cmd/...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}",
+		"btrmesh/cmd/...", "btrmesh/package/...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
