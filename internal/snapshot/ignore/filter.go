@@ -1,0 +1,77 @@
+// Package ignore decides which files a copy in a vault leaves out. Patterns mean what they do in restic, with the share
+// in the place of the root directory: the last one that matches decides, and an ignored directory is not entered.
+package ignore
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"path"
+	"strings"
+)
+
+// The file that marks a directory as a cache, and its first bytes. See https://bford.info/cachedir/.
+const (
+	CacheTag       = "CACHEDIR.TAG"
+	CacheSignature = "Signature: 8a477f597d28d172789f06886806bc55"
+)
+
+// Filter describes the files of one subvolume that are left out. The zero value leaves out none. It is stored as JSON.
+type Filter struct {
+	Patterns Patterns `json:"patterns,omitempty"`
+	Caches   bool     `json:"caches,omitempty"` // the entries beside a CacheTag
+	Part     string   `json:"part,omitempty"`   // the path of the subvolume in its share; empty for the share itself
+}
+
+// IsZero reports whether f leaves out nothing.
+func (f Filter) IsZero() bool { return f.Patterns == "" && !f.Caches }
+
+// HonoursTagIn reports whether a CacheTag counts in a directory of the subvolume. Any client can write one, so it never
+// leaves out a whole share.
+func (f Filter) HonoursTagIn(dir string) bool { return f.Caches && (dir != "." || f.Part != "") }
+
+// Within returns f for a share with the given absolute paths. A pattern may start with one of them.
+func (f Filter) Within(sharePaths ...string) Filter {
+	list := f.Patterns.List()
+	for i, pattern := range list {
+		body, _ := strings.CutPrefix(pattern, "!")
+		for _, dir := range sharePaths {
+			if rest, isInside := strings.CutPrefix(body, Literal(dir)+"/"); isInside && path.IsAbs(dir) && rest != "" {
+				list[i] = strings.TrimSuffix(pattern, body) + "/" + rest
+			}
+		}
+	}
+	f.Patterns = Patterns(strings.Join(list, "\n"))
+	return f
+}
+
+// ID identifies a Filter. That of a whole copy is empty.
+type ID string
+
+// ID returns the same value on every appliance.
+func (f Filter) ID() ID {
+	if f.IsZero() {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%t\x00%s\x00%s", f.Caches, f.Part, f.Patterns))
+	return ID(hex.EncodeToString(sum[:12]))
+}
+
+// MayOmitFilesOf reports whether a copy with the filter id may lack files that another copy of the same state has.
+func (id ID) MayOmitFilesOf(other ID) bool { return id != "" && id != other }
+
+// CachesRule stands for Filter.Caches in lists of patterns that people read.
+const CachesRule = "tagged caches"
+
+// String names the first few rules.
+func (f Filter) String() string {
+	const maxNamed = 8
+	rules := f.Patterns.List()
+	if len(rules) > maxNamed+1 {
+		rules = append(rules[:maxNamed], fmt.Sprintf("%d more patterns", len(rules)-maxNamed))
+	}
+	if f.Caches {
+		rules = append(rules, CachesRule)
+	}
+	return strings.Join(rules, ", ")
+}

@@ -1,0 +1,58 @@
+package ignore
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFilter_PatternFor(t *testing.T) {
+	for _, c := range []struct{ patterns, part, name, want string }{
+		{"*.iso", "", "a/b.iso", "*.iso"},
+		{"*.iso", "", "a/b.ISO", ""},
+		{"/cache", "", "cache/x", "/cache"},
+		{"/cache", "", "a/cache/x", ""},
+		{"/cache", "raw", "cache/x", ""},
+		{"/raw/cache", "raw", "cache/x", "/raw/cache"},
+		{"raw", "raw", "x", "raw"},
+		{"/mnt/tank/photos/cache/", "", "cache", "/cache/"},
+		{"/mnt/tank/photos2/cache", "", "cache", ""},
+		{"a/**/b", "", "x/a/b", "a/**/b"},
+		{"*.iso\n!keep.iso", "", "keep.iso", ""},
+		{"!keep.iso\n*.iso", "", "keep.iso", "*.iso"},
+		{"dir\n!dir/keep", "", "dir/keep", "dir"},
+		{"dir/*\n!dir/keep", "", "dir/keep/x", ""},
+		{"$RECYCLE.BIN", "", "$RECYCLE.BIN/x", "$RECYCLE.BIN"},
+		{Line("#recycle"), "", "#recycle/x", `\#recycle`},
+		{Line(Literal("/a[1]* ")), "", "a[1]* ", `/a\[1]\*[ ]`},
+		{strings.Repeat("**/a*/", 600) + "b", "", strings.Repeat("a/", 1000) + "c", ""}, // backtracking would never end
+	} {
+		patterns, err := Parse(c.patterns)
+		if err != nil {
+			t.Fatal(err)
+		}
+		filter := Filter{Patterns: patterns, Part: c.part}.Within("/mnt/tank/photos", "")
+		if got := filter.PatternFor(c.name); got != c.want {
+			t.Errorf("%.40q in part %q: %.40q matches %q, want %q", c.patterns, c.part, c.name, got, c.want)
+		}
+	}
+}
+
+func TestReadFile_AsPeopleSaveIt(t *testing.T) {
+	for _, content := range []string{
+		"a\nb", "\ufeffa\r\nb\r\n", "a\rb\r", "# clutter\n\n  a \t\nb\u00a0\n", "# caf\xe9\na\nb", "\xff\xfea\x00\r\x00\n\x00b\x00",
+	} {
+		if got, err := ReadFile(strings.NewReader(content)); err != nil || got != "a\nb" {
+			t.Errorf("%q has the patterns %q, %v", content, got, err)
+		}
+	}
+}
+
+func TestReadFile_RefusesBadInput(t *testing.T) {
+	for _, content := range []string{
+		"[a", `a\`, "/", "!", "../a", "caf\xe9", "a\x00b\x00", strings.Repeat("a\n", MaxBytes), strings.Repeat("#", MaxFileBytes+1),
+	} {
+		if got, err := ReadFile(strings.NewReader(content)); err == nil {
+			t.Errorf("%.20q has the patterns %.20q, want an error", content, got)
+		}
+	}
+}
