@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // RevertRequest asks to make a live subvolume equal to a read-only one, in place.
@@ -17,6 +19,9 @@ type RevertRequest struct {
 	// A directory at such a path is emptied, but not removed if To has nothing there. The live
 	// share's nested subvolumes stay whether or not they are listed.
 	Keep []string
+	// Ignored is the filter with which To was copied. Live files that it leaves out stay as they are. All metadata is then
+	// read, and a file that differs and has hard links gets a new inode.
+	Ignored ignore.Filter
 
 	// Folder, unless it is empty, limits the revert to the directory at this path in the share. Missing directories above
 	// it are created. A file that differs and has a hard link outside gets a new inode. All metadata of the folder is read.

@@ -88,8 +88,11 @@ func (p *revertPlanner) placeParents(names []string, live, to []fullInode) {
 	}
 }
 
-// isLinkedOutside reports whether a live file has another name outside the folder, so that it must not change.
+// isLinkedOutside reports whether a live file may have another name that the revert leaves alone, so that it must not change.
 func (p *revertPlanner) isLinkedOutside(live fullInode) (bool, error) {
+	if !p.ignored.IsZero() {
+		return live.links > 1, nil
+	}
 	if p.folder == "" || live.links < 2 {
 		return false, nil
 	}

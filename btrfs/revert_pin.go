@@ -13,7 +13,7 @@ import (
 
 // pins lists the entries of a live subvolume that a revert must leave in place.
 type pins struct {
-	opaque map[entryName]bool // neither entered nor changed: nested subvolumes and .btrmesh
+	opaque map[entryName]bool // neither entered nor changed: nested subvolumes, ignored files and .btrmesh
 	kept   map[entryName]bool // directories that stay, even if the snapshot lacks them
 	mounts map[entryName]bool // mount points
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // revertPlan lists the steps that make a live subvolume equal to a snapshot.
@@ -58,9 +60,10 @@ const stepBytes = 2 << 10
 // revertPlanner builds a revertPlan.
 type revertPlanner struct {
 	*revertPlan
-	folder string // see RevertRequest
-	pins   pins
-	busy   map[uint64]bool // see reverter
+	folder  string // see RevertRequest
+	ignored ignore.Filter
+	pins    pins
+	busy    map[uint64]bool // see reverter
 
 	related    bool            // inodes can have twins
 	candidates map[uint64]bool // see [Pool.candidates]
@@ -93,10 +96,10 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 		revertPlan: &revertPlan{
 			revertTrees: t, partners: map[uint64]handle{}, locked: map[handle]InodeFlags{}, repairs: map[uint64]InodeFlags{},
 		},
-		// Only a walk by name can leave out the private directory, or all but a folder.
-		related: liveRoot.isSame(toRoot.fileInode) && pinned.private == "" && r.Folder == "",
-		folder:  r.Folder,
-		busy:    busy, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
+		// Only a walk by name can leave out the private directory, ignored files, or all but a folder.
+		related: liveRoot.isSame(toRoot.fileInode) && pinned.private == "" && r.Folder == "" && r.Ignored.IsZero(),
+		folder:  r.Folder, ignored: r.Ignored,
+		busy: busy, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
 		replaced: map[uint64]bool{}, depths: map[uint64]int{rootInode: 0},
 	}
 	if planner.related {
@@ -107,6 +110,11 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 	}
 	if err := planner.pinAll(pinned); err != nil {
 		return nil, err
+	}
+	if !r.Ignored.IsZero() {
+		if _, err := planner.pinIgnored(ctx, liveRoot, toRoot, ".", r.Ignored.Top()); err != nil {
+			return nil, err
+		}
 	}
 	switch {
 	case r.Folder != "":

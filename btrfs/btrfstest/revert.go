@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // revertPlan lists the files that a revert changes.
@@ -65,7 +67,7 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(plan.have)) {
-		if _, wanted := plan.want[name]; !wanted {
+		if _, wanted := plan.want[name]; !wanted && !isIgnored(name, r.Ignored, live.files, to.files) {
 			plan.Removed++
 			plan.names = append(plan.names, name)
 		}
@@ -87,6 +89,19 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 	}
 	plan.Directories = int64(len(without(plan.have.dirs(), plan.want.dirs())) + len(without(plan.want.dirs(), plan.have.dirs())))
 	return plan, nil
+}
+
+// isIgnored reports whether a pattern matches a file, or a cache tag lies above it in either tree.
+func isIgnored(name string, filter ignore.Filter, live, to files) bool {
+	for dir := name; dir != "."; {
+		dir = path.Dir(dir)
+		_, isLive := live[path.Join(dir, ignore.CacheTag)]
+		_, isStored := to[path.Join(dir, ignore.CacheTag)]
+		if filter.HonoursTagIn(dir) && (isLive || isStored) {
+			return true
+		}
+	}
+	return filter.PatternFor(name) != ""
 }
 
 // nameOf returns the current name of a share. The caller must hold f.mu.

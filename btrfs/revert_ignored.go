@@ -1,0 +1,98 @@
+package btrfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/snapshot/ignore"
+)
+
+// IgnoredConflictError reports that a snapshot has a file in the place of a directory with files that it leaves out.
+type IgnoredConflictError struct {
+	Path string // of the directory, relative to the share
+}
+
+// Error implements error.
+func (e *IgnoredConflictError) Error() string {
+	return fmt.Sprintf("the snapshot has a file at the path of the directory %q, which has ignored files", e.Path)
+}
+
+// pinIgnored keeps the live entries in and below a directory of which a filtered snapshot knows nothing, and reports
+// whether there are any. to is the snapshot's inode at that path, or zero.
+func (p *revertPlanner) pinIgnored(ctx context.Context, live, to fullInode, at string, c ignore.Cursor) (hasPinned bool, _ error) {
+	if ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	entries, err := p.live.list(live.number)
+	if err != nil {
+		return false, err
+	}
+	stored, err := p.to.numbersByName(to)
+	if err != nil {
+		return false, err
+	}
+	// A tag in either tree counts, because ransomware renames tags.
+	hasTag := stored[ignore.CacheTag] != 0 || slices.ContainsFunc(entries, func(e namedItem) bool { return e.name == ignore.CacheTag })
+	isCache := hasTag && p.ignored.HonoursTagIn(at)
+	for _, e := range entries {
+		name := path.Join(at, e.name)
+		if !isWithin(name, p.folder) && !isWithin(p.folder, name) {
+			continue
+		}
+		below := c.StepInCache(e.name, isCache)
+		entry := entryName{live.number, e.name}
+		// A new tag stays too, or the repetition of an interrupted revert would delete its cache.
+		if stored[e.name] == 0 && (below.IsIgnored() || isCache) {
+			p.pins.opaque[entry] = true
+			hasPinned = true
+			continue
+		}
+		leadsToPin, err := p.pinIgnoredIn(ctx, e.number, stored[e.name], name, below)
+		if err != nil {
+			return false, err
+		}
+		if leadsToPin {
+			p.pins.kept[entry] = true
+			hasPinned = true
+		}
+	}
+	return hasPinned, nil
+}
+
+// pinIgnoredIn is pinIgnored for a directory entry of any type.
+func (p *revertPlanner) pinIgnoredIn(ctx context.Context, liveNumber, toNumber uint64, at string, c ignore.Cursor) (bool, error) {
+	live, err := p.live.entryInode(liveNumber)
+	if errors.Is(err, unix.ENOENT) { // deleted while a busy share is planned
+		return false, nil
+	}
+	if err != nil || !live.isDir() {
+		return false, err
+	}
+	to, err := p.to.entryInode(toNumber)
+	if err != nil {
+		return false, err
+	}
+	hasPinned, err := p.pinIgnored(ctx, live, to, at, c)
+	if hasPinned && to.isFile() {
+		return false, &IgnoredConflictError{Path: at}
+	}
+	return hasPinned, err
+}
+
+// numbersByName returns the entries of an inode. Only a directory has any.
+func (t fileTree) numbersByName(dir fullInode) (map[string]uint64, error) {
+	numbers := map[string]uint64{}
+	if !dir.isDir() {
+		return numbers, nil
+	}
+	entries, err := t.list(dir.number)
+	for _, e := range entries {
+		numbers[e.name] = e.number
+	}
+	return numbers, err
+}
