@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // Fork records that a history moved on from a subvolume. The snapshots of Share up to Sequence are
@@ -17,7 +18,15 @@ type Fork struct {
 	DeclinedFrom uint64 `json:"declined_from,omitempty"`
 	// Origin identifies the restored snapshot if no sequence does.
 	Origin btrfs.UUID `json:"origin,omitzero"`
+
+	// A history that continues from a filtered copy has the work up to FilteredSequence, but not the files that Filter
+	// ignores. Its Sequence is zero, so that earlier releases keep their whole copies too.
+	FilteredSequence uint64    `json:"filtered_sequence,omitempty"`
+	Filter           ignore.ID `json:"filter,omitempty"`
 }
+
+// end returns the last sequence that the history has left behind.
+func (f Fork) end() uint64 { return max(f.Sequence, f.FilteredSequence) }
 
 // Forks lists the forks that led to a subvolume, oldest first, with one entry per subvolume.
 type Forks []Fork
@@ -33,6 +42,10 @@ func (f Forks) with(added Fork) Forks {
 			added.Sequence = max(added.Sequence, fork.Sequence)
 			added.DeclinedFrom = cmp.Or(fork.DeclinedFrom, added.DeclinedFrom)
 			added.Origin = cmp.Or(added.Origin, fork.Origin)
+			if fork.FilteredSequence > added.FilteredSequence {
+				added.FilteredSequence = fork.FilteredSequence
+				added.Filter = fork.Filter
+			}
 		} else {
 			result = append(result, fork)
 		}
@@ -67,10 +80,12 @@ func (f Forks) compare(p Position) Order {
 	switch fork := f[i]; {
 	case fork.Sequence == math.MaxUint64, fork.Origin == p.Origin && !p.Origin.IsZero():
 		return Newer
-	case fork.Sequence == 0 || p.Sequence == 0:
+	case fork.end() == 0 || p.Sequence == 0:
 		return Unordered
 	case p.Sequence <= fork.Sequence:
 		return Newer
+	case p.Sequence <= fork.FilteredSequence:
+		return Newer.between(fork.Filter, p.Filter)
 	default:
 		return Diverged
 	}
@@ -79,13 +94,13 @@ func (f Forks) compare(p Position) Order {
 // startAt reports whether the history left the subvolume of p at that very state.
 func (f Forks) startAt(p Position) bool {
 	i := f.index(p.Subvolume)
-	return i >= 0 && f[i].Sequence == p.Sequence
+	return i >= 0 && f[i].end() == p.Sequence
 }
 
 // Declines reports whether the owner of a history with these forks rolled back past s.
 func (f Forks) Declines(s Snapshot) bool {
 	return slices.ContainsFunc(f, func(fork Fork) bool {
-		isInRange := fork.DeclinedFrom <= s.Provenance.Sequence && s.Provenance.Sequence <= fork.Sequence
+		isInRange := fork.DeclinedFrom <= s.Provenance.Sequence && s.Provenance.Sequence <= fork.end()
 		return fork.Share == s.Share && fork.DeclinedFrom != 0 && isInRange
 	})
 }
@@ -108,11 +123,23 @@ func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
 		undecided[declined[i].Share] = true
 	}
 	for _, s := range declined {
-		if !undecided[s.Share] && !forks.compare(s.Position()).Covers() {
+		if !undecided[s.Share] && !forks.compare(s.Position()).InTime().Covers() {
 			forks = forks.with(Fork{Share: s.Share, Sequence: s.Provenance.Sequence, DeclinedFrom: s.Provenance.Sequence})
 		}
 	}
-	return forks
+	return forks.through(from.Provenance.Ignored.ID())
+}
+
+// through returns the forks of a history that has lost the files which a filter ignores.
+func (f Forks) through(filter ignore.ID) Forks {
+	if filter == "" {
+		return f
+	}
+	filtered := make(Forks, len(f))
+	for i, fork := range f {
+		filtered[i] = Fork{Share: fork.Share, DeclinedFrom: fork.DeclinedFrom, FilteredSequence: fork.end(), Filter: filter}
+	}
+	return filtered
 }
 
 // Restoration describes a share that btrmesh made from a snapshot. It is stored as JSON.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/support/seq"
 )
 
@@ -16,6 +17,7 @@ type Position struct {
 	Exact     bool       `json:"exact,omitempty"`    // Sequence counts every write
 	Forks     Forks      `json:"forks,omitempty"`
 	Epochs    Epochs     `json:"epochs,omitempty"`
+	Filter    ignore.ID  `json:"filter,omitempty"` // of the copy that has the state
 	// Transaction is the one in which the source took the snapshot. Only the source knows it.
 	Transaction uint64 `json:"transaction,omitempty"`
 }
@@ -25,6 +27,7 @@ func (s Snapshot) Position() Position {
 	p := s.Provenance
 	return Position{
 		Origin: s.Origin, Subvolume: s.Share, Sequence: p.Sequence, Exact: p.Version > 0 && !p.Inexact, Forks: p.Forks, Epochs: p.Epochs,
+		Filter: p.Ignored.ID(),
 	}
 }
 
@@ -38,16 +41,45 @@ const (
 	Older
 	Newer    // it has the work of the other state, or the owner chose to leave that work
 	Diverged // both continue an earlier state, and each may have work that the other lacks
+
+	SameInPart  // like Same, but it may lack ignored files that the other has
+	NewerInPart // like Newer, with the same exception
 )
+
+// InTime returns o without regard to ignored files. It permits no deletion.
+func (o Order) InTime() Order {
+	switch o {
+	case SameInPart:
+		return Same
+	case NewerInPart:
+		return Newer
+	default:
+		return o
+	}
+}
+
+// between returns o, which is the order in time of a and b, with regard to their filters.
+func (o Order) between(a, b ignore.ID) Order {
+	switch {
+	case !o.Covers() || !a.MayOmitFilesOf(b):
+		return o
+	case o == Same:
+		return SameInPart
+	default:
+		return NewerInPart
+	}
+}
 
 // Covers reports whether the first state can take the place of the second. Nothing else permits a deletion.
 func (o Order) Covers() bool { return o == Same || o == Newer }
 
-// Sign returns 1 for Newer, -1 for Older, and otherwise 0.
-func (o Order) Sign() int { return seq.TrueFirst(o == Older, o == Newer) }
+// Sign returns 1 for a later state, -1 for Older, and otherwise 0.
+func (o Order) Sign() int { return seq.TrueFirst(o == Older, o.InTime() == Newer) }
 
 // Compare returns the relation of a to b. No clock takes part.
-func Compare(a, b Position) Order {
+func Compare(a, b Position) Order { return compareStates(a, b).between(a.Filter, b.Filter) }
+
+func compareStates(a, b Position) Order {
 	switch {
 	case a.Origin == b.Origin && !a.Origin.IsZero():
 		return Same
@@ -79,12 +111,12 @@ func compareCommits(a, b Position) Order {
 func orderOf(a, b uint64) Order { return [...]Order{Older, Same, Newer}[cmp.Compare(a, b)+1] }
 
 func compareBranches(a, b Position) Order {
-	ab, ba := a.Forks.compare(b), b.Forks.compare(a)
+	ab, ba := a.Forks.compare(b), b.Forks.compare(a).InTime()
 	switch {
-	case ab == Newer && ba == Newer: // the owner has swapped the subvolumes back and forth
+	case ab.InTime() == Newer && ba == Newer: // the owner has swapped the subvolumes back and forth
 		return Unordered
-	case ab == Newer:
-		return Newer
+	case ab.InTime() == Newer:
+		return ab
 	case ba == Newer:
 		return Older
 	case ab == Diverged || ba == Diverged:
@@ -118,11 +150,11 @@ func (c Commits) Compare(a, b Position) Order {
 	follows, precedes := c.leads(b, a), c.leads(a, b)
 	switch {
 	case follows && !precedes:
-		return Newer
+		return Newer.between(a.Filter, b.Filter)
 	case precedes && !follows:
 		return Older
 	case follows && a.Subvolume == b.Subvolume:
-		return Same
+		return Same.between(a.Filter, b.Filter)
 	default:
 		return Unordered
 	}
@@ -131,7 +163,7 @@ func (c Commits) Compare(a, b Position) Order {
 // leads reports whether a place committed a state that covers from, no later than one that to covers.
 func (c Commits) leads(from, to Position) bool {
 	return slices.ContainsFunc(c, func(place []Position) bool {
-		i := slices.IndexFunc(place, func(p Position) bool { return Compare(p, from).Covers() })
-		return i >= 0 && slices.ContainsFunc(place[i:], func(p Position) bool { return Compare(to, p).Covers() })
+		i := slices.IndexFunc(place, func(p Position) bool { return Compare(p, from).InTime().Covers() })
+		return i >= 0 && slices.ContainsFunc(place[i:], func(p Position) bool { return Compare(to, p).InTime().Covers() })
 	})
 }

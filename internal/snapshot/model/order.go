@@ -9,7 +9,7 @@ import (
 )
 
 // Merge combines the histories that several pools have of one share. Each history and the result are
-// ordered oldest first, and the result has one entry for each Origin: an intact copy if there is one.
+// ordered oldest first, and the result has one entry for each Origin: an intact and whole copy if there is one.
 //
 // The result keeps the order of each pool, and otherwise follows Compare. It also has to place the snapshots that
 // Compare cannot order, so a later index proves nothing.
@@ -63,7 +63,9 @@ func (m *merger) add(history []Snapshot) {
 
 // isBetterCopy reports whether a should stand for a snapshot of which b is another copy.
 func isBetterCopy(a, b Snapshot) bool {
-	return cmp.Or(seq.TrueFirst(b.IsIntact(), a.IsIntact()), cmp.Compare(a.Provenance.Version, b.Provenance.Version)) > 0
+	return cmp.Or(
+		seq.TrueFirst(b.IsIntact(), a.IsIntact()), seq.TrueFirst(b.IsWhole(), a.IsWhole()),
+		seq.TrueFirst(a.PrecedesFilter, b.PrecedesFilter), cmp.Compare(a.Provenance.Version, b.Provenance.Version)) > 0
 }
 
 // takeLast removes the snapshot that belongs last from all histories and returns it.
@@ -94,7 +96,7 @@ func (m *merger) place(a, b Snapshot) int {
 	}
 	proven := cmp.Or(demote((*pile).buries), demote((*pile).outdates), Compare(a.Position(), b.Position()).Sign())
 	if proven != 0 || a.Share == b.Share {
-		return cmp.Or(proven, a.Taken.Compare(b.Taken), seq.TrueFirst(a.Provenance.Edited, b.Provenance.Edited))
+		return cmp.Or(proven, a.Taken.Compare(b.Taken), seq.TrueFirst(a.MayOmitFilesOf(b), b.MayOmitFilesOf(a)))
 	}
 	isLive := func(s Snapshot) bool { return s.Share == m.live && !m.live.IsZero() }
 	return cmp.Or(seq.TrueFirst(isLive(b), isLive(a)), demote((*pile).showsIdle), demote((*pile).hasLeft), a.Taken.Compare(b.Taken))
@@ -111,14 +113,14 @@ func (p *pile) outdates(s Position) bool {
 	if _, isListed := p.index[s.Origin]; isListed || len(p.states) == 0 {
 		return false
 	}
-	endsNewer := func(end int) bool { return Compare(p.states[end-1], s) == Newer }
+	endsNewer := func(end int) bool { return Compare(p.states[end-1], s).InTime() == Newer }
 	return endsNewer(len(p.states)) || slices.ContainsFunc(p.starts, endsNewer)
 }
 
 // showsIdle reports whether s is the first state of a restored subvolume in p. A drill leaves such a state.
 func (p *pile) showsIdle(s Position) bool {
 	return slices.ContainsFunc(p.starts, func(i int) bool {
-		return Compare(p.states[i], s) == Same && s.Forks.startAt(p.states[i-1])
+		return Compare(p.states[i], s).InTime() == Same && s.Forks.startAt(p.states[i-1])
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // ProvenanceVersion is the format version of Provenance. Fields may be added without raising it.
@@ -43,6 +44,8 @@ type Provenance struct {
 	Unfinished bool `json:"unfinished,omitempty"`
 	// Edited means that restic has made the snapshot from one in a vault, so it may lack files of the share.
 	Edited bool `json:"edited,omitempty"`
+	// Ignored describes the files that this copy leaves out. Only a copy in a vault, or a download of it, has any.
+	Ignored ignore.Filter `json:"ignored,omitzero"`
 
 	// Converted lists the directories whose files "share convert" has moved into parts, at any time in the past.
 	Converted []string `json:"converted,omitempty"`
@@ -147,6 +150,9 @@ func ParseProvenance(text string) (Provenance, error) {
 	}
 	if p.Version != ProvenanceVersion {
 		return Provenance{}, fmt.Errorf("parse provenance: version is %d, want %d", p.Version, ProvenanceVersion)
+	}
+	if _, err := ignore.Parse(string(p.Ignored.Patterns)); err != nil {
+		return Provenance{}, fmt.Errorf("parse provenance: %w", err)
 	}
 	for _, part := range p.Parts {
 		if !isInsideShare(part.Path) {

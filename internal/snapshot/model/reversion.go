@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // Rollback describes the last time that a subvolume was made equal to a snapshot, in place. Its later
@@ -117,6 +118,8 @@ type RevertedPart struct {
 	// as it is.
 	To    btrfs.UUID `json:"to,omitzero"`
 	Saved btrfs.UUID `json:"saved,omitzero"`
+	// Ignored is the filter with which To was copied.
+	Ignored ignore.Filter `json:"ignored,omitzero"`
 
 	// Altered counts the files of To that programs had changed or deleted again when a rollback finished.
 	Altered int64 `json:"altered,omitempty"`

@@ -22,6 +22,9 @@ type Snapshot struct {
 	Damage     Damage
 	Pins       []Pin // that are in force
 	Abandoned  bool  // it ends an abandoned branch, and the owner has not decided about it
+
+	// PrecedesFilter means that this copy is whole, but that its vault has since begun to leave files out.
+	PrecedesFilter bool
 }
 
 // Condition says whether a snapshot can be trusted.
@@ -43,10 +46,18 @@ func (s Snapshot) IsIntact() bool { return s.Condition == Intact }
 // snapshot can be the parent of a run, and its readable files can be restored.
 func (s Snapshot) IsUnmodified() bool { return s.Condition != Unknown && s.Condition != Modified }
 
-// MayOmitFilesOf reports whether a file that other has and s lacks may have been edited out of s, rather than deleted.
+// MayOmitFilesOf reports whether a file that other has and s lacks may have been edited or left out of s, rather than deleted.
 func (s Snapshot) MayOmitFilesOf(other Snapshot) bool {
-	return s.Provenance.Edited && !other.Provenance.Edited
+	return (s.Provenance.Edited && !other.Provenance.Edited) || s.IgnoresFilesOf(other)
 }
+
+// IgnoresFilesOf reports whether s has a filter that other lacks.
+func (s Snapshot) IgnoresFilesOf(other Snapshot) bool {
+	return !s.IsWhole() && s.Provenance.Ignored != other.Provenance.Ignored
+}
+
+// IsWhole reports whether s was copied without a filter.
+func (s Snapshot) IsWhole() bool { return s.Provenance.Ignored.IsZero() }
 
 // Pin returns the pin of the given kind.
 func (s Snapshot) Pin(kind PinKind) (Pin, bool) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // AbandonedTips returns the indexes of the snapshots that end an abandoned branch: the history after them does not
@@ -26,12 +27,17 @@ func (e branchEnd) visit(s Snapshot) (branchEnd, bool) {
 	return branchEnd{hasTip: true, hasIntactTip: s.IsIntact()}, true
 }
 
-// replacedTips returns the abandoned tips of the subvolumes that another has followed.
+// replacedTips returns the abandoned tips of the subvolumes that another has followed. The copies with each filter have their own.
 func replacedTips(history []Snapshot) (tips []int) {
-	ends := map[btrfs.UUID]branchEnd{}
+	type branch struct {
+		share  btrfs.UUID
+		filter ignore.Filter
+	}
+	ends := map[branch]branchEnd{}
 	for i, s := range slices.Backward(history) {
-		end, isTip := ends[s.Share].visit(s)
-		ends[s.Share] = end
+		b := branch{s.Share, s.Provenance.Ignored}
+		end, isTip := ends[b].visit(s)
+		ends[b] = end
 		if isTip && isLeftOut(s, history[i+1:]) {
 			tips = append(tips, i)
 		}
@@ -54,7 +60,7 @@ func isLeftOut(tip Snapshot, later []Snapshot) bool {
 // Supersedes reports whether s covers the tip of another subvolume, or the state which that tip repeats.
 func (s Snapshot) Supersedes(tip Snapshot) bool {
 	repeated := Position{Subvolume: tip.Provenance.Repeats.Share, Sequence: tip.Provenance.Repeats.Sequence, Exact: true}
-	covers := s.Provenance.Forks.compare(tip.Position()).Covers() || Compare(s.Position(), repeated).Covers()
+	covers := s.Provenance.Forks.compare(tip.Position()).Covers() || Compare(s.Position(), repeated).InTime().Covers()
 	return s.Share != tip.Share && covers
 }
 
