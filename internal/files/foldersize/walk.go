@@ -55,47 +55,75 @@ type walker struct {
 }
 
 func (w walker) walk(ctx context.Context, dir *os.File, folder string) (*Listing, error) {
-	if len(folder) >= unix.PathMax { // this bounds the open directories
-		return nil, fmt.Errorf("read %.200q: %w", folder, unix.ENAMETOOLONG)
-	}
 	listing := &Listing{Path: folder}
+	err := eachEntry(ctx, dir, folder, func(e entry) error {
+		if e.isDir {
+			return w.addSubfolder(ctx, listing, dir, e.name, e.inode)
+		}
+		listing.add(e.Size)
+		listing.Direct.add(e.Size)
+		w.progress.bytes.Add(e.Bytes)
+		w.progress.files.Add(e.Files)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	w.survey.offer(listing)
+	return listing, nil
+}
+
+// entry is a name in a directory. Only a regular file has a size.
+type entry struct {
+	Size
+	name  string
+	inode uint64
+	isDir bool
+}
+
+func eachEntry(ctx context.Context, dir *os.File, folder string, visit func(entry) error) error {
+	if len(folder) >= unix.PathMax { // this bounds the open directories
+		return fmt.Errorf("read %.200q: %w", folder, unix.ENAMETOOLONG)
+	}
 	for ctx.Err() == nil {
 		names, err := dir.Readdirnames(batchSize)
 		if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
-			w.survey.offer(listing)
-			return listing, nil
+			return nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read %q: %w", folder, err)
+			return fmt.Errorf("read %q: %w", folder, err)
 		}
 		for _, name := range names {
-			if err := w.addEntry(ctx, listing, dir, name); err != nil {
-				return nil, err
+			e, err := examine(dir, name)
+			if err != nil {
+				return fmt.Errorf("examine %q: %w", path.Join(folder, name), err)
+			}
+			if err := visit(e); err != nil {
+				return err
 			}
 		}
 	}
-	return nil, context.Cause(ctx)
+	return context.Cause(ctx)
 }
 
-func (w walker) addEntry(ctx context.Context, listing *Listing, dir *os.File, name string) error {
+// examine returns only the name of a mount point, or of an entry that was just deleted.
+func examine(dir *os.File, name string) (entry, error) {
 	const flags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_NO_AUTOMOUNT | unix.AT_STATX_DONT_SYNC
 	var stat unix.Statx_t
 	err := unix.Statx(int(dir.Fd()), name, flags, unix.STATX_BASIC_STATS, &stat)
+	e := entry{name: name}
 	switch {
 	case errors.Is(err, unix.ENOENT):
 	case err != nil && !isMountPoint(dir, name):
-		return fmt.Errorf("examine %q: %w", path.Join(listing.Path, name), err)
+		return entry{}, err
 	case err != nil, stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0:
 	case stat.Mode&unix.S_IFMT == unix.S_IFDIR:
-		return w.addSubfolder(ctx, listing, dir, name, stat.Ino)
+		e.isDir = true
+		e.inode = stat.Ino
 	case stat.Mode&unix.S_IFMT == unix.S_IFREG:
-		file := Size{Bytes: int64(min(stat.Size, stat.Blocks*blockSize)) / int64(max(stat.Nlink, 1)), Files: 1}
-		listing.add(file)
-		listing.Direct.add(file)
-		w.progress.bytes.Add(file.Bytes)
-		w.progress.files.Add(1)
+		e.Size = Size{Bytes: int64(min(stat.Size, stat.Blocks*blockSize)) / int64(max(stat.Nlink, 1)), Files: 1}
 	}
-	return nil //nolint:nilerr // a deleted entry and an unreadable mount do not count
+	return e, nil //nolint:nilerr // a deleted entry and an unreadable mount do not count
 }
 
 // isMountPoint also recognises a mount that cannot be examined, such as the FUSE mount of a user.
