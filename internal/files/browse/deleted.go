@@ -38,7 +38,7 @@ func (h *history) deleted(ctx context.Context, snapshots []*snapshot, r filetree
 		if before == nil && now == nil {
 			return found, err
 		}
-		isDeleted := now == nil && h.provesAbsence(ctx, newest, before.snapshot)
+		isDeleted := now == nil && h.provesAbsence(ctx, newest, before.snapshot, before.Entry.Path)
 		if isDeleted && (last == "" || !nesting.Contains(last, before.Entry.Path)) {
 			found = append(found, *before)
 			last = before.Entry.Path

@@ -97,7 +97,7 @@ func (h *history) chooseEnds(ctx context.Context, req control.DiffSnapshots) (fr
 
 // preferCommonHolder makes searches read both snapshots in one pool, where stamps are comparable.
 func preferCommonHolder(a, b *snapshot) {
-	if i := slices.IndexFunc(a.holders, func(at *holder) bool { return at.has(b) }); i >= 0 {
+	if i := slices.IndexFunc(a.holders, func(at *holder) bool { return at.hasAll(a) && at.hasAll(b) }); i >= 0 {
 		common := a.holders[i]
 		for _, s := range []*snapshot{a, b} {
 			j := slices.Index(s.holders, common)
@@ -118,8 +118,8 @@ func (h *history) changes(ctx context.Context, r filetree.Range, from, to *snaps
 		switch before, after, err := nextPair(ctx, inFrom, inTo); {
 		case before == nil && after == nil:
 			return changes, err
-		case before == nil && !h.provesAbsence(ctx, from, to):
-		case after == nil && !h.provesAbsence(ctx, to, from):
+		case before == nil && !h.provesAbsence(ctx, from, to, after.Entry.Path):
+		case after == nil && !h.provesAbsence(ctx, to, from, before.Entry.Path):
 		case before == nil:
 			add(control.FileAdded, after)
 		case after == nil:

@@ -34,6 +34,9 @@ func sourcesOf(chosen sighting, all []sighting) []sighting {
 	}
 	slices.SortStableFunc(sources, func(a, b sighting) int { return a.holder.rank - b.holder.rank })
 	sources = append(sources, lateCopiesOf(chosen)...)
+	if chosen.Entry.IsDir() {
+		sources = slices.DeleteFunc(sources, func(s sighting) bool { return s.filter() != chosen.filter() })
+	}
 	var trusted, suspect []sighting
 	for _, s := range slices.CompactFunc(sources, func(a, b sighting) bool { return a.inode() == b.inode() }) {
 		if s.holder.copies[s.Snapshot].IsIntact() {

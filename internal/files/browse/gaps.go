@@ -72,7 +72,7 @@ func (h *history) needSnapshot(s *snapshot) {
 
 // wasRead reports whether one of the copies of s has answered.
 func (s *snapshot) wasRead() bool {
-	return slices.ContainsFunc(s.holders, func(at *holder) bool { return at.has(s) && !slices.Contains(at.unread, s) })
+	return slices.ContainsFunc(s.holders, func(at *holder) bool { return at.hasAll(s) && !slices.Contains(at.unread, s) })
 }
 
 // needChoice records that the answer depends on chosen being the snapshot that a user's text selects.

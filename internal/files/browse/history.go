@@ -118,7 +118,8 @@ type snapshot struct {
 	age     int       // its position in the history, in which the newest has the lowest
 	holders []*holder // cheapest first
 
-	isEditNoted bool // see provesAbsence
+	isEditNoted bool            // see provesAbsence
+	hasTag      map[string]bool // by directory; see isIgnoredIn
 }
 
 // isLive reports whether s stands for the live share.
@@ -127,7 +128,7 @@ func (s *snapshot) isLive() bool { return s.name == "" }
 // reader returns the cheapest holder that can be asked for s, or nil.
 func (s *snapshot) reader() *holder {
 	for _, at := range s.holders {
-		if at.has(s) {
+		if at.hasAll(s) {
 			return at
 		}
 	}
@@ -273,7 +274,7 @@ func (h *history) notFound() error {
 	if len(h.snapshots) == 0 {
 		return fail.NoSnapshotsFound(h.share.Name)
 	}
-	return fail.FileNotFound(h.subject(), h.share.Name, path.Base(h.subject()))
+	return h.explainAbsence(fail.FileNotFound(h.subject(), h.share.Name, path.Base(h.subject())), h.snapshots, nil)
 }
 
 // Snapshots lists the snapshots of a share in all locations, newest first.

@@ -24,10 +24,10 @@ func (h *holder) mayHideSnapshots() bool {
 
 // substitutesOf returns holders that together have an intact copy of each snapshot that a late one has listed, or nil.
 func (h *history) substitutesOf(late *holder) (substitutes []*holder) {
-	for origin := range late.copies {
+	for origin, wanted := range late.copies {
 		i := slices.IndexFunc(h.holders, func(at *holder) bool {
 			mark, hasCopy := at.copies[origin]
-			return at.Err == nil && hasCopy && mark.IsIntact()
+			return at.Err == nil && hasCopy && mark.IsIntact() && !mark.IgnoresFilesOf(wanted)
 		})
 		if i < 0 {
 			return nil

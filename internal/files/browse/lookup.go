@@ -1,11 +1,13 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 )
 
@@ -25,7 +27,7 @@ type inode struct {
 func (s sighting) inode() inode { return inode{s.holder, s.Entry.Stamp} }
 
 // gather runs query on every holder, with the snapshots that wanted selects for it. The result is
-// sorted newest first, then cheapest first.
+// sorted newest first, then whole copies first, then cheapest first.
 func (h *history) gather(wanted func(*holder, *snapshot) bool, query func(Store, []btrfs.UUID) ([]Match, error)) []sighting {
 	origins := make([][]btrfs.UUID, len(h.holders))
 	for _, s := range h.snapshots {
@@ -49,7 +51,9 @@ func (h *history) gather(wanted func(*holder, *snapshot) bool, query func(Store,
 		return nil
 	})
 	all := slices.Concat(found...)
-	slices.SortStableFunc(all, func(a, b sighting) int { return newestFirst(a.snapshot, b.snapshot) })
+	slices.SortStableFunc(all, func(a, b sighting) int {
+		return cmp.Or(newestFirst(a.snapshot, b.snapshot), seq.TrueFirst(a.holder.hasAll(a.snapshot), b.holder.hasAll(b.snapshot)))
+	})
 	return all
 }
 
@@ -96,7 +100,7 @@ func (h *history) locate(ctx context.Context, at string) (chosen sighting, all [
 	}
 	h.needChoice(at, want)
 	h.needSnapshot(want)
-	return sighting{}, nil, fail.FileNotInSnapshot(h.subject(), want.name)
+	return sighting{}, nil, h.explainAbsence(fail.FileNotInSnapshot(h.subject(), want.name), []*snapshot{want}, all)
 }
 
 // locateOne is like locate, but usually reads only one snapshot.

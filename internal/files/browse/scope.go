@@ -91,10 +91,10 @@ func (h *history) comparerOf(s *snapshot) *holder {
 	return nil
 }
 
-// newestInBoth returns the newest snapshot that two holders have, or nil.
+// newestInBoth returns the newest snapshot that two holders have with the same files, or nil.
 func (h *history) newestInBoth(a, b *holder) *snapshot {
 	for _, s := range h.snapshots {
-		if slices.Contains(s.holders, a) && slices.Contains(s.holders, b) {
+		if slices.Contains(s.holders, a) && slices.Contains(s.holders, b) && a.hasAll(s) && b.hasAll(s) {
 			return s
 		}
 	}

@@ -65,6 +65,9 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if !t.root.Entry.IsDir() {
 		return t, nil
 	}
+	if !t.root.filter().IsZero() { // a place that was not searched may have it whole
+		h.needAll()
+	}
 	wantsNewest := isLatest(at) && !h.isSaved(h.snapshots[0])
 	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: wantsNewest, AcceptDamage: accept.damage})
 	if isLatest(at) {
@@ -87,6 +90,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		}
 		t.contents[p] = content
 	}
+	t.warnings = append(t.warnings, t.filterWarnings()...)
 	return t, nil
 }
 

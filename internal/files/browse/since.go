@@ -21,7 +21,7 @@ func (h *history) markSince(ctx context.Context, entries []control.FileEntry, fo
 		isPart := h.byOrigin[then.snapshot.origin] != then.snapshot
 		switch {
 		case now == nil && isPart && h.isPresent(then.Entry.Path):
-		case now == nil && !h.provesAbsence(ctx, newest, then.snapshot):
+		case now == nil && !h.provesAbsence(ctx, newest, then.snapshot, then.Entry.Path):
 		case now == nil:
 			entries[i].Since = control.FileDeleted
 		case now.Entry.IsDir() && then.Entry.IsDir():

@@ -121,6 +121,7 @@ func (h *history) order(histories ...[]model.Snapshot) {
 	clear(h.byOrigin)
 	for _, record := range slices.Backward(model.Merge(histories...)) {
 		s := &snapshot{origin: record.Origin, name: record.Name, taken: record.Taken, record: record, age: len(h.snapshots)}
+		s.hasTag = map[string]bool{}
 		for _, at := range h.holders {
 			// A subvolume that was moved may be included twice, but its snapshot has only one place.
 			_, hasCopy := at.copies[s.origin]
