@@ -78,6 +78,7 @@ var layers = map[string][]string{
 	"internal/text/input":        {"mesh/control", "mesh/plan", "state/task"},
 	"internal/text/setting":      {"mesh/control", "mesh/plan", "state/task"},
 	"internal/text/parse":        {},
+	"internal/snapshot/ignore":   {},
 	"internal/snapshot/inodes":   {},
 	"internal/machine/mounts":    {},
 	"internal/machine/mkfs":      {},
@@ -173,6 +174,7 @@ var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/test
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
 	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "advice", "placement"),
+	inFolder("facts", "ignored"),
 	inFolder("facts", "traffic", "progress"),
 	inFolder("replication", "guard", "thinning", "vaultpool", "vaultjobs", "source", "target", "places"),
 	inFolder("commands", "gateways", "hosting", "roster", "snapshots", "tasks", "policy", "pooladmin", "manifest"),
@@ -298,7 +300,7 @@ func TestLayers(t *testing.T) {
 		}
 		// Any package may use these.
 		allowed = append(allowed, "internal/text/step", "internal/machine/openfiles",
-			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes",
+			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes", "internal/snapshot/ignore",
 			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/support/throttle",
 			"internal/text/glossary", "internal/machine/caller", "internal/machine/container", "internal/machine/rockstor")
 		if slices.Contains(allowed, "mesh/control") {

@@ -86,7 +86,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 	text := plain(fmt.Sprintf("%s   btrmesh %s   up %s   udp %d   %s   %s", st.Node.Appliance, st.Node.Version,
 		say.Lasting(&st.Node.UptimeSeconds), st.Node.Port, serviceWord(st.Node.ServiceOn), warnings)) +
 		plain(s.Verdict(st.Verdict, s.now)...) + plain(s.progressLines(st)...) +
-		plain(s.diskLines(st)...) + plain(s.vaultLines(st)...) + plain(s.lastTestLines(st)...)
+		plain(s.diskLines(st)...) + plain(s.vaultLines(st)...) + plain(s.omissionLines(st)...) + plain(s.lastTestLines(st)...)
 	section := func(title string, t *table, empty string) { // empty is the hint for a table without rows
 		text += plain("", title)
 		if len(t.rows) > 0 {

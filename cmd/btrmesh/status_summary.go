@@ -25,8 +25,8 @@ var levelStates = map[string]control.State{"": control.StateOK, control.Degraded
 func (s *session) summary(st control.Status) string {
 	head := s.verdictLines(st)
 	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
-	tail := slices.Concat(s.progressLines(st), s.diskLines(st), s.vaultLines(st), s.reachLines(st), s.lastTestLines(st), causeLines(st),
-		[]string{"", footer})
+	tail := slices.Concat(s.progressLines(st), s.diskLines(st), s.vaultLines(st), s.reachLines(st), s.omissionLines(st),
+		s.lastTestLines(st), causeLines(st), []string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
 		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
@@ -83,6 +83,15 @@ func (s *session) reachLines(st control.Status) []string {
 		return nil
 	}
 	return append([]string{""}, each(reaches, s.Reach)...)
+}
+
+// omissionLines says which files each vault leaves out, after an empty line.
+func (s *session) omissionLines(st control.Status) []string {
+	lines := say.Omissions(st.Protection, func(place string) string { return s.places(place)[0] })
+	if len(lines) == 0 {
+		return nil
+	}
+	return append([]string{""}, lines...)
 }
 
 // vaultLines says when the storage of each vault last answered, after an empty line. diskLines covers the rotating ones.
@@ -174,7 +183,7 @@ func causeLines(st control.Status) []string {
 // shareSummary returns the status of the shares that a name selects.
 func (s *session) shareSummary(st control.Status) string {
 	sections := each(st.Shares, func(share control.ShareStatus) string { return s.shareSection(share, st) })
-	return s.headline(st, s.verdictLines(st)) + strings.Join(sections, "") + plain(causeLines(st)...)
+	return s.headline(st, s.verdictLines(st)) + strings.Join(sections, "") + plain(s.omissionLines(st)...) + plain(causeLines(st)...)
 }
 
 // shareSection describes one share of st, with its nested subvolumes.

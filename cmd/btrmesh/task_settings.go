@@ -19,9 +19,18 @@ import (
 func settingFlags() []cli.Flag {
 	var flags []cli.Flag
 	for _, in := range setting.Inputs() {
-		flags = append(flags, textFlag(in.Name).define(in.Usage()))
+		switch in.Form {
+		case setting.Value:
+			flags = append(flags, textFlag(in.Name).define(in.Usage()))
+		case setting.List:
+			list := listFlag(in.Name).define(in.Usage())
+			list.KeepSpace = true
+			flags = append(flags, list)
+		case setting.Switch:
+			flags = append(flags, boolFlag(in.Name).define(in.Usage()))
+		}
 	}
-	return flags
+	return append(flags, flagIgnoreFrom.define("add the patterns in `FILE`, one per line, to --ignore"))
 }
 
 // readSettingFlags parses the settingFlags that were given.
@@ -31,7 +40,11 @@ func readSettingFlags(c *cli.Context) (task.Patch, error) {
 		if !c.IsSet(field.Name) {
 			continue
 		}
-		if err := field.Read(&patch, "--"+field.Name, c.String(field.Name)); err != nil {
+		text := c.String(field.Name)
+		if field.Form == setting.List {
+			text = strings.Join(c.StringSlice(field.Name), "\n")
+		}
+		if err := field.Read(&patch, "--"+field.Name, text); err != nil {
 			return patch, err
 		}
 	}
@@ -39,6 +52,9 @@ func readSettingFlags(c *cli.Context) (task.Patch, error) {
 }
 
 func checkSettingFlags(c *cli.Context) error {
+	if err := loadIgnoreFiles(c); err != nil {
+		return err
+	}
 	_, err := readSettingFlags(c)
 	return cmp.Or(err, warnOfDoubt(c, "bwlimit", c.String("bwlimit")))
 }

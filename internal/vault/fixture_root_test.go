@@ -23,6 +23,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/backup"
 	"btrmesh/internal/vault/format"
@@ -64,6 +65,7 @@ type stored struct {
 	id      format.ID
 	written btrfs.UUID // the subvolume from which it was written
 	local   snapshot   // a subvolume with the same content
+	ignored ignore.Filter
 }
 
 func newFixture(tb testing.TB, o btrfstest.PoolOptions) *fixture {
@@ -220,7 +222,7 @@ func (f *fixture) tryStore(s snapshot, parent stored, r backup.Request) (stored,
 	r.Source = source
 	r.Path = sharePath
 	r.Parent = parent.asParent()
-	result := stored{written: s.uuid, local: s}
+	result := stored{written: s.uuid, local: s, ignored: r.Ignore}
 	err = f.vault.Write(f.Context(), func(ctx context.Context, w *repo.Writer) (err error) {
 		result.Result, err = backup.Write(ctx, w, r)
 		if err != nil {
@@ -233,7 +235,7 @@ func (f *fixture) tryStore(s snapshot, parent stored, r backup.Request) (stored,
 }
 
 func (s stored) asParent() backup.Parent {
-	return backup.Parent{Root: s.Root, Path: sharePath, Subvolume: s.written}
+	return backup.Parent{Root: s.Root, Path: sharePath, Subvolume: s.written, Ignored: s.ignored}
 }
 
 // store takes a snapshot and stores it.
@@ -350,7 +352,7 @@ func (f *fixture) compare(local snapshot, s stored) (found backup.Differences) {
 	source, err := f.pool.OpenSource(f.Context(), local.uuid, btrfs.UUID{})
 	f.check(err)
 	err = f.vault.Read(f.Context(), func(ctx context.Context, r *repo.Reader) (err error) {
-		found, err = backup.Compare(ctx, r, source, s.Root, sharePath, nil)
+		found, err = backup.Compare(ctx, r, source, s.asParent(), nil)
 		return err
 	})
 	f.check(errors.Join(err, source.Close()))

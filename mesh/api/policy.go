@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Policies lists the policies of this appliance.
@@ -96,7 +97,7 @@ func (a *API) AddPolicy(ctx context.Context, req control.SetPolicy) (control.Pol
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	return a.showPolicyChange(change, req.Would("add policy %s", change.Name)), nil
+	return a.showPolicyChange(ctx, change, req.Set, req.Would("add policy %s", change.Name)), nil
 }
 
 // EditPolicy changes, enables or disables a policy and its tasks.
@@ -113,9 +114,9 @@ func (a *API) EditPolicy(ctx context.Context, req control.SetPolicy) (control.Po
 		return control.PolicyChange{}, err
 	}
 	if change.Unchanged {
-		return a.showPolicyChange(change, req.Would("leave policy %s as it is", change.Name)), nil
+		return a.showPolicyChange(ctx, change, req.Set, req.Would("leave policy %s as it is", change.Name)), nil
 	}
-	return a.showPolicyChange(change, req.Would("edit policy %s", change.Name)), nil
+	return a.showPolicyChange(ctx, change, req.Set, req.Would("edit policy %s", change.Name)), nil
 }
 
 // AddRecursive adds the policy that replicates a share with its nested subvolumes to one target.
@@ -156,7 +157,7 @@ func (a *API) RemovePolicy(ctx context.Context, req control.RemovePolicy) (contr
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	return a.showPolicyChange(change, req.Would("remove policy %s", name)), nil
+	return a.showPolicyChange(ctx, change, task.Patch{}, req.Would("remove policy %s", name)), nil
 }
 
 // Site returns the location of this appliance.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,7 @@ import (
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // sortedNames returns the names of appliances. The result is never nil.
@@ -58,11 +60,13 @@ func (a *API) showPolicy(p policy.Status) control.Policy {
 	return shown
 }
 
-// showPolicyChange renders a change. dryRun is nil for a real one.
-func (a *API) showPolicyChange(c policy.Change, dryRun *control.Plan) control.PolicyChange {
+// showPolicyChange renders a change whose request had the settings in set. dryRun is nil for a real one.
+func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Patch, dryRun *control.Plan) control.PolicyChange {
+	leftOut := a.previewIgnoredBy(ctx, &c, set)
 	shown := control.PolicyChange{
 		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Accepted: a.sortedNames(c.Accepted), Placed: a.showPlaced(c.Placed),
-		Archived: c.Archived, Prunes: a.showPruning(c.Prunes), Plan: dryRun, Caveats: unmetWarnings(c),
+		Archived: c.Archived, Prunes: a.showPruning(c.Prunes), Plan: dryRun, Caveats: append(unmetWarnings(c), leftOut.caveats...),
+		Ignored: leftOut.files,
 	}
 	a.addLoads(&shown, c)
 	if dryRun != nil {

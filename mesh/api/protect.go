@@ -57,7 +57,9 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 			done.Demands[i].Room = room
 		}
 	}
-	shown := control.Protected{PolicyChange: a.showPolicyChange(done.Change, nil), Created: done.Created, OtherTasks: done.OtherTasks, Vaults: vaults}
+	shown := control.Protected{
+		PolicyChange: a.showPolicyChange(ctx, done.Change, req.Set, nil), Created: done.Created, OtherTasks: done.OtherTasks, Vaults: vaults,
+	}
 	for _, to := range done.Targets {
 		if v, err := a.svc.Vaults.OfPool(to.Pool); err == nil && !v.State().IsConfirmed() {
 			shown.UnconfirmedVaults = append(shown.UnconfirmedVaults, v.Name())
@@ -146,7 +148,7 @@ func explainProtect(err error) error {
 	for _, in := range setting.Inputs() {
 		text := in.Text(shared.Wanted.Settings)
 		if text != "" && text != in.Text(shared.Policy.Settings) {
-			flags = append(flags, "--"+in.Name, shell.Quote(text))
+			flags = append(flags, in.Flags(shared.Wanted.Settings)...)
 		}
 	}
 	if len(flags) > 0 {

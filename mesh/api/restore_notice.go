@@ -49,7 +49,12 @@ func describeTip(n restore.Notice) string {
 		tip = "the last snapshot on " + n.Appliance
 	}
 	switch n.Order {
+	case model.SameInPart, model.NewerInPart:
+		return tip + " may have ignored files that the chosen snapshot lacks"
 	case model.Older:
+		if !n.Ignored.IsZero() {
+			return tip + " is newer, but leaves out " + n.Ignored.String()
+		}
 		return n.Appliance + " has a newer snapshot" + say.Prefixed(", ", n.Snapshot)
 	case model.Diverged:
 		return "the history has branched, and " + tip + " may have work that the chosen snapshot lacks"
@@ -133,6 +138,10 @@ func describeNotice(n restore.Notice) string {
 			return about("restic has changed snapshot " + n.Snapshot + ", so files may be missing or incomplete in it")
 		}
 		return "restic has rewritten or repaired " + btrfs.Some(n.Names) + " in vault " + n.Pool + ", so files may be missing or incomplete there"
+	case restore.Filtered:
+		return about("this copy leaves out " + n.Ignored.String() + "; those files are not restored")
+	case restore.IgnoredFilesStay:
+		return about("this copy leaves out " + n.Ignored.String() + "; those files stay as they are")
 	case restore.AbsentFromVault:
 		return "vault " + n.Pool + " has no snapshot of " + btrfs.Some(n.Names)
 	case restore.OtherVault:
@@ -219,7 +228,7 @@ func addPolicyCommand(p restore.OmittedPolicy) string {
 	}
 	for _, in := range setting.Inputs() {
 		if text := in.Text(p.Settings); text != "" && text != in.Text(setting.Defaults(false)) {
-			add(in.Name, text)
+			words = append(words, in.Flags(p.Settings)...)
 		}
 	}
 	return strings.Join(words, " ")

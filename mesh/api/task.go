@@ -81,6 +81,9 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	} else {
 		change.Changes = apiview.SettingChanges(edited.Old, edited.Task.Settings)
 	}
+	if setsIgnored(patch) {
+		change = a.withIgnored(ctx, change, edited.Task)
+	}
 	return change, nil
 }
 

@@ -74,7 +74,7 @@ func (a *API) addTask(
 	if req.DryRun {
 		would := a.previewTask(added, ends)
 		would.Facts = append(would.Facts, say.Warnings(warnings)...)
-		return control.TaskChange{Plan: would, Warnings: warnings, Caveats: caveats}, added.First, nil
+		return a.withIgnored(ctx, control.TaskChange{Plan: would, Warnings: warnings, Caveats: caveats}, added.Task), added.First, nil
 	}
 	change := control.TaskChange{
 		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: append(warnings, added.Warnings...), Resumed: added.Resumed,
@@ -91,7 +91,7 @@ func (a *API) addTask(
 			"%s is being drained, so this task will be replaced and archived. To keep it: sudo btrmesh appliance drain %[1]s --undo",
 			ends.Target.Name))
 	}
-	return change, added.First, nil
+	return a.withIgnored(ctx, change, added.Task), added.First, nil
 }
 
 // foreignBase names another tool's snapshot that serves as the first parent, if any.

@@ -87,7 +87,8 @@ type PolicyChange struct {
 	// Caveats say where the request does something else than its author may expect. They need no confirmation.
 	Caveats []string `json:"caveats,omitempty"`
 
-	Loads []PlaceLoad `json:"loads,omitempty"`
+	Loads   []PlaceLoad   `json:"loads,omitempty"`
+	Ignored *IgnoredFiles `json:"ignored,omitempty"`
 }
 
 // PlaceLoad sums up the first copies that a change of a policy wants in one place. Its estimates ignore compression.

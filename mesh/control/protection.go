@@ -43,6 +43,10 @@ type Copy struct {
 	SeenAt     time.Time `json:"seen_at"`
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 	OldestAt   time.Time `json:"oldest_at,omitzero"` // of its oldest intact snapshot; earlier releases do not report it
+
+	// The files that its newest snapshot leaves out, as in TaskSettings.
+	Ignore       string `json:"ignore,omitempty"`
+	IgnoreCaches bool   `json:"ignore_caches,omitempty"`
 }
 
 // The states of a share that is not at risk.

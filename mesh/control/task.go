@@ -203,7 +203,8 @@ type TaskChange struct {
 	// Warnings list parts of the share that the replica will not reproduce exactly.
 	Warnings []string `json:"warnings,omitempty"`
 
-	Caveats []string `json:"caveats,omitempty"` // as in PolicyChange
+	Caveats []string      `json:"caveats,omitempty"` // as in PolicyChange
+	Ignored *IgnoredFiles `json:"ignored,omitempty"`
 }
 
 // Handover is the progress of a handover. Run is the latest of the runs that precede it, during which the

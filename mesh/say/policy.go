@@ -22,7 +22,7 @@ func Targets(p control.Policy) string {
 // PolicyChange lists the effects of a change to a policy.
 func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 	facts := slices.Concat(s.Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
-	facts = slices.Concat(facts, Warnings(c.Policy.Warnings), archivedTasks(c.Archived))
+	facts = slices.Concat(facts, IgnoredFiles(c.Ignored, s.Units.Size), Warnings(c.Policy.Warnings), archivedTasks(c.Archived))
 	if c.Prunes != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
 	}

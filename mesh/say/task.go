@@ -66,7 +66,9 @@ func withReason[Word ~string](word Word, reason string) string {
 func (s Style) Settings(t control.TaskSettings) []control.Fact {
 	var facts []control.Fact
 	for _, one := range setting.All {
-		facts = append(facts, control.Fact{Name: one.Name, Text: one.Show(t, s.Units)})
+		if one.Kind != setting.Omission || one.IsSet(t) {
+			facts = append(facts, control.Fact{Name: one.Name, Text: one.Show(t, s.Units)})
+		}
 	}
 	return facts
 }
@@ -85,7 +87,8 @@ func (s Style) summary(t control.TaskSettings, include func(setting.Setting) boo
 // Pace lists the settings other than interval and retention: "limit off", "window any time".
 func (s Style) Pace(t control.TaskSettings) []string {
 	return s.summary(t, func(one setting.Setting) bool {
-		return one.Kind == setting.Bound || (one.Kind == setting.Option && one.IsSet(t))
+		isOptional := one.Kind == setting.Option || one.Kind == setting.Omission
+		return one.Kind == setting.Bound || (isOptional && one.IsSet(t))
 	})
 }
 

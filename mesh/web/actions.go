@@ -19,6 +19,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"close-job":  (*Server).closeJob,
 	"purge":      (*Server).purge,
 
+	"ignore":          (*Server).ignoreFiles,
 	"measure-folders": (*Server).measureFolders,
 	"measure-vault":   (*Server).measureVault,
 

@@ -126,6 +126,7 @@ func otherSettings(p control.Policy) (facts []control.Fact) {
 			facts = append(facts, control.Fact{Name: f.Label, Text: f.Value})
 		}
 	}
+	facts = append(facts, ignoreFacts(p.TaskSettings)...)
 	if len(p.To) == 0 {
 		facts = append(facts, control.Fact{Name: "Replace a place after", Text: spellDuration(input.SecondsText(p.ReplaceAfterSeconds))})
 	}

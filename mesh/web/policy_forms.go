@@ -32,6 +32,9 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 		settings: editSettings(p.TaskSettings, false),
 		copies:   p.Copies,
 	}
+	if len(choices.vaults) > 0 {
+		e.settings.offerIgnore()
+	}
 	const patterns = "Other names or patterns, such as home/*"
 	shares := newPickField("shares", "Shares", &pickGroup{
 		Any: "All shares, also those created later", Some: "Only some shares", Other: patterns,

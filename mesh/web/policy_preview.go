@@ -51,6 +51,7 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 	if len(change.Archived) > 0 {
 		facts = append(facts, control.Fact{Name: "stops", Text: someNames(change.Archived) + ". The copies are kept."})
 	}
+	facts = append(facts, say.IgnoredFiles(change.Ignored, s.locale().Amount)...)
 	facts = append(facts, say.Warnings(slices.Concat(p.Warnings, change.Caveats))...)
 	return slices.Concat(facts, skippedFacts(p), l.retentionFacts(p.TaskSettings, false), vaultIntervalFacts(p.To, p.TaskSettings))
 }

@@ -39,6 +39,9 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 		}
 	}
 	settings := editSettings(current, false)
+	if mayChooseVault := len(fields) > 0; mayChooseVault {
+		settings.offerIgnore()
+	}
 	fields = append(fields, settings.collapsed()...)
 	protect := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
 		req.Set = settings.settings().FullPatch() // an edit may lead to another policy, with other defaults

@@ -59,7 +59,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 	shown := sharePageOf(s.locale(), all, of, content)
 	shown.Places = withRemoteLinks(shown.Places, appliances)
 	shown.Space = s.spaceOf(r.Context(), family, shown.Places)
-	shown.Folders = s.foldersOf(of, param(r, sizesParam))
+	shown.Folders = s.foldersOf(of, shown.Places, param(r, sizesParam))
 	return shown, nil
 }
 

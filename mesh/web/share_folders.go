@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -29,11 +30,27 @@ type folderLink struct {
 
 type folderBar struct {
 	say.FolderBar
-	Link *folderLink // nil if there is nothing to open
+	Link    *folderLink // nil if there is nothing to open
+	Ignores []ignoreLink
+}
+
+// ignoreLink proposes to leave a folder out of one vault.
+type ignoreLink struct{ Label, URL string }
+
+func ignoreLinks(of subject, places []sharePlace, folder string) (links []ignoreLink) {
+	vaults := seq.Filter(places, sharePlace.CanIgnore)
+	for _, v := range vaults {
+		label := "Leave out"
+		if len(vaults) > 1 {
+			label += " of " + v.Name
+		}
+		links = append(links, ignoreLink{label, of.URL("do", "ignore", "task", v.Task.Name, "folder", path.Join(of.Path, folder))})
+	}
+	return links
 }
 
 // foldersOf returns nil unless the subject is a live share. It starts no measurement.
-func (s *Server) foldersOf(of subject, folder string) *foldersCard {
+func (s *Server) foldersOf(of subject, places []sharePlace, folder string) *foldersCard {
 	if of.Path == "" || of.Replica != nil {
 		return nil
 	}
@@ -46,6 +63,9 @@ func (s *Server) foldersOf(of subject, folder string) *foldersCard {
 	card.Sizes, card.IsMeasured = s.API.KnownFolders(of.Path, folder)
 	for _, bar := range say.FolderBars(card.Sizes) {
 		shown := folderBar{FolderBar: bar}
+		if bar.Path != "" {
+			shown.Ignores = ignoreLinks(of, places, bar.Path)
+		}
 		if bar.HasSubfolders {
 			shown.Link = new(linkTo(bar.Path))
 		}

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // sharePlace is a pool that has snapshots of a share, or is meant to.
@@ -25,6 +26,17 @@ type sharePlace struct {
 
 // IsVault reports whether the place is a vault.
 func (p sharePlace) IsVault() bool { return model.IsVault(p.Pool) }
+
+// CanIgnore reports whether a local task writes the place, and may leave files out of it.
+func (p sharePlace) CanIgnore() bool { return p.IsVault() && p.Task != nil && p.Task.Enabled }
+
+// LeftOut names the rules for the files that its copy lacks, or returns "".
+func (p sharePlace) LeftOut() string {
+	if p.Copy == nil {
+		return ""
+	}
+	return say.LeftOutOf(*p.Copy)
+}
 
 // placesOf lists the places of a subject, starting with the one in which the subject itself is.
 func (l locale) placesOf(of subject, history []control.Snapshot) []sharePlace {

@@ -5,10 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 	"btrmesh/state/task"
 )
 
@@ -53,6 +56,9 @@ func (s *Server) takeBack(r *http.Request) (*form, error) {
 
 func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 	settings := editSettings(t.TaskSettings, t.LocalOnly)
+	if model.IsVault(t.TargetPool) {
+		settings.offerIgnore()
+	}
 	edit := func(ctx context.Context, dry control.Dry) (control.TaskChange, error) {
 		if settings.patch == (task.Patch{}) {
 			return control.TaskChange{Unchanged: true}, nil
@@ -69,7 +75,8 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
 			l := s.locale()
-			return append(l.retentionFacts(settings.settings(), t.LocalOnly), l.pruningFacts(change.Prunes)...), err
+			leftOut := append(say.IgnoredFiles(change.Ignored, l.Amount), say.Warnings(change.Caveats)...)
+			return slices.Concat(l.retentionFacts(settings.settings(), t.LocalOnly), l.pruningFacts(change.Prunes), leftOut), err
 		},
 		warn: func(ctx context.Context) ([]string, error) {
 			change, err := edit(ctx, dryRun)

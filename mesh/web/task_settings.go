@@ -49,7 +49,7 @@ type settingsEditor struct {
 func editSettings(current task.Settings, localOnly bool) *settingsEditor {
 	e := &settingsEditor{current: current, localOnly: localOnly}
 	for _, s := range setting.All {
-		if localOnly && !s.Local {
+		if (localOnly && !s.Local) || s.Kind == setting.Omission { // see offerIgnore
 			continue
 		}
 		for _, in := range s.Inputs {
@@ -142,7 +142,7 @@ func describeSettings(settings task.Settings, localOnly bool) (facts []control.F
 			facts = append(facts, control.Fact{Name: f.Label, Text: strings.ReplaceAll(f.Value, ",", ", ")})
 		}
 	}
-	return facts
+	return append(facts, ignoreFacts(settings)...)
 }
 
 // settings returns the settings after the edit, once the fields are read.

@@ -22,6 +22,9 @@ type Patch struct {
 	AwayMode    *AwayMode  `json:"away_mode,omitempty"`
 	WhenFull    *WhenFull  `json:"when_full,omitempty"`
 	KeepAtLeast *string    `json:"keep_at_least,omitempty"`
+
+	Ignore       *string `json:"ignore,omitempty"`
+	IgnoreCaches *bool   `json:"ignore_caches,omitempty"`
 }
 
 // fields yields each field of p with the field of s that has the same name.

@@ -4,6 +4,8 @@ package task
 import (
 	"cmp"
 	"strconv"
+
+	"btrmesh/internal/snapshot/ignore"
 )
 
 // Lower limits of the settings.
@@ -44,7 +46,19 @@ type Settings struct {
 	WhenFull WhenFull `cbor:"150,keyasint,omitzero" json:"when_full,omitempty"`
 	// KeepAtLeast is the history that Thin leaves, such as 30d or daily=7,monthly=3. Empty means DefaultKeepAtLeast.
 	KeepAtLeast string `cbor:"151,keyasint,omitzero" json:"keep_at_least,omitempty"`
+
+	// Ignore has the patterns of the files that a vault leaves out, one per line.
+	Ignore       string `cbor:"152,keyasint,omitzero" json:"ignore,omitempty"`
+	IgnoreCaches bool   `cbor:"153,keyasint,omitzero" json:"ignore_caches,omitempty"` // directories with a CACHEDIR.TAG
 }
+
+// Filter returns the rules for the files that new copies leave out.
+func (s Settings) Filter() ignore.Filter {
+	return ignore.Filter{Patterns: ignore.Patterns(s.Ignore), Caches: s.IgnoreCaches}
+}
+
+// IgnoresFiles reports whether new copies leave files out.
+func (s Settings) IgnoresFiles() bool { return !s.Filter().IsZero() }
 
 // WhenFull says what a run does if it does not fit into its place. The zero value means Stop.
 type WhenFull string

@@ -5,7 +5,9 @@ package setting
 import (
 	"reflect"
 	"slices"
+	"strings"
 
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -19,6 +21,17 @@ const (
 	Retention             // which snapshots are kept
 	Bound                 // restricts the transfer
 	Option                // anything else; summaries omit it while it is unset
+	Omission              // the files that a vault leaves out; nothing shows it while it is unset
+)
+
+// Form says how an input is given.
+type Form uint8
+
+// The forms of input.
+const (
+	Value  Form = iota
+	List        // a flag that may be repeated; its text has one value per line
+	Switch      // a flag without a value; its text is true or false
 )
 
 // Setting is one thing that the owner can change. It may span several fields of task.Settings.
@@ -39,6 +52,7 @@ type Setting struct {
 // Input is a flag, form field and file key.
 type Input struct {
 	Name        string
+	Form        Form
 	Label, Help string // in a form
 	// Read parses text into p. field names the input in errors.
 	Read func(p *task.Patch, field, text string) error
@@ -50,10 +64,21 @@ type Input struct {
 
 // Usage returns the help text of the flag.
 func (in Input) Usage() string {
-	if standard := in.Text(Defaults(false)); standard != "" {
+	if standard := in.Text(Defaults(false)); standard != "" && in.Form == Value {
 		return in.usage + " (default: " + standard + ")"
 	}
 	return in.usage
+}
+
+// Flags returns the quoted words of a command line that give the setting in s.
+func (in Input) Flags(s task.Settings) (words []string) {
+	if in.Form == Switch {
+		return []string{"--" + in.Name + "=" + in.Text(s)}
+	}
+	for value := range strings.SplitSeq(in.Text(s), "\n") {
+		words = append(words, "--"+in.Name, shell.Quote(value))
+	}
+	return words
 }
 
 // Inputs lists the inputs of all settings.

@@ -114,9 +114,12 @@ func TestAll_DescribesEveryField(t *testing.T) {
 	for field := range reflect.TypeFor[task.Settings]().Fields() {
 		var changed task.Settings
 		value := reflect.ValueOf(&changed).Elem().FieldByName(field.Name)
-		if value.CanInt() {
+		switch {
+		case value.CanInt():
 			value.SetInt(77)
-		} else {
+		case value.Kind() == reflect.Bool:
+			value.SetBool(true)
+		default:
 			value.SetString("77")
 		}
 		if got := Changed(task.Settings{}, changed); len(got) != 1 {

@@ -2,6 +2,7 @@ package setting
 
 import (
 	"cmp"
+	"strconv"
 
 	"btrmesh/internal/text/input"
 	"btrmesh/mesh/plan"
@@ -102,4 +103,23 @@ var All = []Setting{{
 		usage: "the history that --when-full thin leaves; `RULES` are like those of --keep-target",
 		Label: "When thinning, keep at least", Help: "For example 30 days, 1 year or daily=7,monthly=3.",
 	}},
+}, {
+	Name: "ignore", Kind: Omission, fields: []string{"Ignore"},
+	check: checkIgnore, show: showIgnore, Inputs: []Input{Ignore},
+}, {
+	Name: "ignore caches", Kind: Omission, fields: []string{"IgnoreCaches"},
+	check: func(*task.Settings) error { return nil },
+	Inputs: []Input{{
+		Name: "ignore-caches", Form: Switch, Read: readIgnoreCaches,
+		Text:  func(s task.Settings) string { return strconv.FormatBool(s.IgnoreCaches) },
+		usage: "leave folders with a CACHEDIR.TAG out of a vault",
+		Label: "Leave caches out", Help: "Programs mark their caches with the file CACHEDIR.TAG.",
+	}},
 }}
+
+// Ignore is the input for the patterns of the files that a vault leaves out.
+var Ignore = Input{
+	Name: "ignore", Form: List, Read: readIgnore, Text: func(s task.Settings) string { return cmp.Or(s.Ignore, noPatterns) },
+	usage: "leave files that match `PATTERN` (*.iso, /cache) out of a vault, or off; repeat it for each pattern",
+	Label: "Files to leave out", Help: "Only for vaults. *.iso matches in every folder, and /cache only at the top of a share.",
+}

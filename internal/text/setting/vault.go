@@ -13,9 +13,11 @@ const VaultEverySeconds = 3600
 
 // IsTooOftenForVault reports whether settings fall short of that interval for a target of the form APPLIANCE:POOL.
 func IsTooOftenForVault(targets []string, settings task.Settings) bool {
-	isVault := func(target string) bool {
-		_, pool, _ := strings.Cut(target, ":")
-		return model.IsVault(pool)
-	}
-	return slices.ContainsFunc(targets, isVault) && settings.Schedule == "" && settings.EverySeconds < VaultEverySeconds
+	return slices.ContainsFunc(targets, IsVaultTarget) && settings.Schedule == "" && settings.EverySeconds < VaultEverySeconds
+}
+
+// IsVaultTarget reports whether a target of the form APPLIANCE:POOL is a vault.
+func IsVaultTarget(target string) bool {
+	_, pool, _ := strings.Cut(target, ":")
+	return model.IsVault(pool)
 }

@@ -12,6 +12,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/inodes"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
@@ -26,6 +27,7 @@ type Parent struct {
 	Root      format.ID  // the tree of its snapshot file
 	Path      string     // of the share in that tree
 	Subvolume btrfs.UUID // the local snapshot from which it was written
+	Ignored   ignore.Filter
 }
 
 // Request describes one run.
@@ -38,6 +40,9 @@ type Request struct {
 	Parent Parent
 	// Hint is any earlier state of the share. Without a usable parent, the run tries its blob boundaries first.
 	Hint Parent
+
+	Ignore ignore.Filter
+	Parts  []string // the paths of the nested subvolumes; the directories that lead to them are never left out
 
 	Distrust bool // visit every file, and read the blobs that the index lacks; implied if the repository needs a check
 	Reread   bool // read every file
@@ -93,6 +98,7 @@ func newWalker(ctx context.Context, to *repo.Writer, r Request) (*walker, versio
 	w := &walker{
 		source: r.Source, index: to.Reader, stored: newStoredTrees(to.Reader), meter: &meter{report: r.Progress, matched: r.Matched},
 		polynomial: to.Polynomial(), hasParent: hasParent, reread: r.Reread, links: map[uint64]*linkedFile{},
+		sieve: sieve{r.Ignore, r.Source}, aboveParts: dirsAbove(r.Parts),
 	}
 	root, err := w.stored.open(ctx, base)
 	if err != nil {
@@ -106,7 +112,7 @@ func newWalker(ctx context.Context, to *repo.Writer, r Request) (*walker, versio
 	// Copying the nodes of another subvolume would mix two sets of inode numbers, and a restore would then link unrelated files.
 	sameNumbers := hasParent && r.Parent.Subvolume == sourceParent
 	trustsIndex := !r.Distrust && !to.NeedsCheck()
-	if sameNumbers && trustsIndex && !r.Reread {
+	if sameNumbers && trustsIndex && !r.Reread && r.Parent.Ignored == r.Ignore {
 		w.changed, err = r.Source.Changed(ctx)
 		if err != nil {
 			return nil, version{}, fmt.Errorf("find the changed files: %w", err)

@@ -219,7 +219,7 @@ func TestCompare_LimitsItsList(t *testing.T) {
 		source, err := f.pool.OpenSource(f.Context(), f.snapshot(), btrfs.UUID{})
 		f.check(err)
 		f.check(f.vault.Read(f.Context(), func(ctx context.Context, r *repo.Reader) error {
-			found, err := backup.Compare(ctx, r, source, first.Root, sharePath, nil)
+			found, err := backup.Compare(ctx, r, source, backup.Parent{Root: first.Root, Path: sharePath}, nil)
 			if found.Count != 150 || len(found.Paths) != 100 || found.Files != 1 || !slices.Equal(found.Unreadable, []string{"rotten"}) {
 				t.Errorf("found %+v", found)
 			}

@@ -10,8 +10,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/inodes"
-	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/tree"
 )
@@ -30,20 +30,18 @@ type Differences struct {
 	Files, Bytes int64    // the regular files that were compared, and their sizes
 }
 
-// Compare hashes a snapshot against the stored trees at path below root. It downloads no file data. It ignores inode numbers
+// Compare hashes a snapshot against the trees of its stored copy. It downloads no file data. It ignores inode numbers
 // and change times, so source may be a restored copy. progress, if not nil, receives the number of bytes read so far.
-func Compare(
-	ctx context.Context, from *repo.Reader, source Source, root format.ID, path string, progress func(bytesRead int64),
-) (Differences, error) {
+func Compare(ctx context.Context, from *repo.Reader, source Source, with Parent, progress func(bytesRead int64)) (Differences, error) {
 	c := comparer{
 		source: source, index: from, stored: newStoredTrees(from), meter: &meter{report: progress},
-		storedOf: map[uint64]linkedNode{}, isPaired: map[uint64]bool{},
+		storedOf: map[uint64]linkedNode{}, isPaired: map[uint64]bool{}, sieve: sieve{with.Ignored, source},
 	}
-	top, err := c.stored.open(ctx, Parent{Root: root, Path: path})
+	top, err := c.stored.open(ctx, with)
 	if err != nil {
 		return Differences{}, fmt.Errorf("read the stored snapshot: %w", err)
 	}
-	if err := c.compare(ctx, ".", inodes.Entry{Number: inodes.Root, IsDir: true}, top); err != nil {
+	if err := c.compare(ctx, ".", inodes.Entry{Number: inodes.Root, IsDir: true}, top, with.Ignored.Top()); err != nil {
 		return Differences{}, err
 	}
 	return c.found, nil
@@ -52,6 +50,7 @@ func Compare(
 // comparer holds the state of one comparison.
 type comparer struct {
 	source Source
+	sieve  sieve
 	index  tree.Sizer
 	stored *storedTrees
 	meter  *meter
@@ -75,11 +74,11 @@ func (c *comparer) differs(at string) {
 }
 
 // compare records the differences at and below one entry. stored may be nil.
-func (c *comparer) compare(ctx context.Context, at string, entry inodes.Entry, stored *tree.Node) error {
+func (c *comparer) compare(ctx context.Context, at string, entry inodes.Entry, stored *tree.Node, cursor ignore.Cursor) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	isEqual, err := c.isEqual(ctx, at, entry, stored)
+	isEqual, err := c.isEqual(ctx, at, entry, stored, cursor)
 	if _, isUnreadable := errors.AsType[*btrfs.UnreadableError](err); isUnreadable {
 		if len(c.found.Unreadable) < maxListed {
 			c.found.Unreadable = append(c.found.Unreadable, at)
@@ -93,7 +92,7 @@ func (c *comparer) compare(ctx context.Context, at string, entry inodes.Entry, s
 }
 
 // isEqual compares one entry. For a directory it also records the differences below.
-func (c *comparer) isEqual(ctx context.Context, at string, entry inodes.Entry, stored *tree.Node) (bool, error) {
+func (c *comparer) isEqual(ctx context.Context, at string, entry inodes.Entry, stored *tree.Node, cursor ignore.Cursor) (bool, error) {
 	if stored == nil {
 		return false, nil
 	}
@@ -107,7 +106,7 @@ func (c *comparer) isEqual(ctx context.Context, at string, entry inodes.Entry, s
 	node := nodeOf(inode, entry.Name)
 	switch {
 	case node.IsDir() && stored.IsDir():
-		isIntact, err := c.compareEntries(ctx, at, entry.Number, stored)
+		isIntact, err := c.compareEntries(ctx, at, entry.Number, stored, cursor)
 		return isIntact && sameAttributes(&node, stored), err
 	case !sameAttributes(&node, stored):
 		return false, nil
@@ -127,7 +126,7 @@ func (c *comparer) isEqualStub(at string, entry inodes.Entry, stored *tree.Node)
 }
 
 // compareEntries compares the contents of a directory. It returns false if the stored listing is lost.
-func (c *comparer) compareEntries(ctx context.Context, at string, dir uint64, stored *tree.Node) (bool, error) {
+func (c *comparer) compareEntries(ctx context.Context, at string, dir uint64, stored *tree.Node, cursor ignore.Cursor) (bool, error) {
 	listed, err := c.stored.list(ctx, stored)
 	if err != nil {
 		return false, fmt.Errorf("read the stored directory %.200q: %w", at, err)
@@ -135,18 +134,21 @@ func (c *comparer) compareEntries(ctx context.Context, at string, dir uint64, st
 	if !listed.isIntact {
 		return false, nil
 	}
-	entries, err := listSorted(c.source, dir, at)
+	kept, err := c.sieve.list(ctx, dir, at, cursor, func(name string) bool {
+		_, isStored := listed.find(name)
+		return isStored
+	})
 	if err != nil {
 		return false, err
 	}
 	rest := listed.nodes
-	for _, entry := range entries {
+	for _, entry := range kept.entries {
 		for ; len(rest) > 0 && rest[0].Name <= entry.Name; rest = rest[1:] {
 			if rest[0].Name != entry.Name {
 				c.differs(path.Join(at, rest[0].Name))
 			}
 		}
-		if err := c.compare(ctx, path.Join(at, entry.Name), entry, listed.decode(entry.Name)); err != nil {
+		if err := c.compare(ctx, path.Join(at, entry.Name), entry, listed.decode(entry.Name), kept.cursorAt(entry.Name)); err != nil {
 			return false, err
 		}
 	}

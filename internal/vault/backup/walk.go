@@ -26,6 +26,8 @@ type walker struct {
 	pipeline   *pipeline
 	meter      *meter
 	polynomial chunker.Pol
+	sieve      sieve
+	aboveParts map[string]bool
 
 	hasParent bool            // the stored trees describe the parent of source; otherwise they are only a hint
 	reread    bool            // equal extents do not excuse a file from being read
@@ -60,12 +62,12 @@ func (w *walker) visitRoot(ctx context.Context, root *tree.Node, old version) er
 		return readError(w.source, ".", 0, err)
 	}
 	*root = nodeOf(inode, "")
-	return w.visitDir(ctx, ".", root, old)
+	return w.visitDir(ctx, ".", root, old, sifting{cursor: w.sieve.filter.Top()})
 }
 
 // visitDir hands a directory to the pipeline, after everything in it. The pipeline sets node.Subtree.
-func (w *walker) visitDir(ctx context.Context, at string, node *tree.Node, was version) error {
-	entries, err := listSorted(w.source, node.Inode, at)
+func (w *walker) visitDir(ctx context.Context, at string, node *tree.Node, was version, s sifting) error {
+	kept, err := w.sieve.list(ctx, node.Inode, at, s.cursor, func(name string) bool { return w.aboveParts[path.Join(at, name)] })
 	if err != nil {
 		return err
 	}
@@ -74,12 +76,14 @@ func (w *walker) visitDir(ctx context.Context, at string, node *tree.Node, was v
 	if err != nil {
 		return fmt.Errorf("read the previous version of %.200q: %w", at, err)
 	}
+	entries := kept.entries
+	siftsAnew := s.isNew || w.sieve.siftsAnew(at, old, kept)
 	dir := &directory{path: at, node: node, children: make([]child, len(entries))}
 	var pending []int
 	for i, entry := range entries {
 		raw, isStored := old.find(entry.Name)
 		isUnchanged := w.changed != nil && !w.changed[entry.Number] && entry.Number != inodes.Stub && old.number == node.Inode
-		if !isStored || !isUnchanged {
+		if !isStored || !isUnchanged || (siftsAnew && entry.IsDir) {
 			pending = append(pending, i)
 			continue
 		}
@@ -93,7 +97,7 @@ func (w *walker) visitDir(ctx context.Context, at string, node *tree.Node, was v
 	// The disk holds files roughly in the order of their numbers.
 	slices.SortFunc(pending, func(i, j int) int { return cmp.Compare(entries[i].Number, entries[j].Number) })
 	for _, i := range pending {
-		dir.children[i], err = w.visit(ctx, path.Join(at, entries[i].Name), entries[i], old)
+		dir.children[i], err = w.visit(ctx, path.Join(at, entries[i].Name), entries[i], old, sifting{kept.cursorAt(entries[i].Name), siftsAnew})
 		if err != nil {
 			return err
 		}
@@ -102,7 +106,7 @@ func (w *walker) visitDir(ctx context.Context, at string, node *tree.Node, was v
 }
 
 // visit makes the node of one directory entry.
-func (w *walker) visit(ctx context.Context, at string, entry inodes.Entry, in oldDir) (child, error) {
+func (w *walker) visit(ctx context.Context, at string, entry inodes.Entry, in oldDir, s sifting) (child, error) {
 	if ctx.Err() != nil {
 		return child{}, context.Cause(ctx)
 	}
@@ -126,7 +130,7 @@ func (w *walker) visit(ctx context.Context, at string, entry inodes.Entry, in ol
 		return child{}, fmt.Errorf("find the previous version of %.200q: %w", at, err)
 	}
 	if node.IsDir() {
-		return child{node: &node}, w.visitDir(ctx, at, &node, old)
+		return child{node: &node}, w.visitDir(ctx, at, &node, old, s)
 	}
 	data, err := w.visitFile(ctx, at, inode, old)
 	return child{node: &node, content: data}, err

@@ -11,6 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/commands/policy"
@@ -24,6 +25,7 @@ type document struct {
 	strings.Builder
 	omitsAway     bool
 	omitsThinning bool
+	omitsIgnore   bool
 	err           error
 }
 
@@ -33,6 +35,9 @@ const awayOffDirective = "# btrmesh: away is off unless set"
 
 // thinningOffDirective does the same for when-full and keep-at-least.
 const thinningOffDirective = "# btrmesh: when-full and keep-at-least have their defaults unless set"
+
+// ignoreOffDirective does the same for ignore and ignore-caches.
+const ignoreOffDirective = "# btrmesh: no files are ignored unless set"
 
 func (d *document) table(kind string) { d.WriteString("\n[[" + kind + "]]\n") }
 
@@ -72,6 +77,9 @@ func Format(
 	}
 	if d.omitsThinning {
 		directives += thinningOffDirective + "\n"
+	}
+	if d.omitsIgnore {
+		directives += ignoreOffDirective + "\n"
 	}
 	return strings.TrimPrefix(directives+d.String(), "\n"), d.err
 }
@@ -143,6 +151,9 @@ func (d *document) policy(p state.Policy, nameOf func(certs.ID) string) {
 	put(d, "replace-after", input.SecondsText(int64(p.ReplaceAfter/time.Second)))
 	put(d, "enabled", !p.Disabled)
 	d.settings(p.Settings)
+	if slices.ContainsFunc(targets, setting.IsVaultTarget) {
+		d.ignored(p.Settings)
+	}
 }
 
 func (d *document) task(t state.Task, nameOf func(certs.ID) string) {
@@ -162,6 +173,18 @@ func (d *document) task(t state.Task, nameOf func(certs.ID) string) {
 	}
 	put(d, "enabled", t.Enabled)
 	d.settings(t.Settings)
+	if model.IsVault(t.TargetPool) {
+		d.ignored(t.Settings)
+	}
+}
+
+func (d *document) ignored(s task.Settings) {
+	if !s.IgnoresFiles() {
+		d.omitsIgnore = true
+		return
+	}
+	put(d, "ignore", s.Filter().Patterns.List())
+	put(d, "ignore-caches", s.IgnoreCaches)
 }
 
 func (d *document) settings(s task.Settings) {
@@ -174,7 +197,7 @@ func (d *document) settings(s task.Settings) {
 			d.omitsThinning = true
 			continue
 		}
-		if text := f.Text(s); text != "" {
+		if text := f.Text(s); text != "" && f.Form == setting.Value {
 			put(d, f.Name, text)
 		}
 	}

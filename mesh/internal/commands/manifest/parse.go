@@ -113,6 +113,9 @@ func defaultsOf(text string) task.Patch {
 		case thinningOffDirective:
 			defaults.WhenFull = new(task.WhenFull)
 			defaults.KeepAtLeast = new(string)
+		case ignoreOffDirective:
+			defaults.Ignore = new(string)
+			defaults.IgnoreCaches = new(bool)
 		}
 	}
 	return defaults
@@ -138,7 +141,11 @@ func (f field) setting(patch *task.Patch, enabled **bool) error {
 		return err
 	}
 	for _, known := range setting.Inputs() {
-		if known.Name == f.key {
+		switch {
+		case known.Name != f.key:
+		case known.Form == setting.List:
+			return known.Read(patch, f.key, strings.Join(f.values, "\n"))
+		default:
 			return known.Read(patch, f.key, f.text())
 		}
 	}

@@ -126,7 +126,13 @@ func checkTargets(p state.Policy) error {
 	if rotates && (len(p.Targets) == 0 || slices.ContainsFunc(p.Targets, lacksPool)) {
 		return control.Usage("--away needs each disk to be named with --to APPLIANCE:POOL.").Hint(example)
 	}
+	if len(p.Targets) == 0 {
+		return setting.CheckPlace(p.Settings, "")
+	}
 	for i, t := range p.Targets {
+		if err := setting.CheckPlace(p.Settings, t.Pool); err != nil {
+			return err
+		}
 		for _, other := range p.Targets[:i] {
 			switch {
 			case other.Holder() != t.Holder():

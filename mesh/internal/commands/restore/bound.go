@@ -115,7 +115,9 @@ func (b Bound) spansTakeoverOf(s model.Snapshot) bool {
 	if !isListed || seen < 0 || pinned.Share == s.Share {
 		return false
 	}
-	hasWork := func(other model.Snapshot) bool { return model.Compare(other.Position(), s.Position()).Covers() }
+	hasWork := func(other model.Snapshot) bool {
+		return model.Compare(other.Position(), s.Position()).InTime().Covers()
+	}
 	return !hasWork(pinned) && hasWork(b.History[seen])
 }
 

@@ -49,11 +49,11 @@ func (f *Finder) copiesOf(origin btrfs.UUID) []StoredCopy {
 }
 
 // intactCopiesOf returns the intact copies of a snapshot, followed by those of other snapshots with the
-// same content.
+// same content. It returns filtered copies only if there is no whole one.
 func (f *Finder) intactCopiesOf(s model.Snapshot) []StoredCopy {
 	origins := []btrfs.UUID{s.Origin}
 	consider := func(other model.Snapshot) {
-		isEqual := model.Compare(other.Position(), s.Position()) == model.Same
+		isEqual := model.Compare(other.Position(), s.Position()).InTime() == model.Same
 		if isEqual && !slices.Contains(origins, other.Origin) {
 			origins = append(origins, other.Origin)
 		}
@@ -69,6 +69,9 @@ func (f *Finder) intactCopiesOf(s model.Snapshot) []StoredCopy {
 	var intact []StoredCopy
 	for _, origin := range origins {
 		intact = append(intact, seq.Filter(f.copiesOf(origin), StoredCopy.isIntact)...)
+	}
+	if slices.ContainsFunc(intact, StoredCopy.IsWhole) {
+		return seq.Filter(intact, StoredCopy.IsWhole)
 	}
 	return intact
 }

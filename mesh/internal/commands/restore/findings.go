@@ -15,7 +15,9 @@ import (
 func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice {
 	var notices []Notice
 	if !c.Named {
-		notices = o.Finder.otherTips(part.Snapshot)
+		restored := part.Snapshot
+		restored.Provenance.Ignored = from.Provenance.Ignored
+		notices = o.Finder.otherTips(restored)
 	}
 	// The parts of a handover end with their own last snapshots.
 	isHandedOver := from.Shelf != nil && from.Shelf.Task.HasSentLast()
@@ -24,6 +26,9 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 	}
 	if part.Snapshot.Provenance.Edited {
 		notices = append(notices, Notice{Kind: Edited, Snapshot: part.Snapshot.Name})
+	}
+	if !from.IsWhole() {
+		notices = append(notices, Notice{Kind: Filtered, Ignored: from.Provenance.Ignored})
 	}
 	if part.Passed != "" {
 		notices = append(notices, Notice{Kind: PassedOver, Snapshot: part.Passed})

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
@@ -92,6 +93,8 @@ const (
 
 	ForeignSnapshots // the vault Pool has Count snapshots of other programs
 	Edited           // restic has changed the chosen Snapshot, or the newest snapshots of the shares Names in the vault Pool
+	Filtered         // the chosen copy lacks the files that Ignored describes
+	IgnoredFilesStay // the same in place, where those files are not changed
 	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
 
 	RockstorSeesSnapshot // Rockstor takes the new subvolume Names[0] for a snapshot
@@ -113,6 +116,7 @@ type Notice struct {
 	Policy                     *OmittedPolicy
 	Next                       step.Step   // that ends it, if that depends on the state of the share
 	Order                      model.Order // of the restored state to Snapshot
+	Ignored                    ignore.Filter
 	Last                       LastCopy
 }
 

@@ -31,7 +31,8 @@ func (x Fetcher) HoldParent(ctx context.Context, replica *Shelf, task string) (b
 			return true, x.Pool.HoldSnapshot(ctx, local[i].Source, task)
 		}
 		copies := seq.Filter(f.copiesOf(wanted.Origin), func(c StoredCopy) bool {
-			return c.isIntact() && c.Shelf != nil && c.Shelf != replica && hasParentFor(c.Shelf, local)
+			isInOtherReplica := c.Shelf != nil && c.Shelf != replica
+			return c.isIntact() && c.IsWhole() && isInOtherReplica && hasParentFor(c.Shelf, local)
 		})
 		err := x.Obtain(ctx, copies, AsIncrement, func(c StoredCopy, subvolume receive.Received) error {
 			_, err := x.Hold(ctx, c, subvolume, task)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -14,6 +15,7 @@ type tip struct {
 	model.Position
 	name, place string      // an older release reports no name
 	repeats     model.Point // see model.Provenance
+	ignored     ignore.Filter
 	intact      bool
 	settled     bool // the owner has acknowledged that a restore left it out, or it has no work of its own
 }
@@ -30,7 +32,7 @@ func (f *Finder) otherTips(s model.Snapshot) []Notice {
 	var notices []Notice
 	for _, t := range all.list {
 		if order, isLacking := all.lacks(s.Position(), t); isLacking {
-			notices = append(notices, Notice{Kind: WorkElsewhere, Snapshot: t.name, Appliance: t.place, Order: order})
+			notices = append(notices, Notice{Kind: WorkElsewhere, Snapshot: t.name, Appliance: t.place, Order: order, Ignored: t.ignored})
 		}
 	}
 	return notices
@@ -131,7 +133,7 @@ func (f *Finder) tipsOf(s model.Snapshot) tips {
 	for _, c := range inv.Copies() {
 		isCopy := c.Share == s.Share || (keys[c.ID.Key] && isRelated(inv.Position(c)))
 		if isCopy && c.State == inventory.Intact && !listed[c.Route()] {
-			all.list = append(all.list, tip{Position: inv.Position(c), name: c.SnapshotName, place: placeOf(c), intact: true})
+			all.list = append(all.list, tip{Position: inv.Position(c), name: c.SnapshotName, place: placeOf(c), intact: true, ignored: c.Ignored})
 		}
 	}
 	return all
@@ -153,7 +155,7 @@ func (all *tips) add(place string, history []model.Snapshot, isSettled bool) {
 		hasNoOwnWork := s.Provenance.Repeats != model.Point{} && history[len(history)-1].Supersedes(s)
 		all.list = append(all.list, tip{
 			Position: s.Position(), name: s.Name, place: place, intact: s.IsIntact(), settled: isAcknowledged || hasNoOwnWork,
-			repeats: s.Provenance.Repeats,
+			repeats: s.Provenance.Repeats, ignored: s.Provenance.Ignored,
 		})
 	}
 }

@@ -217,7 +217,7 @@ func (svc *Service) revertPart(ctx context.Context, a *Attempt, part model.Rever
 		return err
 	}
 	_, err = a.pool.Revert(ctx, btrfs.RevertRequest{
-		Share: live, To: part.To, Keep: placeholders(a.Parts, part.Path), Progress: p.Percent(name, "restored"),
+		Share: live, To: part.To, Ignored: part.Ignored, Keep: placeholders(a.Parts, part.Path), Progress: p.Percent(name, "restored"),
 		Folder: a.FolderOf(part), MayRemoveFolder: a.Kind == model.Undone,
 		Saved:     saved,
 		SaveAgain: func() (btrfs.UUID, error) { return svc.pinAgain(ctx, a, live) },

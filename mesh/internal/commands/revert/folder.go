@@ -40,7 +40,11 @@ func CheckIdle(ctx context.Context, pool *pools.Pool, share btrfs.Share, folder 
 func (p *Plan) explainFolder(err error) error {
 	root := p.Root()
 	name := path.Join(root.Live.Name, p.Folder)
+	pattern := root.Snapshot.Provenance.Ignored.PatternFor(p.Folder)
 	switch {
+	case errors.Is(err, btrfs.ErrNoFolder) && pattern != "":
+		return control.Errorf(control.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",
+			root.Snapshot.Name, name, pattern).Hint(shell.Command("sudo btrmesh file versions %s", name))
 	case errors.Is(err, btrfs.ErrNoFolder):
 		return control.Errorf(control.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", root.Snapshot.Name, name).
 			Fact("for a single file, use btrmesh restore").Hint(shell.Command("sudo btrmesh file versions %s", name))

@@ -72,7 +72,7 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 		if n.Kind == restore.NoLongerCopied {
 			return !slices.Contains(root.Nested, n.Part) // a live part stays
 		}
-		return n.Kind != restore.PartLeftEmpty && n.Kind != restore.RockstorSeesSnapshot
+		return n.Kind != restore.Filtered && n.Kind != restore.PartLeftEmpty && n.Kind != restore.RockstorSeesSnapshot
 	}
 	p.Notices = append(p.Notices, seq.Filter(c.Notices, appliesInPlace)...)
 	steps := map[string]*Step{}
@@ -231,7 +231,9 @@ func placeholders(parts []model.RevertedPart, outer string) []string {
 func (p *Plan) parts() []model.RevertedPart {
 	parts := make([]model.RevertedPart, len(p.Steps))
 	for i, step := range p.Steps {
-		parts[i] = model.RevertedPart{Path: step.Path, Share: step.Live.UUID, To: step.To, Replica: step.Replica, Ends: step.Ends}
+		parts[i] = model.RevertedPart{
+			Path: step.Path, Share: step.Live.UUID, To: step.To, Ignored: step.Snapshot.Provenance.Ignored, Replica: step.Replica, Ends: step.Ends,
+		}
 	}
 	return parts
 }
@@ -260,6 +262,9 @@ func (p *Plan) Describe() Change {
 		if step != root {
 			change.Nested++
 		}
+		if !step.Snapshot.IsWhole() {
+			change.Notices = append(slices.Clip(change.Notices), p.noticeOfFilter(step))
+		}
 		if change.From == "" {
 			change.From = step.from
 		}
@@ -270,6 +275,14 @@ func (p *Plan) Describe() Change {
 		change.Files = &files
 	}
 	return change
+}
+
+func (p *Plan) noticeOfFilter(step *Step) restore.Notice {
+	n := restore.Notice{Kind: restore.Filtered, Part: restore.PartName(step.Path), Ignored: step.Snapshot.Provenance.Ignored}
+	if step.IsLive() && !p.isVacant {
+		n.Kind = restore.IgnoredFilesStay
+	}
+	return n
 }
 
 // inPlace returns the Plan of a staged reversion.

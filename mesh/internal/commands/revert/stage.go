@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -112,6 +113,11 @@ func (p *Plan) explain(step *Step, err error) error {
 		return control.Errorf(control.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",
 			step.Snapshot.Name, path.Join(step.Live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
 	}
+	if conflict, ok := errors.AsType[*btrfs.IgnoredConflictError](err); ok {
+		return control.Errorf(control.CodeShareExists, "snapshot %s has a file where the folder %s is now, and that has ignored files.",
+			step.Snapshot.Name, control.EscapePath(path.Join(step.Live.Name, conflict.Path))).
+			Fact("move that folder out of the share, then repeat the command")
+	}
 	return p.explainFolder(err)
 }
 
@@ -150,7 +156,7 @@ func (s *Staging) StageStep(ctx context.Context, p *Plan, step *Step) error {
 			return err
 		}
 		s.releases = append(s.releases, p.Catalog.InUse.Acquire(local))
-		if err := s.compare(ctx, p, step, local); err != nil {
+		if err := s.compare(ctx, p, step, local, c.Provenance.Ignored); err != nil {
 			return err
 		}
 		step.Snapshot = c.Snapshot
@@ -165,10 +171,14 @@ func (s *Staging) StageStep(ctx context.Context, p *Plan, step *Step) error {
 		return p.explain(step, err)
 	case wouldFetch:
 		return nil
+	case len(copies) > 0 && copies[0].IsWhole() && slices.ContainsFunc(p.Finder.SourcesOf(step.Snapshot), isFiltered):
+		return s.StageStep(ctx, p, step) // all whole copies have turned out to be damaged
 	default:
 		return p.Finder.DamageError(step.Snapshot, name)
 	}
 }
+
+func isFiltered(c restore.StoredCopy) bool { return !c.IsWhole() }
 
 // keep makes the tasks of a step hold its snapshot, and returns the local UUID of that.
 func (s *Staging) keep(ctx context.Context, p *Plan, step *Step, c restore.StoredCopy, subvolume receive.Received) (btrfs.UUID, error) {
@@ -185,10 +195,10 @@ func (s *Staging) keep(ctx context.Context, p *Plan, step *Step, c restore.Store
 
 // compare counts the changes of a step towards the local snapshot to. It returns places.ErrUnreadable if the
 // data that would be restored is damaged.
-func (s *Staging) compare(ctx context.Context, p *Plan, step *Step, to btrfs.UUID) (err error) {
+func (s *Staging) compare(ctx context.Context, p *Plan, step *Step, to btrfs.UUID, ignored ignore.Filter) (err error) {
 	if step.IsLive() {
 		step.Files, err = p.Pool.PlanRevert(ctx, btrfs.RevertRequest{
-			Share: step.Live.Share, To: to, Keep: placeholders(p.parts(), step.Path),
+			Share: step.Live.Share, To: to, Ignored: ignored, Keep: placeholders(p.parts(), step.Path),
 			Folder: p.folderOf(step), MayRemoveFolder: p.Kind == model.Undone,
 			Verify: !s.dry, Progress: s.progress.Percent(step.Live.Name, "checked"),
 		})

@@ -40,7 +40,10 @@ func (c *changeCache[Owner]) store(owner Owner, counts map[btrfs.UUID]btrfs.Chan
 func (svc *Service) receivedChanges(pool *pools.Pool, r inventory.Replica, items []catalog.Item) map[btrfs.UUID]btrfs.Changes {
 	known := svc.received.load(r.ID)
 	counts := make(map[btrfs.UUID]btrfs.Changes, len(items))
-	for _, item := range items {
+	for i, item := range items {
+		if i > 0 && item.Provenance.Ignored != items[i-1].Provenance.Ignored { // the count would show the new patterns
+			continue
+		}
 		if changes, isKnown := known[item.Local]; isKnown {
 			counts[item.Local] = changes
 			continue

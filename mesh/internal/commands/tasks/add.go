@@ -16,6 +16,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
+	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -299,6 +300,9 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 		ReceivedFrom: of.From, RelaysParts: !of.From.IsZero(), Enabled: true, Created: svc.Now(), NextRun: 1, LocalDays: true,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req, of); err != nil {
+		return nt, err
+	}
+	if err := setting.CheckPlace(settings, nt.Task.TargetPool); err != nil {
 		return nt, err
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, of.Pool.UUID, of.Pool.Name)

@@ -75,6 +75,9 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 			Hint(shell.Command("sudo btrmesh task cancel %s", t.Name))
 	}
 	replica, _ := inv.Copy(svc.Inventory.Task(t).Route())
+	if !replica.Ignored.IsZero() { // it counts only as far as a comparison shows
+		replica = inventory.Copy{}
+	}
 	history, err := svc.Catalog.In(pool).History(ctx, t)
 	if err != nil {
 		return catalog.Plan{}, err

@@ -36,7 +36,11 @@ func withDefaults(req Request, defaults task.Settings) task.Settings {
 
 // patched returns the validated settings that t has after a patch.
 func patched(t state.Task, patch task.Patch) (task.Settings, error) {
-	return validated(patch.Apply(t.Settings), t.LocalOnly)
+	settings, err := validated(patch.Apply(t.Settings), t.LocalOnly)
+	if err != nil {
+		return task.Settings{}, err
+	}
+	return settings, setting.CheckPlace(settings, t.TargetPool)
 }
 
 // validated checks and normalises settings.

@@ -117,7 +117,7 @@ func (r reading) markAbandoned(entries []Entry) {
 	}
 }
 
-// markAbandonedOnSource sets Abandoned in the entries of a task. A snapshot that was sent is left to
+// markAbandonedOnSource sets Abandoned in the entries of a task. A snapshot that was sent whole is left to
 // its target, so that the owner decides only once.
 func (r reading) markAbandonedOnSource(t state.Task, entries []Entry) {
 	var branch []*Entry
@@ -133,7 +133,7 @@ func (r reading) markAbandonedOnSource(t state.Task, entries []Entry) {
 	forks := r.forksOf(t.ShareUUID, entries)
 	live := Entry{Snapshot: model.Snapshot{Share: t.ShareUUID, Provenance: model.Provenance{Forks: forks}}}
 	for _, tip := range r.undecidedTips(append(branch, &live)) {
-		tip.Abandoned = t.LocalOnly || InBacklog(tip.Source, t.Name)
+		tip.Abandoned = t.LocalOnly || t.IgnoresFiles() || InBacklog(tip.Source, t.Name)
 	}
 }
 

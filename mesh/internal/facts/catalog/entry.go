@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -167,6 +168,7 @@ func (r reading) sourceEntry(snap btrfs.Snapshot) Entry {
 		e.Share = of.Share
 		e.Lineage = of.Lineage
 		e.Damage = of.Damage
+		e.Damage.Suspected = of.Damage.Suspected && e.IsWhole() // see HoldCopy
 	}
 	e.Condition = e.Damage.Condition()
 	if !snap.ReadOnly {
@@ -231,6 +233,11 @@ func (r reading) replicaEntries(replica receive.Replica, known state.Replica) []
 			byOrigin[s.Origin] = s
 		}
 		entries[i] = Entry{Snapshot: s, Received: got, recordErr: r.stored.of(got.UUID).err}
+	}
+	isFollowedByFilter := false
+	for i, e := range slices.Backward(entries) {
+		entries[i].PrecedesFilter = isFollowedByFilter && e.IsWhole()
+		isFollowedByFilter = isFollowedByFilter || !e.IsWhole()
 	}
 	r.markAbandoned(entries)
 	return entries

@@ -74,7 +74,7 @@ func TestPlan_LeasesAndBaselinesStopOnlyRetention(t *testing.T) {
 }
 
 func TestPlan_KeepsSnapshotWhoseRecordIsUnreadable(t *testing.T) {
-	for _, content := range []string{"{", `{"version":2}`} {
+	for _, content := range []string{"{", `{"version":3}`} {
 		f := newFixture(t)
 		first := f.send("1")
 		f.send("2")

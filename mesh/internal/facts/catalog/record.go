@@ -1,11 +1,13 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -15,6 +17,9 @@ import (
 
 // recordVersion is the format version of a record. Fields may be added without raising it.
 const recordVersion = 1
+
+// filteredVersion is that of an unfinished reversion to a filtered snapshot. An earlier release must not resume it.
+const filteredVersion = 2
 
 // record is the content of a file in .btrmesh/records. Its name says which fields it has.
 type record struct {
@@ -61,6 +66,15 @@ const (
 	timelinePrefix  = "timeline-" // the epochs of this subvolume
 	guardPrefix     = "guard-"    // the guard setting of a replica; see guardRecordName
 )
+
+func (r record) version() int {
+	reversion := cmp.Or(r.Reversion, r.FolderReversion)
+	isFiltered := func(part model.RevertedPart) bool { return !part.Ignored.IsZero() }
+	if reversion != nil && !reversion.Finished && slices.ContainsFunc(reversion.Parts, isFiltered) {
+		return filteredVersion
+	}
+	return recordVersion
+}
 
 func (r record) isEmpty() bool {
 	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Review != nil || r.Provenance != nil
@@ -140,7 +154,7 @@ func (p *Pool) readRecord(name string) (record, error) {
 	}
 	var r record
 	r.err = json.Unmarshal(content, &r)
-	if r.err == nil && r.Version != recordVersion {
+	if r.err == nil && r.Version != recordVersion && r.Version != filteredVersion {
 		r.err = fmt.Errorf("its version is %d, want %d", r.Version, recordVersion)
 	}
 	if r.err != nil {
@@ -164,7 +178,7 @@ func (p *Pool) changeRecord(name string, durable bool, change func(*record)) err
 // putRecord stores or, if it is empty, removes a record. The caller has the turn and has loaded the records.
 func (p *Pool) putRecord(name string, r record, durable bool) error {
 	all := maps.Clone(*p.cache.records.Load())
-	r.Version = recordVersion
+	r.Version = r.version()
 	r.err = nil
 	if err := p.storeRecord(name, r, durable); err != nil {
 		p.cache.records.Store(nil) // the disk may have either version

@@ -199,10 +199,10 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 	for _, held := range s.OnTarget {
 		onTarget[held.UUID] = true
 	}
-	replicated := map[btrfs.UUID]bool{} // subvolumes of which the target has a snapshot
+	replicated := map[btrfs.UUID]bool{} // subvolumes of which the target has a whole snapshot
 	lastSent := -1
 	for i, e := range entries {
-		replicated[e.Share] = replicated[e.Share] || onTarget[e.Origin]
+		replicated[e.Share] = replicated[e.Share] || (onTarget[e.Origin] && !t.IgnoresFiles())
 		if onTarget[e.Origin] || e.Origin == t.Base {
 			lastSent = i
 		}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/state/task"
 )
@@ -33,10 +34,11 @@ type Copy struct {
 	Sequence uint64     `json:"sequence,omitzero"` // of that snapshot, as in model.Provenance
 
 	// Earlier releases omit these facts about that snapshot. See Inventory.Position.
-	SnapshotName string       `json:"snapshot_name,omitempty"`
-	Exact        bool         `json:"exact,omitempty"`
-	Forks        model.Forks  `json:"forks,omitempty"`
-	Epochs       model.Epochs `json:"epochs,omitempty"`
+	SnapshotName string        `json:"snapshot_name,omitempty"`
+	Exact        bool          `json:"exact,omitempty"`
+	Forks        model.Forks   `json:"forks,omitempty"`
+	Epochs       model.Epochs  `json:"epochs,omitempty"`
+	Ignored      ignore.Filter `json:"ignored,omitzero"`
 
 	SentBy string `json:"-"` // the name that its source had at the time; known only on the holder
 
@@ -81,6 +83,7 @@ func (c *Copy) setNewest(s model.Snapshot) {
 	c.Exact = position.Exact
 	c.Forks = position.Forks
 	c.Epochs = position.Epochs.Recent()
+	c.Ignored = s.Provenance.Ignored
 	c.setParts(s.Provenance)
 }
 

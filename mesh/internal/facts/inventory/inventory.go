@@ -180,12 +180,15 @@ func (inv *Inventory) Position(c Copy) model.Position {
 	t, _ := inv.Writer(c.Route())
 	origin := cmp.Or(c.Snapshot, t.Base)
 	if base := t.BasePosition; base.Origin == origin && base.Subvolume == c.Share {
+		base.Filter = c.Ignored.ID()
 		return base
 	}
 	if c.Snapshot.IsZero() && c.Share != t.Share.Subvolume {
 		return model.Position{Subvolume: c.Share}
 	}
-	return model.Position{Origin: origin, Subvolume: c.Share, Sequence: c.Sequence, Exact: c.Exact, Forks: c.Forks, Epochs: c.Epochs}
+	return model.Position{
+		Origin: origin, Subvolume: c.Share, Sequence: c.Sequence, Exact: c.Exact, Forks: c.Forks, Epochs: c.Epochs, Filter: c.Ignored.ID(),
+	}
 }
 
 // Covers reports whether c is proven to hold the state p or a newer one.

@@ -3,6 +3,7 @@ package placement
 import (
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/state"
 )
@@ -12,9 +13,10 @@ import (
 type Demand struct {
 	Policy   string
 	Place    state.PolicyTarget
-	Sizes    []int64 // estimated bytes of each subvolume
-	Room     *int64  // nil for a vault or an unplugged disk
-	Promised int64   // bytes of earlier first copies that are still to arrive
+	Sizes    []int64      // estimated bytes of each subvolume
+	Shares   []btrfs.UUID // those subvolumes
+	Room     *int64       // nil for a vault or an unplugged disk
+	Promised int64        // bytes of earlier first copies that are still to arrive
 }
 
 // Bytes returns the sum of Sizes.
@@ -37,5 +39,6 @@ func (r *reconciler) demand(g *Goal, h *Holder, pool string) {
 		i = len(r.Demands)
 		r.Demands = append(r.Demands, d)
 	}
+	r.Demands[i].Shares = append(r.Demands[i].Shares, g.Share.UUID)
 	r.Demands[i].Sizes = append(r.Demands[i].Sizes, g.Share.Size)
 }

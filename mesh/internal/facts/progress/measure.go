@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/internal/facts/ignored"
 	"btrmesh/mesh/internal/facts/lifecycle"
 )
 
@@ -65,7 +66,7 @@ func (svc *Service) measure(ctx context.Context, m measurement, flush bool) (int
 		}
 	}
 	if model.IsVault(m.task.TargetPool) {
-		return pool.ContentBytes(ctx, found.Subvolume, m.parent)
+		return ignored.BytesToRead(ctx, pool, m.task, found.Subvolume, m.parent)
 	}
 	return pool.Estimate(ctx, found.Subvolume, m.parent)
 }

@@ -65,6 +65,6 @@ func (l Link) IsOutdated() bool {
 			return false
 		}
 		sent, exists := tree.Copy(own.Route())
-		return exists && model.Compare(tree.Position(sent), l.BasePosition) == model.Newer
+		return exists && model.Compare(tree.Position(sent), l.BasePosition).InTime() == model.Newer
 	})
 }

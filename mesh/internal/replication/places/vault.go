@@ -83,6 +83,7 @@ func (svc *Service) download(
 // specFor describes the temporary replica that receives a snapshot. Its source is no appliance, so it counts as no copy.
 func specFor(v *vaultpool.Vault, wanted receive.Received, order Order) receive.Spec {
 	spec := temporarySpec(wanted, order)
+	spec.Snapshot = v.OriginInPool(wanted.UUID)
 	spec.Source = "vault-" + v.View().UUID.String()
 	if v.IsVisited() {
 		spec.Source = inventory.VisitSource + v.View().UUID.String()
@@ -123,7 +124,7 @@ func checkpointOf(ctx context.Context, pool *pools.Pool, spec receive.Spec) (rec
 	return receive.Checkpoint{}, nil
 }
 
-// baseFor returns an intact snapshot of a replica of which the destination pool has an unmodified original: the preferred
+// baseFor returns an intact, whole snapshot of a replica of which the destination pool has an unmodified original: the preferred
 // one, or else the newest.
 func (svc *Service) baseFor(
 	ctx context.Context, r inventory.Replica, order Order, preferred btrfs.UUID,
@@ -138,7 +139,7 @@ func (svc *Service) baseFor(
 	isPreferred := func(e catalog.Entry) bool { return e.Origin == preferred }
 	for _, e := range slices.Backward(slices.Concat(r.Entries, seq.Filter(r.Entries, isPreferred))) {
 		i := slices.IndexFunc(local, func(snap btrfs.Snapshot) bool { return snap.Origin == e.Origin })
-		if i < 0 || !e.IsIntact() || e.Origin == order.Origin {
+		if i < 0 || !e.IsIntact() || !e.IsWhole() || e.Origin == order.Origin {
 			continue
 		}
 		if isUnmodified, err := order.Into.IsAsTaken(ctx, local[i]); err == nil && isUnmodified {

@@ -89,7 +89,7 @@ func (svc *Service) copiedElsewhereUntil(t state.Task) (time.Time, error) {
 	return newestElsewhere(t, tasks, svc.Now()), nil
 }
 
-// newestElsewhere returns the time of the newest copy that another task has made. The members of a set get
+// newestElsewhere returns the time of the newest whole copy that another task has made. The members of a set get
 // one answer, so that they keep the same snapshots.
 func newestElsewhere(t state.Task, tasks []state.Task, now time.Time) (newest time.Time) {
 	type place struct {
@@ -103,7 +103,8 @@ func newestElsewhere(t state.Task, tasks []state.Task, now time.Time) (newest ti
 		if !t.Set.IsZero() {
 			isRelated = other.Set == t.Set
 		}
-		if isRelated && other.Enabled && !other.LocalOnly && at != (place{t.Target, t.TargetPool}) {
+		makesWholeCopies := other.Enabled && !other.LocalOnly && !other.IgnoresFiles()
+		if isRelated && makesWholeCopies && at != (place{t.Target, t.TargetPool}) {
 			times[at] = append(times[at], other.FreshAt)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/mesh/internal/facts/ignored"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/contact"
@@ -18,22 +20,29 @@ import (
 type toVault struct {
 	*sending
 	session *vaultjobs.Session
+	filter  ignore.Filter
 }
 
 func (v *toVault) ask(ctx context.Context, _ []state.Run) (have wire.Have, err error) {
+	if v.filter, err = ignored.FilterOf(ctx, v.pool, v.task, v.share); err != nil {
+		return wire.Have{}, err
+	}
 	if v.session, err = v.svc.VaultJobs.Begin(ctx, v.task); err != nil {
 		return wire.Have{}, err
 	}
 	return v.session.Have(), nil
 }
 
-// adapt never refuses a run without a parent, because a vault stores no data twice. It also replaces a damaged snapshot.
+// adapt never refuses a run without a parent, because a vault stores no data twice. It also replaces a snapshot
+// that is damaged or has other patterns.
 func (v *toVault) adapt(d plan.Decision) plan.Decision {
 	switch {
 	case d.Action == plan.Refuse:
 		return plan.Decision{Action: plan.Full, Reason: d.Reason}
 	case d.Action == plan.Nothing && v.session.IsDamaged():
 		return plan.Decision{Action: plan.Increment, Parent: d.Snapshot, Reason: "the newest snapshot in the vault is damaged"}
+	case d.Action == plan.Nothing && v.session.HasOtherFilter(v.filter):
+		return plan.Decision{Action: plan.Increment, Parent: d.Snapshot, Reason: "the ignored files have changed"}
 	}
 	return d
 }
@@ -47,6 +56,7 @@ func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
 	if v.sent, err = v.provenance(ctx); err != nil {
 		return err
 	}
+	v.sent.Ignored = v.filter
 	provenance, err := v.sent.Encode()
 	if err != nil {
 		return err
@@ -73,7 +83,7 @@ func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
 	})
 	err = v.store(ctx, vaultjobs.Upload{
 		Pool: v.pool, Snapshot: v.snap, Parent: v.known(d.Parent), Provenance: provenance, Run: v.run.Stored().Number, AsOf: v.asOf,
-		Thin: v.thin, Meter: meter,
+		Thin: v.thin, Meter: meter, Ignore: v.filter, Parts: v.partPaths(),
 		Waiting: func() { // the next runs can start, and share packs with each other
 			v.run.Waiting.Store(true)
 			v.svc.WakeUp()
@@ -83,6 +93,18 @@ func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
 		return fmt.Errorf("store %s: %w", v.snap.Name, err)
 	}
 	return v.committed(ctx, nil)
+}
+
+// partPaths returns the paths of the subvolumes that are nested in the snapshot of the run.
+func (v *toVault) partPaths() []string {
+	if !v.sent.ListsParts {
+		return v.share.Nested
+	}
+	var paths []string
+	for _, part := range v.sent.Parts {
+		paths = append(paths, part.Path)
+	}
+	return paths
 }
 
 func (v *toVault) store(ctx context.Context, u vaultjobs.Upload) error {
@@ -105,7 +127,7 @@ func (v *toVault) estimate(ctx context.Context, d plan.Decision) int64 {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*estimateWait)
 	defer cancel()
-	bytes, err := v.pool.ContentBytes(ctx, v.share, btrfs.UUID{})
+	bytes, err := ignored.BytesToRead(ctx, v.pool, v.task, v.share, btrfs.UUID{})
 	if err != nil {
 		v.svc.Log.Debug("first copy not estimated", "task", v.task.Name, "err", err)
 		return 0

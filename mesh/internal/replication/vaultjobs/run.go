@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/backend"
@@ -85,6 +86,11 @@ func (s *Session) IsDamaged() bool {
 	return len(s.entries) > 0 && !s.entries[len(s.entries)-1].IsIntact()
 }
 
+// HasOtherFilter reports whether the newest snapshot leaves out other files than f does.
+func (s *Session) HasOtherFilter(f ignore.Filter) bool {
+	return len(s.entries) > 0 && s.entries[len(s.entries)-1].Provenance.Ignored != f
+}
+
 // Confirm notes that the newest snapshot still equals the share.
 func (s *Session) Confirm(asOf time.Time) error {
 	if err := s.checkTrusted(); err != nil {
@@ -108,6 +114,8 @@ type Upload struct {
 	Snapshot   btrfs.Snapshot
 	Parent     btrfs.Snapshot // zero in a full run
 	Provenance string
+	Ignore     ignore.Filter // as in Provenance
+	Parts      []string      // see backup.Request
 	Run        uint64
 	AsOf       time.Time
 	Thin       *wire.Thinning // nil unless the run may delete snapshots to make room
@@ -131,7 +139,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	got, err := s.storeOrReclaim(ctx, vaultpool.Upload{
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
 		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
-		Limit: s.svc.Limits.Task(s.task.Name), Meter: u.Meter, Waiting: u.Waiting,
+		Limit: s.svc.Limits.Task(s.task.Name), Meter: u.Meter, Waiting: u.Waiting, Ignore: u.Ignore, Parts: u.Parts,
 	}, u.Thin)
 	isFull := errors.Is(err, backend.ErrFull)
 	if isFull || err == nil {

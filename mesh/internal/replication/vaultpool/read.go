@@ -81,6 +81,16 @@ func (v *Vault) RestoreLimits(of receive.Received) throttle.Limits {
 	return throttle.Limits{v.limit}
 }
 
+// OriginInPool returns the origin that the download of a snapshot gets. That of a filtered one is derived, so that no
+// run builds on it as if it were the snapshot that the source took.
+func (v *Vault) OriginInPool(local btrfs.UUID) btrfs.UUID {
+	s, _ := v.snapshot(local)
+	if s.Facts.Ignored.IsZero() {
+		return s.Facts.Snapshot
+	}
+	return derivedUUID(s.Facts.Snapshot.String(), s.Tree.String())
+}
+
 // WriteStream writes a snapshot as a send stream.
 func (v *Vault) WriteStream(ctx context.Context, w io.Writer, d Download) error {
 	return v.writeStream(ctx, w, d, sendstream.Position{})
@@ -105,7 +115,7 @@ func (v *Vault) writeStream(ctx context.Context, w io.Writer, d Download, from s
 		if err != nil {
 			return err
 		}
-		head := tree.StreamHead{Snapshot: s.Facts.Snapshot, CTransID: s.Facts.CTransID, From: from}
+		head := tree.StreamHead{Snapshot: v.OriginInPool(d.Snapshot), CTransID: s.Facts.CTransID, From: from}
 		if hasBase {
 			r.SaveTraffic() // the blobs of an increment lie scattered among those that the receiver has
 			head.BaseSnapshot = base.Facts.Snapshot
@@ -196,7 +206,7 @@ func (v *Vault) Compare(
 	}
 	defer func() { err = errors.Join(err, source.Close()) }()
 	err = v.readChosen(ctx, []snapshot{s}, func(ctx context.Context, r *repo.Reader) (err error) {
-		found, err = backup.Compare(ctx, r, source, s.Tree, s.Facts.Path, progress)
+		found, err = backup.Compare(ctx, r, source, s.trees(), progress)
 		return err
 	})
 	if err != nil || found.Count == 0 {

@@ -114,8 +114,8 @@ func parseRecord(text json.RawMessage) (record, error) {
 		return record{}, fmt.Errorf("parse its record: %w", err)
 	}
 	switch {
-	case r.Version != recordVersion:
-		return record{}, fmt.Errorf("its record has version %d, want %d", r.Version, recordVersion)
+	case !isKnownVersion(r.Version):
+		return record{}, fmt.Errorf("its record has version %d, want at most %d", r.Version, filteredVersion)
 	case r.Manifest != nil:
 		return r, r.Manifest.check()
 	case r.Snapshot != nil:

@@ -92,11 +92,12 @@ func newFacts(file repo.Stored, others []snapshot) facts {
 	}
 	distance := func(s snapshot) time.Duration { return s.Facts.Taken.Sub(taken).Abs() }
 	nearest := slices.MinFunc(others, func(a, b snapshot) int { return cmp.Compare(distance(a), distance(b)) }).Facts
+	f.Ignored = nearest.Ignored
 	f.Subject = receive.Subject{
 		Source: nearest.Source, SourceName: nearest.SourceName, Share: nearest.Share, ShareUUID: nearest.ShareUUID, Lineage: nearest.Lineage,
 		Task: nearest.Task, Set: nearest.Set, SetPath: nearest.SetPath, Snapshot: origin, Taken: taken,
 		Provenance: changeProvenance(nearest.Provenance, func(p *model.Provenance) {
-			*p = model.Provenance{Version: p.Version, ID: p.ID, Forks: p.Forks, Era: p.Era, UTCOffset: p.UTCOffset}
+			*p = model.Provenance{Version: p.Version, ID: p.ID, Forks: p.Forks, Era: p.Era, UTCOffset: p.UTCOffset, Ignored: p.Ignored}
 		}),
 	}
 	for _, s := range others {

@@ -10,11 +10,18 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/vault/backup"
 	"btrmesh/internal/vault/format"
 )
 
 // recordVersion is the format version of a record and of the files in snapshotsDir. Fields may be added without raising it.
 const recordVersion = 1
+
+// filteredVersion is that of a snapshot that leaves files out. Earlier releases pass over it.
+const filteredVersion = 2
+
+func isKnownVersion(version int) bool { return version == recordVersion || version == filteredVersion }
 
 // record is what btrmesh adds to a snapshot file of the repository. One of its pointers is set.
 type record struct {
@@ -33,6 +40,15 @@ type facts struct {
 	Tree       format.ID  `json:"tree,omitzero"`        // that these facts describe; earlier releases stored none
 	EditedFrom btrfs.UUID `json:"edited_from,omitzero"` // the origin that it had before restic changed its tree
 	Inferred   bool       `json:"inferred,omitempty"`   // restic has dropped its record
+
+	Ignored ignore.Filter `json:"ignored,omitzero"` // as in the provenance
+}
+
+func (f facts) version() int {
+	if f.Ignored.IsZero() {
+		return recordVersion
+	}
+	return filteredVersion
 }
 
 // snapshot is the appliance's own record of a snapshot in a vault. Comparing the two reveals a loss or a rollback.
@@ -60,6 +76,10 @@ const (
 
 func (s snapshot) files() []format.ID { return append(slices.Clip(s.Spares), s.File) }
 
+func (s snapshot) trees() backup.Parent {
+	return backup.Parent{Root: s.Tree, Path: s.Facts.Path, Subvolume: s.Facts.Subvolume, Ignored: s.Facts.Ignored}
+}
+
 func (s snapshot) received() receive.Received {
 	return receive.Received{Sidecar: s.Facts.Sidecar, Dir: btrfs.SnapshotName(s.Facts.Taken), UUID: s.Facts.Local, ReadOnly: true}
 }
@@ -76,7 +96,7 @@ func (v *Vault) loadSnapshots() error {
 	}
 	for name, content := range files {
 		var s snapshot
-		if err := json.Unmarshal(content, &s); err != nil || s.Version != recordVersion {
+		if err := json.Unmarshal(content, &s); err != nil || !isKnownVersion(s.Version) {
 			v.set.Log.Warn("record of a snapshot not read", "vault", v.name, "file", name, "version", s.Version, "err", err)
 			continue
 		}
@@ -130,7 +150,7 @@ func (v *Vault) changeSnapshot(local btrfs.UUID, change func(*snapshot)) error {
 
 // putSnapshot stores the record of a snapshot. The caller has the turn.
 func (v *Vault) putSnapshot(s snapshot) error {
-	s.Version = recordVersion
+	s.Version = s.Facts.version()
 	if err := v.whileOpen(func() error { return writeJSON(v.snapshotPath(s.Facts.Local), s) }); err != nil {
 		return fmt.Errorf("record a snapshot of vault %s: %w", v.name, err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backup"
 	"btrmesh/internal/vault/format"
@@ -26,11 +27,13 @@ const sidecarSchema = 1
 type Upload struct {
 	Subject  receive.Subject // Parent is the origin of the snapshot to build on, or zero
 	Pool     *pools.Pool
-	Snapshot btrfs.UUID // in Pool
-	Parent   btrfs.UUID // the copy in Pool of Subject.Parent
-	Distrust bool       // the parent may have lost data
-	Reread   bool       // every file must be read
-	Setup    Setup      // for the manifest
+	Snapshot btrfs.UUID    // in Pool
+	Parent   btrfs.UUID    // the copy in Pool of Subject.Parent
+	Distrust bool          // the parent may have lost data
+	Reread   bool          // every file must be read
+	Setup    Setup         // for the manifest
+	Ignore   ignore.Filter // as in the provenance of Subject
+	Parts    []string      // see backup.Request
 
 	Limit   *rate.Limiter // of the task; may be nil
 	Meter   *Meter
@@ -75,7 +78,7 @@ func (v *Vault) store(ctx context.Context, w *repo.Writer, u Upload) (_ snapshot
 	if err := errors.Join(err, source.Close()); err != nil {
 		return snapshot{}, err
 	}
-	s := snapshot{Tree: result.Root, Facts: facts{Local: newUUID(), Subvolume: u.Snapshot, Path: req.Path, Tree: result.Root}}
+	s := snapshot{Tree: result.Root, Facts: facts{Local: newUUID(), Subvolume: u.Snapshot, Path: req.Path, Tree: result.Root, Ignored: u.Ignore}}
 	s.Facts.Sidecar = v.sidecarOf(u.Subject, history, result, w.Stats().RawBytes)
 	if s.File, err = v.commit(ctx, w, s, parent); err != nil {
 		return snapshot{}, err
@@ -97,10 +100,7 @@ func (v *Vault) history(key string) []snapshot {
 
 // requestFor returns the request for an upload, without its source, and the snapshot that it builds on, if any.
 func requestFor(u Upload, history []snapshot) (backup.Request, *snapshot) {
-	req := backup.Request{Path: "/" + u.Subject.Share, Distrust: u.Distrust, Reread: u.Reread}
-	asParent := func(s snapshot) backup.Parent {
-		return backup.Parent{Root: s.Tree, Path: s.Facts.Path, Subvolume: s.Facts.Subvolume}
-	}
+	req := backup.Request{Path: "/" + u.Subject.Share, Distrust: u.Distrust, Reread: u.Reread, Ignore: u.Ignore, Parts: u.Parts}
 	differs := inheritDifferences(history)
 	var parent *snapshot
 	for i, s := range history {
@@ -110,11 +110,11 @@ func requestFor(u Upload, history []snapshot) (backup.Request, *snapshot) {
 	}
 	switch {
 	case parent != nil:
-		req.Parent = asParent(*parent)
+		req.Parent = parent.trees()
 		// restic cannot rewrite the trees of earlier releases, so none of them is reused.
 		req.Distrust = req.Distrust || parent.Facts.Tree.IsZero()
 	case len(history) > 0:
-		req.Hint = asParent(history[len(history)-1])
+		req.Hint = history[len(history)-1].trees()
 	}
 	return req, parent
 }
@@ -141,7 +141,7 @@ func (v *Vault) sidecarOf(subject receive.Subject, history []snapshot, result ba
 
 // commit writes the snapshot file of s. parent may be nil.
 func (v *Vault) commit(ctx context.Context, w *repo.Writer, s snapshot, parent *snapshot) (format.ID, error) {
-	text, err := json.Marshal(record{Version: recordVersion, Snapshot: &s.Facts})
+	text, err := json.Marshal(record{Version: s.Facts.version(), Snapshot: &s.Facts})
 	if err != nil {
 		return format.ID{}, fmt.Errorf("encode the record: %w", err)
 	}

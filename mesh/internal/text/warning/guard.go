@@ -84,12 +84,12 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 		places[i].others = places
 		places[i].restored = own.Restored
 	}
-	return append(list, svc.incidentConditions(slices.Clone(places))...)
+	return append(list, svc.incidentConditions(tree.Inventory, slices.Clone(places))...)
 }
 
 // incidentConditions returns the conditions of the alarms in all places. A mass change that several places have seen gets
 // one: that of the replica with the newest pin, or else that of the source. The other replicas add their acknowledgements.
-func (svc *Service) incidentConditions(places []alarmPlace) (list []control.Condition) {
+func (svc *Service) incidentConditions(inv *inventory.Inventory, places []alarmPlace) (list []control.Condition) {
 	rank := func(at alarmPlace) uint64 {
 		if at.replica == "" {
 			return 0
@@ -116,7 +116,7 @@ func (svc *Service) incidentConditions(places []alarmPlace) (list []control.Cond
 			}
 		}
 		shown = append(shown, own...)
-		list = append(list, svc.alarmConditions(at, own)...)
+		list = append(list, svc.alarmConditions(inv, at, own)...)
 	}
 	return list
 }
@@ -157,7 +157,7 @@ func (at alarmPlace) locate() (pool, name string) {
 }
 
 // alarmConditions returns one condition for each alarm.
-func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list []control.Condition) {
+func (svc *Service) alarmConditions(inv *inventory.Inventory, at alarmPlace, alarms []model.Alarm) (list []control.Condition) {
 	seen := map[model.AlarmKind]bool{}
 	for _, a := range alarms {
 		// Scripts know the only alarm of a replica by the replica's name.
@@ -171,9 +171,9 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		case model.MassChange:
 			c = massChangeCondition(at, subject, a)
 		case model.AbandonedBranch:
-			c = newerWorkCondition(at, subject, a)
+			c = newerWorkCondition(inv, at, subject, a)
 		}
-		c.Scope = svc.alarmScope(c.Code, at.source, at.share)
+		c.Scope = svc.alarmScope(inv, c.Code, at.source, at.share)
 		if a.Kind == model.MassChange {
 			c.Scope.Alarm = svc.describeAlarm(at, a)
 		}
@@ -228,16 +228,17 @@ func massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.C
 
 // alarmScope groups the alarms with one code about the shares of a source, in whichever place they were
 // raised.
-func (svc *Service) alarmScope(code string, source certs.ID, share string) control.Scope {
+func (svc *Service) alarmScope(inv *inventory.Inventory, code string, source certs.ID, share string) control.Scope {
 	name := svc.Peers.NameOf(source)
 	scope := control.Scope{
 		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
-		Summary: "shares of " + name + " lack newer work. It is kept until you acknowledge this",
 	}
 	if code == codeMassChange {
 		scope.Summary = ransomwarePrefix + "many files on " + name +
 			" were deleted or rewritten. Earlier snapshots are pinned until you acknowledge this"
 		scope.Urgent = true
+	} else {
+		scope.Summary = "shares of " + name + " lack " + lackedBy(inv, source) + ". It is kept until you acknowledge this"
 	}
 	return scope
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -13,14 +14,24 @@ import (
 )
 
 // newerWorkCondition offers the restore of an abandoned snapshot until that is done, and then only the acknowledgement.
-func newerWorkCondition(at alarmPlace, subject string, a model.Alarm) control.Condition {
+func newerWorkCondition(inv *inventory.Inventory, at alarmPlace, subject string, a model.Alarm) control.Condition {
 	hints := []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)}
 	if name, isDone := at.restoredAs(a); isDone {
 		hints = []string{at.acknowledge(a.Snapshot) + shell.Command("  # once you have taken what you need from %s", name)}
 	}
 	return apiview.Condition(codeAbandoned, subject, control.Degraded, hints,
-		"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
-		a.Snapshot, at.name, at.place)
+		"snapshot %s of %s has %s that a restore left out. It is kept on %s until you acknowledge this.",
+		a.Snapshot, at.name, lackedBy(inv, at.source), at.place)
+}
+
+// lackedBy names the content for which the abandoned snapshots of a source are kept.
+func lackedBy(inv *inventory.Inventory, source certs.ID) string {
+	for _, t := range inv.TasksOf(source) {
+		if slices.ContainsFunc(t.BasePosition.Forks, func(f model.Fork) bool { return f.Filter != "" }) {
+			return "ignored files or newer work"
+		}
+	}
+	return "newer work"
 }
 
 // newerWorkHints returns the hints for all newer work of the source of at. A restore comes first while any remains to be done.

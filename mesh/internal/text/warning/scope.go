@@ -195,7 +195,7 @@ var symptoms = []health.Status{health.Pending, health.NoCopy, health.Late, healt
 func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventory, p health.Protection) control.Scope {
 	source := p.Share.Appliance
 	if code, isAlarm := alarmCodes[p.Status]; isAlarm {
-		return svc.alarmScope(code, source, p.Name)
+		return svc.alarmScope(inv, code, source, p.Name)
 	}
 	name := svc.Peers.NameOf(source)
 	scope := control.Scope{

@@ -1,0 +1,70 @@
+// Package ignored applies the patterns of a task to its live subvolume.
+package ignored
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/files/foldersize"
+	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// FilterOf returns the filter for a new copy of the subvolume of t. Patterns start at the outermost share of its set.
+func FilterOf(ctx context.Context, pool *pools.Pool, t state.Task, subvolume btrfs.Share) (ignore.Filter, error) {
+	if !t.IgnoresFiles() {
+		return ignore.Filter{}, nil
+	}
+	filter := t.Filter()
+	top := subvolume
+	if !t.Set.IsZero() && t.Set != subvolume.UUID {
+		outer, err := pool.ShareByUUID(ctx, t.Set)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return ignore.Filter{}, fmt.Errorf("find the share around %s: %w", subvolume.Name, err)
+		}
+		if part := sharetree.OfNames([]string{outer.Name, subvolume.Name}).At(subvolume.Name); err == nil && part.Parent() != nil {
+			top = outer
+			filter.Part = part.Parent().PathTo(part)
+		}
+	}
+	return filter.Within(top.Path, rockstor.MountPoint(top.Name)), nil
+}
+
+// Count walks the subvolume of t. If ctx ends first, it returns the sums so far with the error.
+func Count(ctx context.Context, pool *pools.Pool, t state.Task) (foldersize.Ignored, error) {
+	subvolume, err := pool.ShareByUUID(ctx, t.ShareUUID)
+	if err != nil {
+		return foldersize.Ignored{}, fmt.Errorf("find %s: %w", t.Share, err)
+	}
+	filter, err := FilterOf(ctx, pool, t, subvolume)
+	if err != nil {
+		return foldersize.Ignored{}, err
+	}
+	return pools.Read(pool, func() (foldersize.Ignored, error) {
+		root, err := pool.OpenUUID(subvolume.UUID)
+		if err != nil {
+			return foldersize.Ignored{}, err
+		}
+		defer root.Close() //nolint:errcheck // opened for reading
+		return foldersize.CountIgnored(ctx, root, filter)
+	})
+}
+
+// BytesToRead estimates the data that a run of t into a vault reads. An increment, which has a parent, may read less.
+func BytesToRead(ctx context.Context, pool *pools.Pool, t state.Task, subvolume btrfs.Share, parent btrfs.UUID) (int64, error) {
+	bytes, err := pool.ContentBytes(ctx, subvolume, parent)
+	if err != nil || !t.IgnoresFiles() || !parent.IsZero() {
+		return bytes, err
+	}
+	leftOut, err := Count(ctx, pool, t)
+	if err != nil {
+		return 0, err
+	}
+	return max(bytes-leftOut.Bytes, 0), nil
+}

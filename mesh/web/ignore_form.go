@@ -1,0 +1,136 @@
+package web
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/setting"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+	"btrmesh/state/task"
+)
+
+// cachesOption stands for task.Settings.IgnoreCaches among the patterns of the field.
+const cachesOption = "# " + ignore.CachesRule
+
+// clutter lists the patterns that can be ticked.
+var clutter = []option{
+	{".recycle", "Samba's recycle bins (.recycle)"},
+	{`\#recycle`, "Synology's recycle bins (#recycle)"},
+	{"$RECYCLE.BIN", "Windows recycle bins ($RECYCLE.BIN)"},
+	{".Trash-*", "Linux wastebaskets (.Trash-*)"},
+	{"@eaDir", "Synology's thumbnails (@eaDir)"},
+	{"Thumbs.db", "Windows thumbnails (Thumbs.db)"},
+	{".DS_Store", "Finder settings (.DS_Store)"},
+	{"node_modules", "JavaScript packages (node_modules)"},
+	{cachesOption, "Folders that are tagged as caches (CACHEDIR.TAG)"},
+}
+
+// offerIgnore adds the field for the files that a vault leaves out, and returns it.
+func (e *settingsEditor) offerIgnore() *field {
+	rules := e.current.Filter().Patterns.List()
+	if e.current.IgnoreCaches {
+		rules = append(rules, cachesOption)
+	}
+	// The ticked patterns come first, so that the typed ones can make exceptions.
+	position := func(rule string) int {
+		return slices.IndexFunc(append(slices.Clip(clutter), option{Value: rule}), func(o option) bool { return o.Value == rule })
+	}
+	slices.SortStableFunc(rules, func(a, b string) int { return position(a) - position(b) })
+	f := &field{
+		Name: "ignore", Label: setting.Ignore.Label, Help: setting.Ignore.Help, Kind: pickField, Value: strings.Join(rules, "\n"),
+		Group: &pickGroup{Other: "Other patterns, one per line", options: clutter, parseNames: lines},
+	}
+	f.read = func(what, text string) error {
+		if !f.edited {
+			return nil
+		}
+		given := strings.Split(text, "\n")
+		e.patch.IgnoreCaches = new(slices.Contains(given, cachesOption))
+		patterns := seq.Filter(given, func(rule string) bool { return rule != cachesOption })
+		return setting.Ignore.Read(&e.patch, what, strings.Join(patterns, "\n"))
+	}
+	e.fields = append(e.fields, f)
+	return f
+}
+
+// ignoreFacts describes the patterns among some settings, if there are any.
+func ignoreFacts(settings task.Settings) []control.Fact {
+	if !settings.IgnoresFiles() {
+		return nil
+	}
+	return []control.Fact{{Name: setting.Ignore.Label, Text: settings.Filter().String()}}
+}
+
+// ignoreOwner is the task or policy whose patterns a form edits.
+type ignoreOwner struct {
+	scope    string
+	settings task.Settings
+	edit     func(context.Context, task.Patch, control.Dry) ([]control.Fact, error)
+}
+
+// ignoreFiles edits the files that the vault of a task leaves out. The parameter "folder" proposes an absolute path.
+func (s *Server) ignoreFiles(r *http.Request) (*form, error) {
+	return withTask(func(s *Server, ctx context.Context, t control.Task) (*form, error) {
+		owner, err := s.ignoreOwnerOf(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		e := &settingsEditor{current: withFolderIgnored(owner.settings, param(r, "folder"))}
+		edit := func(ctx context.Context, dry control.Dry) ([]control.Fact, error) {
+			wanted := e.settings()
+			return owner.edit(ctx, task.Patch{Ignore: &wanted.Ignore, IgnoreCaches: &wanted.IgnoreCaches}, dry)
+		}
+		return &form{
+			Title: "Leave files out of " + strings.Replace(t.TargetPool, "/", " ", 1), Button: "Save", Fields: []*field{e.offerIgnore()},
+			Intro:   []string{"This applies to new copies of " + owner.scope + ". Existing restore points keep their files."},
+			preview: func(ctx context.Context) ([]control.Fact, error) { return edit(ctx, dryRun) },
+			submit: func(ctx context.Context) (outcome, error) {
+				facts, err := edit(ctx, control.Dry{})
+				return outcome{Notice: "Saved the files to leave out", Details: factLines(facts)}, err
+			},
+		}, nil
+	})(s, r)
+}
+
+func withFolderIgnored(settings task.Settings, folder string) task.Settings {
+	pattern := ignore.Line(ignore.Literal(control.UnescapePath(folder)))
+	if folder != "" && !slices.Contains(settings.Filter().Patterns.List(), pattern) {
+		settings.Ignore += "\n" + pattern
+	}
+	return settings
+}
+
+// ignoreOwnerOf prefers the policy of t, which also has its nested subvolumes. A policy that names a pool has no patterns.
+func (s *Server) ignoreOwnerOf(ctx context.Context, t control.Task) (ignoreOwner, error) {
+	policies, err := s.API.Policies(ctx, control.None{})
+	if err != nil {
+		return ignoreOwner{}, err
+	}
+	describe := func(files *control.IgnoredFiles, caveats []string) []control.Fact {
+		return append(say.IgnoredFiles(files, s.locale().Amount), say.Warnings(caveats)...)
+	}
+	for _, p := range policies {
+		if p.Name != t.Policy || p.Filter() != t.Filter() || len(seq.Filter(p.To, setting.IsVaultTarget)) != int(p.Copies) {
+			continue
+		}
+		return ignoreOwner{"all shares of the policy " + p.Name, p.TaskSettings,
+			func(ctx context.Context, patch task.Patch, dry control.Dry) ([]control.Fact, error) {
+				change, err := s.API.EditPolicy(ctx, control.SetPolicy{Name: p.Name, Set: patch, Dry: dry})
+				return describe(change.Ignored, change.Caveats), err
+			}}, nil
+	}
+	return ignoreOwner{t.Share, t.TaskSettings, func(ctx context.Context, patch task.Patch, dry control.Dry) ([]control.Fact, error) {
+		set, err := json.Marshal(patch)
+		if err != nil {
+			return nil, err
+		}
+		change, err := s.API.EditTask(ctx, control.EditTask{Task: t.Name, Set: set, Dry: dry})
+		return describe(change.Ignored, change.Caveats), err
+	}}, nil
+}
