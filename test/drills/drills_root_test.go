@@ -69,6 +69,7 @@ type drill struct {
 	subvolumes []*subvolume
 	bystander  *bystander          // nil in most set-ups
 	saved      int                 // the number of files so far, which makes their names unique
+	ignored    string              // the pattern of the files that vaults leave out
 	survivors  map[string][]string // the paths of each file on the btrfs disks after the last damage
 
 	absent  *place      // away or hanging until the owner needs it

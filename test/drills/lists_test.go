@@ -37,6 +37,7 @@ const (
 	resticUsed      twist = "restic-used"
 	flattened       twist = "flattened"
 	converted       twist = "converted"
+	filesIgnored    twist = "files-ignored"
 )
 
 // A trouble is an incident from which the owner recovers.
@@ -90,7 +91,7 @@ var (
 	setups = []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes}
 	twists = []twist{
 		plain, added, renamed, excluded, deleted, remade, clientSaves, placeAway, placeHangs,
-		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed, flattened, converted,
+		earlierDrill, earlierRollback, earlierFailover, killed, resticUsed, flattened, converted, filesIgnored,
 	}
 	troubles = []trouble{
 		filesDeleted, ransomware, sourceDiskDead, backupDiskDead, sourceLost, targetLost, relayEndLost,
@@ -123,7 +124,7 @@ var impossibilities = []impossibility{
 	},
 	{
 		setups: []setup{quickStart, btrfsDisk, relay, rockstor, mutual, namesakes},
-		twists: []twist{resticUsed},
+		twists: []twist{resticUsed, filesIgnored},
 		reason: "there is no vault",
 	},
 	{
@@ -210,6 +211,8 @@ var (
 		{vaultDisk, plain, vaultEdited},
 		{threeTwoOne, flattened, sourceDiskDead},
 		{threeTwoOne, converted, sourceDiskDead},
+		{threeTwoOne, filesIgnored, sourceDiskDead},
+		{vaultDisk, filesIgnored, sourceLost},
 		{rockstor, converted, filesDeleted},
 		{quickStart, excluded, standInAttacked},
 		{rockstor, plain, mountsDiffer},

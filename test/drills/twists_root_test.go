@@ -32,6 +32,7 @@ var twistScripts = map[twist]twistScript{
 	resticUsed:      {during: (*drill).useRestic},
 	flattened:       {before: (*drill).flattenPart},
 	converted:       {before: (*drill).convertFolders},
+	filesIgnored:    {before: (*drill).ignoreFiles},
 }
 
 // twisted names the share and the nested part that a twist changes.

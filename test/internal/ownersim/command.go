@@ -79,7 +79,7 @@ func (c *command) flags() *flag.FlagSet {
 	flags.SetOutput(io.Discard)
 	for name, value := range map[string]*string{
 		"as": &c.as, "to": &c.to, "pool": &c.pool, "snapshot": &c.snapshot, "schedule": &c.schedule,
-		"keep-target": &c.settings.KeepTarget, "from": &c.from, "key-file": &c.keyFile,
+		"keep-target": &c.settings.KeepTarget, "from": &c.from, "key-file": &c.keyFile, "ignore": &c.settings.Ignore,
 	} {
 		flags.StringVar(value, name, "", "")
 	}

@@ -40,8 +40,9 @@ type volume struct {
 	btrfstest.Dumped
 	content
 	place
-	corrupt bool
-	torn    bool // it mixes the files of two states, and its content is zero
+	hasIgnored bool // see ignoredFile
+	corrupt    bool
+	torn       bool // it mixes the files of two states, and its content is zero
 }
 
 func (v volume) isShare() bool { return !strings.HasPrefix(v.Path, btrfs.DirName+"/") }
@@ -180,7 +181,7 @@ func (s *sim) readDisk(p place) volumes {
 	list := make(volumes, 0, len(dump))
 	for _, d := range dump {
 		d.Replica = p.on.presentName(d.Replica)
-		list = append(list, s.identify(d, p))
+		list = append(list, s.identifyIgnoring(d, p))
 	}
 	return list
 }

@@ -19,6 +19,7 @@ var (
 	healVault     = operation{"heal a vault", harmless, (*sim).healVault}
 
 	rollBackFromVault = operation{"roll back from a vault", procedure, (*sim).rollBackFromVault}
+	rollBackIgnoring  = operation{"ignore files and roll back", procedure, (*sim).rollBackIgnoring}
 	recoverFromVault  = operation{"recover from a vault", incident, (*sim).recoverFromVault}
 )
 
@@ -29,6 +30,8 @@ var vaultStarts = [][]operation{
 	{addUnconfirmed, confirmVault},
 	{addUnconfirmed, update, loseDatabase, confirmVault},
 }
+
+var ignoreEpisode = []operation{shorten, rollBackIgnoring}
 
 var vaultRoutines = [][]operation{
 	{shorten, update, update, interruptPrune, checkVault, inspectRestore},

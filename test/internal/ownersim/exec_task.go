@@ -96,7 +96,7 @@ func patchOf(c command) task.Patch {
 	return task.Patch{
 		EverySeconds: unlessZero(c.settings.EverySeconds), Schedule: unlessZero(c.schedule),
 		KeepSource: unlessZero(c.settings.KeepSource), KeepTarget: unlessZero(c.settings.KeepTarget),
-		LimitBytesPerSecond: unlessZero(c.settings.LimitBytesPerSecond),
+		LimitBytesPerSecond: unlessZero(c.settings.LimitBytesPerSecond), Ignore: unlessZero(c.settings.Ignore),
 	}
 }
 

@@ -21,7 +21,8 @@ func (s *sim) improvise() {
 	}
 }
 
-// playNext plays one episode. Every fifth history gets a vault whenever it is in order without one.
+// playNext plays one episode. Every fifth history gets a vault whenever it is in order without one. Half of those
+// vaults ignore files.
 func (s *sim) playNext() {
 	owner, hasVault := s.vaultOwner()
 	switch {
@@ -29,6 +30,9 @@ func (s *sim) playNext() {
 		episode, _ := pick(s, vaultStarts)
 		s.play(episode, s.running())
 		if owner, hasVault = s.vaultOwner(); hasVault {
+			if s.Script.Seed%10 == 7 {
+				s.play(ignoreEpisode, []*node{owner})
+			}
 			episode, _ = pick(s, vaultRoutines)
 			s.play(episode, []*node{owner})
 		}

@@ -72,6 +72,7 @@ type ledger struct {
 	history   map[btrfs.UUID]map[content]time.Time // by share: when each content was overwritten; zero if current
 	contents  map[btrfs.UUID]content               // of every subvolume that was seen
 	moments   map[btrfs.UUID]moment                // by the origin of a snapshot
+	downloads map[btrfs.UUID]btrfs.UUID            // the origin of a snapshot in a vault, by that of its filtered download
 	seenAt    map[btrfs.UUID]time.Time             // when each snapshot appeared
 	names     map[string]bool                      // that any share has had
 	lastHeld  map[taskID]btrfs.UUID                // the share of the newest snapshot that a task has held
@@ -83,7 +84,7 @@ type ledger struct {
 
 func newLedger() ledger {
 	return ledger{
-		writes: map[string]content{}, revisions: map[content]revision{},
+		writes: map[string]content{}, revisions: map[content]revision{}, downloads: map[btrfs.UUID]btrfs.UUID{},
 		history: map[btrfs.UUID]map[content]time.Time{}, contents: map[btrfs.UUID]content{},
 		moments: map[btrfs.UUID]moment{}, seenAt: map[btrfs.UUID]time.Time{}, lastHeld: map[taskID]btrfs.UUID{},
 		names: map[string]bool{}, rotten: map[int]bool{}, knownBad: map[btrfs.UUID]bool{}, suspect: map[btrfs.UUID]bool{},

@@ -59,6 +59,7 @@ type storedSnapshot struct {
 	Local     btrfs.UUID `json:"local"`
 	Taken     time.Time  `json:"taken"`
 	Received  time.Time  `json:"received"`
+	Tree      string     `json:"tree"`
 
 	files  map[string]string
 	damage error // why files is incomplete
@@ -71,13 +72,14 @@ func (s *sim) readVault(n *node, pools volumes) (list volumes) {
 	s.must(n.vault.refresh(s.t.Context()))
 	at := place{n, n.vault.pool()}
 	for _, stored := range n.vault.snapshots {
+		s.downloads[stored.downloadOrigin()] = stored.Origin
 		d := btrfstest.Dumped{
 			Subvolume: btrfs.Subvolume{ID: uint64(stored.Received.UnixNano()), UUID: stored.Local, ReceivedUUID: stored.Origin, ReadOnly: true},
 			Path:      path.Join(btrfs.DirName, stored.Share, btrfs.SnapshotName(stored.Taken)),
 			Files:     stored.files, Replica: stored.Share + "@" + n.Name(), ShareUUID: stored.ShareUUID,
 		}
 		if stored.damage == nil {
-			list = append(list, s.identify(d, at))
+			list = append(list, s.identifyIgnoring(d, at))
 			continue
 		}
 		if !n.vault.harmed {

@@ -1,0 +1,234 @@
+//go:build root
+
+package vaults
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/lab"
+)
+
+// ignoring is an appliance whose vault leaves out some files of photos and of its part raw.
+type ignoring struct {
+	*lab.Appliance
+	vault, keyFile string
+}
+
+func startIgnoring(t *testing.T, a *lab.Appliance) ignoring {
+	t.Helper()
+	a.Start()
+	a.InPool(`btrfs subvolume create photos; cd photos; btrfs subvolume create raw; mkdir -p tmp raw/{tmp,thumbs} cache
+		echo old | tee kept big.iso tmp/x raw/{kept,tmp/kept,thumbs/x} cache/x; ln kept link.iso
+		echo '` + ignore.CacheSignature + `' > cache/CACHEDIR.TAG`)
+	i := ignoring{a, filepath.Join(t.TempDir(), "vault"), filepath.Join(a.Dir, "key")}
+	a.Must("vault", "add", "box", i.vault, "--key-file", i.keyFile)
+	return i
+}
+
+func (a ignoring) protect(more ...string) string {
+	out, warnings, exit := a.Run(append([]string{
+		"protect", "--to", "box", "--every", "1h", "--keep-source", "1", "--yes",
+		"--ignore", "*.iso", "--ignore", a.Pool.Path() + "/photos/tmp", "--ignore", "/raw/thumbs", "--ignore-caches",
+	}, more...)...)
+	if exit != 0 {
+		a.T.Fatalf("protect failed: %s", warnings)
+	}
+	return out + warnings
+}
+
+func (a ignoring) newest() string {
+	return lab.Items[control.Snapshot](a.Appliance, "snapshot", "list", "photos")[0].Name
+}
+
+// age saves new versions, and returns the name of the snapshot before them, which the source no longer has.
+func (a ignoring) age() string {
+	a.Must("sync")
+	first := a.newest()
+	for i := range 3 {
+		a.InPool(fmt.Sprintf("cd photos; echo new%d | tee kept raw/kept", i))
+		a.Must("sync")
+	}
+	return first
+}
+
+func (a ignoring) wantSays(output string, fragments ...string) {
+	a.T.Helper()
+	for _, fragment := range fragments {
+		if !strings.Contains(output, fragment) {
+			a.T.Errorf("the output lacks %q:\n%s", fragment, output)
+		}
+	}
+}
+
+func (a ignoring) output(args ...string) string {
+	out, warnings, _ := a.Run(args...)
+	return out + warnings
+}
+
+func TestIgnore_RollbackLeavesIgnoredFilesAlone(t *testing.T) {
+	t.Parallel()
+	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
+	a.wantSays(a.protect("--ignore", "#recycle"), "*.iso: 2 files", "/raw/thumbs: 1 file, 4 B", "tagged caches: 1 file", "#recycle matches nothing")
+	first := a.age()
+	a.wantSays(a.Must("status"), "Left out of photos", "*.iso, /tmp, /raw/thumbs")
+	a.Must("replica", "verify", "photos@nas-a")
+	a.wantSays(a.output("restore", "photos/big.iso", "--at", first, "--to", t.TempDir()+"/"), "pattern *.iso", "nas-a:tank has it")
+	a.wantSays(a.output("restore", "photos", "--at", first, "--to", t.TempDir()+"/"), "leaves out *.iso")
+
+	a.InPool("cd photos; mv cache/CACHEDIR.TAG{,.locked}; mkdir later; echo new | tee later/{a.iso,junk} db-wal big.iso")
+	if diff := a.Must("snapshot", "diff", "photos", first); strings.Contains(diff, "big.iso") || !strings.Contains(diff, "db-wal") {
+		t.Errorf("the comparison is wrong about the new files:\n%s", diff)
+	}
+	a.wantSays(a.output("rollback", "photos", "--to", first, "--yes"), "stay as they are")
+	for name, want := range map[string]string{
+		"kept": "old", "raw/kept": "old", "raw/tmp/kept": "old",
+		"big.iso": "new", "later/a.iso": "new", "link.iso": "new2", "tmp/x": "old", "raw/thumbs/x": "old", "cache/x": "old",
+	} {
+		a.WantInPool("photos/"+name, want)
+	}
+	a.InPool("test ! -e photos/db-wal -a ! -e photos/later/junk")
+	a.Must("sync")
+	lab.WantShares("safe safe", a.Appliance)
+	lab.Restic(t, a.vault, a.keyFile, nil, "check", "--read-data")
+}
+
+//test:full
+func TestIgnore_NewPatternsReachAnIdleShareWithoutAnAlarm(t *testing.T) {
+	t.Parallel()
+	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
+	a.InPool(`echo old | tee photos/{1..40}.iso; printf '\xef\xbb\xbf# images\r\n*.iso\r\n' > patterns`)
+	a.Must("protect", "--to", "box", "--every", "1h", "--yes")
+	a.Must("sync")
+	whole := filepath.Join(t.TempDir(), "whole.toml")
+	lab.MustRun(t, "sh", "-c", `printf %s "$0" > "$1"`, a.Must("export"), whole)
+
+	a.Must("protect", "--to", "box", "--ignore-from", a.Pool.Path()+"/patterns", "--yes")
+	a.Must("sync")
+	a.Must("status", "--check")
+	a.wantSays(a.output("restore", "photos@nas-a:vault/box/1.iso", "--at", "latest", "--to", t.TempDir()+"/"), "pattern *.iso")
+
+	a.Must("apply", whole, "--yes")
+	a.Must("sync")
+	a.Must("restore", "photos@nas-a:vault/box/1.iso", "--at", "latest", "--to", a.Pool.Path()+"/back")
+	a.WantInPool("back", "old")
+}
+
+// besidePool gives nas-b a whole copy, and the vault a newer one.
+func besidePool(t *testing.T, release func(*lab.Appliance)) (a ignoring, b *lab.Appliance) {
+	t.Helper()
+	l := lab.New(t, "nas-a", "nas-b")
+	a = startIgnoring(t, l.Nodes[0])
+	b = l.Nodes[1]
+	release(b)
+	lab.Pair(a.Appliance, b)
+	a.Refuses(control.ExitUsage, "share convert", "protect", "--to", "nas-b", "--ignore", "*.iso", "--yes")
+	a.Must("protect", "--to", "nas-b", "--every", "1h", "--keep-target", "1", "--yes")
+	a.protect()
+	a.Must("sync")
+	a.InPool("echo newer | tee photos/kept photos/raw/kept")
+	a.Must("sync", "--to", "box")
+	return a, b
+}
+
+//test:full
+func TestIgnore_RecoveryPrefersTheWholeCopy(t *testing.T) {
+	t.Parallel()
+	a, b := besidePool(t, (*lab.Appliance).Start)
+	newer := a.newest()
+	a.ReplaceDisk()
+	a.wantSays(a.output("recover", "--yes"), "is newer, but leaves out *.iso")
+	a.WantInPool("photos/big.iso", "old")
+	a.WantInPool("photos/raw/thumbs/x", "old")
+	a.Must("sync")
+	a.wantSays(a.output("status"), "newer work")
+
+	a.Must("rollback", "photos", "--to", newer, "--yes")
+	a.WantInPool("photos/raw/kept", "newer")
+	a.WantInPool("photos/big.iso", "old")
+	a.Must("sync")
+	a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
+}
+
+//test:full
+func TestIgnore_FilteredRecoveryKeepsTheLastWholeCopy(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*lab.Appliance){
+		"current":  (*lab.Appliance).Start,
+		"09c29e16": func(b *lab.Appliance) { b.StartRelease(lab.Release{Commit: "09c29e16"}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, b := besidePool(t, start)
+			a.Must("sync") // both places have the same snapshot
+			b.Kill(syscall.SIGTERM)
+			a.ReplaceDisk()
+			a.wantSays(a.output("recover", "--yes"), "those files are not restored")
+			a.WantInPool("photos/kept", "newer")
+			a.InPool("test ! -e photos/big.iso")
+
+			b.Start()
+			a.Eventually(lab.Patience, "nas-b answers", func() bool { return a.Pings(b) == nil })
+			for _, task := range []string{"photos-raw-nas-b", "photos-nas-b"} { // as sync hints
+				a.Must("task", "run", task, "--full", "--wait")
+			}
+			a.age()
+			a.wantSays(a.output("status"), "has ignored files")
+			a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
+			for _, name := range []string{"photos/big.iso", "photos/raw/thumbs/x"} {
+				a.Must("restore", name, "--to", a.Pool.Path()+"/")
+				a.WantInPool(filepath.Base(name), "old")
+			}
+		})
+	}
+}
+
+//test:full
+func TestIgnore_LocalSnapshotsOfADeletedShareStay(t *testing.T) {
+	t.Parallel()
+	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
+	a.protect()
+	a.Must("sync")
+	a.InPool("btrfs subvolume delete photos/raw photos")
+	a.Refuses(control.ExitUsage, "only copy", "task", "disable", "photos-box", "--release", "--yes")
+	a.Must("task", "restore", "photos-box", "--as", "photos")
+	a.WantInPool("photos/big.iso", "old")
+}
+
+//test:full
+func TestIgnore_EarlierReleaseTakesNoFilteredSnapshotForWhole(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "spare")
+	a := startIgnoring(t, l.Nodes[0])
+	a.protect("--keep-source", "2")
+	first := a.age()
+	a.Must("service", "off") // so that the download stays in the pool
+	a.Must("rollback", "photos", "--to", first, "--yes")
+	a.Kill(syscall.SIGTERM)
+
+	spare := l.Nodes[1]
+	spare.StartRelease(lab.Release{Commit: "09c29e16"})
+	copied := filepath.Join(t.TempDir(), "vault")
+	lab.MustRun(t, "cp", "-a", a.vault, copied)
+	if out, _, exit := spare.Run("recover", "--from", copied, "--key-file", a.keyFile, "--yes"); exit == 0 {
+		t.Errorf("the recovery succeeded: %s", out)
+	}
+	spare.InPool("test ! -e photos")
+
+	a.StartRelease(lab.Release{Commit: "09c29e16"})
+	a.wantSays(a.output("rollback", "photos", "--to", first, "--allow-missing", "--yes"), "damaged")
+	a.WantInPool("photos/big.iso", "old")
+	a.Must("service", "on")
+	a.Must("sync")
+	a.Must("restore", "photos@nas-a:vault/box/big.iso", "--at", "latest", "--to", a.Pool.Path()+"/back")
+	a.WantInPool("back", "old")
+
+	a.Upgrade()
+	a.Must("rollback", "photos", "--to", first, "--yes")
+	a.WantInPool("photos/big.iso", "old")
+}
