@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"path"
 	"regexp"
 	"slices"
@@ -34,6 +35,7 @@ type Browser struct {
 	Unavailable []string
 
 	Sandbox Sandbox
+	Log     *slog.Logger // may be nil
 
 	// Save keeps the present state of an absolute path in a snapshot, and returns its name. It may be nil.
 	Save func(ctx context.Context, path string) (string, error)

@@ -31,6 +31,9 @@ func (h *history) scopeOf(ctx context.Context, aspect Aspect, base *snapshot, sn
 		}
 		more, err := c.holder.Store.Compare(ctx, q)
 		if err != nil {
+			if log := h.browser.Log; log != nil {
+				log.Info("snapshots not compared; reading all their entries", "place", c.holder.String(), "err", err)
+			}
 			return everything()
 		}
 		spots = append(spots, more...)

@@ -229,8 +229,8 @@ func New(a Appliance) *Set {
 		return s.Restores.Recreate(ctx, t, snapshot, allowMissing) // likewise
 	}
 	s.Files = files.New(files.Deps{
-		Limits: a.Limits,
-		Me:     a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
+		Limits: a.Limits, Log: a.Log,
+		Me: a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
 		Vaults: s.Vaults, Source: s.Source, NoteUnreadable: noteUnreadable, Recreate: recreate,
 	})

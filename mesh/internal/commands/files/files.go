@@ -4,6 +4,7 @@ package files
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,7 @@ type Deps struct {
 	Peers   *peers.Set
 	Net     *stream.Endpoint
 	Contact *contact.Service
+	Log     *slog.Logger
 	Now     func() time.Time // the wall clock
 	Zone    func() *time.Location
 
@@ -92,7 +94,7 @@ func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error)
 	if err := c.load(ctx); err != nil {
 		return err
 	}
-	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Sandbox: sandbox()}
+	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Sandbox: sandbox(), Log: svc.Log}
 	b.Save = func(ctx context.Context, name string) (string, error) { return c.save(ctx, name, undoTime) }
 	b.SaveUnsent = c.saveUnsent
 	b.CheckSaved = c.checkSaved
