@@ -26,7 +26,6 @@ var clutter = []option{
 	{".Trash-*", "Linux wastebaskets (.Trash-*)"},
 	{"@eaDir", "Synology's thumbnails (@eaDir)"},
 	{"Thumbs.db", "Windows thumbnails (Thumbs.db)"},
-	{".DS_Store", "Finder settings (.DS_Store)"},
 	{"node_modules", "JavaScript packages (node_modules)"},
 	{cachesOption, "Folders that are tagged as caches (CACHEDIR.TAG)"},
 }
