@@ -41,6 +41,8 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 		if err != nil {
 			a.Log.Info("ignored files not fully counted", "share", t.Share, "err", err)
 			p.files.Incomplete = true
+		} else if counted.Files > 0 && counted.KeptFiles == 0 {
+			p.caveats = append(p.caveats, "the patterns leave out every file of "+t.Share)
 		}
 		p.bytes[t.ShareUUID] = counted.Bytes
 		sum.Add(counted)

@@ -113,10 +113,38 @@ func TestIgnore_NewPatternsReachAnIdleShareWithoutAnAlarm(t *testing.T) {
 	a.Must("status", "--check")
 	a.wantSays(a.output("restore", "photos@nas-a:vault/box/1.iso", "--at", "latest", "--to", t.TempDir()+"/"), "pattern *.iso")
 
+	a.InPool("echo newer > photos/raw/kept")
+	a.Must("sync")
+	a.Must("restore", "photos", "--from", a.vault, "--key-file", a.keyFile, "--to", a.Pool.Path()+"/visited")
+	a.WantInPool("visited/raw/kept", "newer") // not from the last whole snapshot
+	a.wantSays(a.protect("--ignore", "*", "--dry-run"), "every file of photos")
+
 	a.Must("apply", whole, "--yes")
 	a.Must("sync")
 	a.Must("restore", "photos@nas-a:vault/box/1.iso", "--at", "latest", "--to", a.Pool.Path()+"/back")
 	a.WantInPool("back", "old")
+}
+
+//test:full
+func TestIgnore_TwoVaultsCompleteEachOther(t *testing.T) {
+	t.Parallel()
+	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
+	a.protect()
+	a.Must("vault", "add", "other", filepath.Join(t.TempDir(), "vault"), "--key-file", a.keyFile)
+	a.Must("protect", "--to", "other", "--every", "1h", "--ignore", "kept", "--yes")
+	a.Must("sync")
+	last := a.newest()
+	a.ReplaceDisk()
+	a.Must("recover", "--yes")
+	a.Must("sync")
+	for task, name := range map[string]string{"photos-box": "raw/kept", "photos-other": "raw/thumbs/x"} {
+		a.Must("task", "restore", task, "--snapshot", last, "--as", task)
+		a.WantInPool(task+"/"+name, "old")
+	}
+	a.Must("restore", "photos", "--yes")
+	for _, name := range []string{"kept", "big.iso", "raw/kept", "raw/thumbs/x"} {
+		a.WantInPool("photos/"+name, "old")
+	}
 }
 
 // besidePool gives nas-b a whole copy, and the vault a newer one.

@@ -16,6 +16,21 @@ func (h *holder) hasAll(s *snapshot) bool {
 	return h.has(s) && !h.copies[s.origin].IgnoresFilesOf(s.record)
 }
 
+// readers returns the cheapest holders that together have all files of s. Vaults with different patterns complete each other.
+func (s *snapshot) readers() (readers []*holder) {
+	if s.reader() == nil {
+		return nil
+	}
+	readers = append(readers, s.reader())
+	for _, at := range s.holders {
+		coversIt := func(other *holder) bool { return !other.copies[s.origin].IgnoresFilesOf(at.copies[s.origin]) }
+		if at.has(s) && !slices.ContainsFunc(readers, coversIt) {
+			readers = append(readers, at)
+		}
+	}
+	return readers
+}
+
 func (s sighting) filter() ignore.Filter { return s.holder.copies[s.Snapshot].Provenance.Ignored }
 
 // patternIn returns the pattern that keeps the requested path out of the first readable copy of s, or "".

@@ -83,6 +83,7 @@ func (l *listing) read(ctx context.Context) {
 		}
 		l.snapshots = append(l.snapshots, record)
 	}
+	model.MarkPrecedesFilter(len(l.snapshots), func(i int) *model.Snapshot { return &l.snapshots[i] })
 }
 
 func (l *library) shelfOf(share Share) *shelf {

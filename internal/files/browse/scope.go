@@ -15,7 +15,7 @@ func everything() filetree.Scope { return filetree.Scope{{Path: ".", Below: true
 // which may be the live share. If a holder cannot tell, the scope has all paths. Searching it gives the same result, and
 // reports the holders that fail.
 func (h *history) scopeOf(ctx context.Context, aspect Aspect, base *snapshot, snapshots ...*snapshot) filetree.Scope {
-	chains, isConnected := h.chainsFrom(base, snapshots)
+	chains, isConnected := h.chainsFrom(aspect, base, snapshots)
 	if !isConnected {
 		return everything()
 	}
@@ -49,9 +49,10 @@ type chain struct {
 
 // chainsFrom connects each of some snapshots with base. The first chain starts at base. Each further one starts at a
 // snapshot that its holder has in common with the first. It reports false if a snapshot cannot be connected.
-func (h *history) chainsFrom(base *snapshot, snapshots []*snapshot) (_ []*chain, isConnected bool) {
+func (h *history) chainsFrom(aspect Aspect, base *snapshot, snapshots []*snapshot) (_ []*chain, isConnected bool) {
 	first := &chain{holder: h.comparerOf(base), snapshots: []*snapshot{base}}
-	if first.holder == nil {
+	isSpread := func(s *snapshot) bool { return len(s.readers()) > 1 }
+	if first.holder == nil || isSpread(base) || slices.ContainsFunc(snapshots, isSpread) {
 		return nil, false
 	}
 	chains := []*chain{first}
@@ -59,7 +60,7 @@ func (h *history) chainsFrom(base *snapshot, snapshots []*snapshot) (_ []*chain,
 		at := s.reader()
 		i := slices.IndexFunc(chains, func(c *chain) bool { return c.holder == at })
 		if i < 0 {
-			common := h.newestInBoth(first.holder, at)
+			common := h.newestInBoth(aspect, first.holder, at)
 			if common == nil {
 				return nil, false
 			}
@@ -94,10 +95,12 @@ func (h *history) comparerOf(s *snapshot) *holder {
 	return nil
 }
 
-// newestInBoth returns the newest snapshot that two holders have with the same files, or nil.
-func (h *history) newestInBoth(a, b *holder) *snapshot {
+// newestInBoth returns the newest snapshot that two holders have with the same files, or nil. The copy of b may lack
+// files if only the paths are wanted that its snapshots have.
+func (h *history) newestInBoth(aspect Aspect, a, b *holder) *snapshot {
 	for _, s := range h.snapshots {
-		if slices.Contains(s.holders, a) && slices.Contains(s.holders, b) && a.hasAll(s) && b.hasAll(s) {
+		isInBoth := slices.Contains(s.holders, a) && slices.Contains(s.holders, b)
+		if isInBoth && a.hasAll(s) && (b.hasAll(s) || (aspect == Missing && s.record.IsWhole())) {
 			return s
 		}
 	}

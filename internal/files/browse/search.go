@@ -13,24 +13,25 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// search runs q on one copy of each snapshot, and repeats it on other copies if a holder fails.
+// search runs q on the readers of each snapshot, and repeats it on other copies if a holder fails.
 // It fails if none of the snapshots can be read.
 func (h *history) search(ctx context.Context, snapshots []*snapshot, q SearchQuery) ([]sighting, error) {
 	query := func(store Store, origins []btrfs.UUID) ([]Match, error) {
 		return store.Search(ctx, SearchQuery{Snapshots: origins, Range: q.Range, Pattern: q.Pattern, Limit: q.Limit, Only: q.Only})
 	}
 	for {
-		readers := map[*snapshot]*holder{}
+		readers := map[*snapshot][]*holder{}
 		for _, s := range snapshots {
-			if at := s.reader(); at != nil {
+			if at := s.readers(); at != nil {
 				readers[s] = at
 			}
 		}
 		if len(readers) == 0 {
 			return nil, fail.NoReadableCopy(h.subject(), nil)
 		}
-		found := h.gather(func(at *holder, s *snapshot) bool { return readers[s] == at }, query)
-		if slices.ContainsFunc(snapshots, func(s *snapshot) bool { return readers[s] != nil && readers[s].Err != nil }) {
+		found := h.gather(func(at *holder, s *snapshot) bool { return slices.Contains(readers[s], at) }, query)
+		hasFailed := func(at *holder) bool { return at.Err != nil }
+		if slices.ContainsFunc(snapshots, func(s *snapshot) bool { return slices.ContainsFunc(readers[s], hasFailed) }) {
 			continue
 		}
 		slices.SortStableFunc(found, func(a, b sighting) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })

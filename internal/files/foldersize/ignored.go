@@ -16,7 +16,8 @@ import (
 
 // Ignored has the files that a filter decides about.
 type Ignored struct {
-	Size // of all that it leaves out
+	Size      // of all that it leaves out
+	KeptFiles int64
 	// ByPattern has the files that each pattern leaves out or takes back, by its index. Caches are at ignore.None.
 	// A pattern that decides about no entry is absent.
 	ByPattern map[int]Size
@@ -25,6 +26,7 @@ type Ignored struct {
 // Add includes the files of another subvolume.
 func (sum *Ignored) Add(other Ignored) {
 	sum.add(other.Size)
+	sum.KeptFiles += other.KeptFiles
 	for pattern, size := range other.ByPattern {
 		sum.addTo(pattern, size)
 	}
@@ -64,6 +66,8 @@ func (c *ignoredCounter) walk(ctx context.Context, parent *os.File, folder strin
 		at := cursor.StepInCache(e.name, isCache)
 		if at.IsIgnored() {
 			c.add(e.Size)
+		} else {
+			c.KeptFiles += e.Files
 		}
 		if at.IsIgnored() || at.Pattern() != ignore.None {
 			c.addTo(at.Pattern(), e.Size)

@@ -56,6 +56,16 @@ func (s Snapshot) IgnoresFilesOf(other Snapshot) bool {
 	return !s.IsWhole() && s.Provenance.Ignored != other.Provenance.Ignored
 }
 
+// MarkPrecedesFilter sets PrecedesFilter in the n snapshots of one place, which are ordered oldest first.
+func MarkPrecedesFilter(n int, at func(i int) *Snapshot) {
+	isFollowedByFilter := false
+	for i := n - 1; i >= 0; i-- {
+		s := at(i)
+		s.PrecedesFilter = isFollowedByFilter && s.IsWhole()
+		isFollowedByFilter = isFollowedByFilter || !s.IsWhole()
+	}
+}
+
 // IsWhole reports whether s was copied without a filter.
 func (s Snapshot) IsWhole() bool { return s.Provenance.Ignored.IsZero() }
 

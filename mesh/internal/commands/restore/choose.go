@@ -93,11 +93,15 @@ func (s Selector) choose(history []model.Snapshot, accept Tolerance) (c Choice, 
 
 // complete adds the parts of the chosen snapshot.
 func (o *Order) complete(c Choice) Choice {
+	if o.Task != nil {
+		c.Root = o.Finder.asWrittenBy(*o.Task, c.Root)
+	}
 	root := c.Root
 	root.Provenance.Parts = slices.Concat(root.Provenance.Parts, o.HandedOver) // the first entry of a path counts
 	c.Parts = nesting.Parts(root, o.Finder, nesting.Options{Newest: !c.Named, Until: o.Snapshot.PartsUntil, AcceptDamage: o.Accept.Damage})
 	placeholders := o.placeholdersIn(c.Root)
 	for i, p := range c.Parts {
+		c.Parts[i].Snapshot = o.Finder.withRulesOf(root, p.Snapshot)
 		if slices.ContainsFunc(placeholders, func(dir string) bool { return nesting.Contains(dir, p.Path) }) {
 			c.Parts[i].State = nesting.Excluded
 		}

@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/state"
 )
 
 // StoredCopy is a snapshot in one place.
@@ -49,7 +50,7 @@ func (f *Finder) copiesOf(origin btrfs.UUID) []StoredCopy {
 }
 
 // intactCopiesOf returns the intact copies of a snapshot, followed by those of other snapshots with the
-// same content. It returns filtered copies only if there is no whole one.
+// same content. It returns filtered copies only if there is no whole one, and then first those with the filter of s.
 func (f *Finder) intactCopiesOf(s model.Snapshot) []StoredCopy {
 	origins := []btrfs.UUID{s.Origin}
 	consider := func(other model.Snapshot) {
@@ -73,7 +74,40 @@ func (f *Finder) intactCopiesOf(s model.Snapshot) []StoredCopy {
 	if slices.ContainsFunc(intact, StoredCopy.IsWhole) {
 		return seq.Filter(intact, StoredCopy.IsWhole)
 	}
+	slices.SortStableFunc(intact, func(a, b StoredCopy) int { return seq.TrueFirst(!a.IgnoresFilesOf(s), !b.IgnoresFilesOf(s)) })
 	return intact
+}
+
+// asWrittenBy returns the copy of a filtered snapshot that is in the vault of t, if that has one. Another vault may lack
+// other files.
+func (f *Finder) asWrittenBy(t state.Task, s model.Snapshot) model.Snapshot {
+	if s.IsWhole() {
+		return s
+	}
+	for _, at := range f.Shelves {
+		for _, own := range at.Snapshots {
+			isSameState := own.Share == s.Share && own.Name == s.Name // a download has another origin
+			if isSameState && own.IsIntact() && at.IsWrittenBy(t) {
+				return own.Snapshot
+			}
+		}
+	}
+	return s
+}
+
+// withRulesOf returns the copy of a filtered part that has the same patterns as the share around it, if there is one.
+func (f *Finder) withRulesOf(root, part model.Snapshot) model.Snapshot {
+	if part.IsWhole() {
+		return part
+	}
+	wanted := root.Provenance.Ignored
+	wanted.Part = part.Provenance.Ignored.Part
+	for _, c := range f.copiesOf(part.Origin) {
+		if c.isIntact() && c.Provenance.Ignored == wanted {
+			return c.Snapshot
+		}
+	}
+	return part
 }
 
 // SourcesOf returns the copies from which to create a subvolume, best first. If only vaults have the snapshot, a pool

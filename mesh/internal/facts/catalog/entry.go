@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -234,11 +233,7 @@ func (r reading) replicaEntries(replica receive.Replica, known state.Replica) []
 		}
 		entries[i] = Entry{Snapshot: s, Received: got, recordErr: r.stored.of(got.UUID).err}
 	}
-	isFollowedByFilter := false
-	for i, e := range slices.Backward(entries) {
-		entries[i].PrecedesFilter = isFollowedByFilter && e.IsWhole()
-		isFollowedByFilter = isFollowedByFilter || !e.IsWhole()
-	}
+	model.MarkPrecedesFilter(len(entries), func(i int) *model.Snapshot { return &entries[i].Snapshot })
 	r.markAbandoned(entries)
 	return entries
 }
