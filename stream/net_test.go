@@ -155,9 +155,6 @@ func simulate(t *testing.T, n int, latency time.Duration, tcp *tcpNet, test func
 			f.attach(id, addSocket(sim, net.IPv4(10, 0, 0, byte(i+1)), latency))
 		}
 		f.spare = addSocket(sim, net.IPv4(10, 7, 0, 1), latency)
-		if err := sim.Start(); err != nil {
-			t.Fatal(err)
-		}
 		for _, n := range f.nodes {
 			n.run()
 		}
