@@ -139,7 +139,8 @@ func describeNotice(n restore.Notice) string {
 		}
 		return "restic has rewritten or repaired " + btrfs.Some(n.Names) + " in vault " + n.Pool + ", so files may be missing or incomplete there"
 	case restore.Filtered:
-		return about("this copy leaves out " + n.Ignored.String() + "; those files are not restored")
+		elsewhere := say.Prefixed(", but may be in the earlier snapshot ", n.Snapshot)
+		return about("this copy leaves out " + n.Ignored.String() + "; those files are not restored" + elsewhere)
 	case restore.IgnoredFilesStay:
 		return about("this copy leaves out " + n.Ignored.String() + "; those files stay as they are")
 	case restore.AbsentFromVault:

@@ -44,12 +44,12 @@ func TestCompare_FilteredCopyCoversOnlyItsLike(t *testing.T) {
 	}
 }
 
-func TestAbandonedTips_KeepLastWholeCopyAfterFilteredRecovery(t *testing.T) {
+func TestLastWithIgnoredFiles_AfterFilteredRecovery(t *testing.T) {
 	history := []Snapshot{copyIgnoring("", 1), copyIgnoring("", 2), copyIgnoring("*.iso", 3)}
-	if got := AbandonedTips(append(history, recoveredFromCopy(history[2]))); !slices.Equal(got, []int{1}) {
+	if got := LastWithIgnoredFiles(append(history, recoveredFromCopy(history[2]))); !slices.Equal(got, []int{1}) {
 		t.Errorf("the tips are %v, want the last whole snapshot", got)
 	}
-	if got := AbandonedTips(append(history, recoveredFromCopy(copyIgnoring("", 3)))); len(got) > 0 {
+	if got := LastWithIgnoredFiles(append(history, recoveredFromCopy(copyIgnoring("", 3)))); len(got) > 0 {
 		t.Errorf("a recovery from a whole copy leaves the tips %v", got)
 	}
 }

@@ -27,17 +27,12 @@ func (e branchEnd) visit(s Snapshot) (branchEnd, bool) {
 	return branchEnd{hasTip: true, hasIntactTip: s.IsIntact()}, true
 }
 
-// replacedTips returns the abandoned tips of the subvolumes that another has followed. The copies with each filter have their own.
+// replacedTips returns the abandoned tips of the subvolumes that another has followed.
 func replacedTips(history []Snapshot) (tips []int) {
-	type branch struct {
-		share  btrfs.UUID
-		filter ignore.Filter
-	}
-	ends := map[branch]branchEnd{}
+	ends := map[btrfs.UUID]branchEnd{}
 	for i, s := range slices.Backward(history) {
-		b := branch{s.Share, s.Provenance.Ignored}
-		end, isTip := ends[b].visit(s)
-		ends[b] = end
+		end, isTip := ends[s.Share].visit(s)
+		ends[s.Share] = end
 		if isTip && isLeftOut(s, history[i+1:]) {
 			tips = append(tips, i)
 		}
@@ -134,4 +129,18 @@ func SideTips(history []Snapshot) []int {
 		}
 	}
 	return tips
+}
+
+// LastWithIgnoredFiles returns the indexes of the snapshots that may have files which the share lost when it was restored
+// from a filtered copy: the last intact one with each other filter. history is as for AbandonedTips.
+func LastWithIgnoredFiles(history []Snapshot) (last []int) {
+	isFound := map[ignore.Filter]bool{}
+	for i, s := range slices.Backward(history) {
+		isLacked := history[len(history)-1].Provenance.Forks.compare(s.Position()) == NewerInPart
+		if isLacked && s.IsIntact() && !isFound[s.Provenance.Ignored] {
+			isFound[s.Provenance.Ignored] = true
+			last = append(last, i)
+		}
+	}
+	return last
 }

@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -154,6 +155,9 @@ func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *los
 		if err != nil || hasParent {
 			return err
 		}
+	}
+	if model.IsVault(t.TargetPool) && !s.chosen.IsWhole() { // its download is no parent, but the run uploads nothing twice
+		return nil
 	}
 	t.FullRequested = true
 	r.notices = append(r.notices, restore.Notice{Kind: restore.NoCommonSnapshot, Task: t.Name})

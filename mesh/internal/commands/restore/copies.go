@@ -27,6 +27,19 @@ func (c StoredCopy) IsAtHand() bool { return c.Shelf == nil || c.Shelf.Stored !=
 
 func (c StoredCopy) isInVault() bool { return c.Shelf != nil && model.IsVault(c.Shelf.Copy.PoolName) }
 
+// lastWholeBefore names the last snapshot that the vault of a filtered copy stored whole, or returns "".
+func (c StoredCopy) lastWholeBefore() string {
+	if c.Shelf == nil {
+		return ""
+	}
+	for _, s := range slices.Backward(c.Shelf.Snapshots) {
+		if s.PrecedesFilter && s.IsIntact() && s.IsOfSameShare(c.Snapshot) {
+			return s.Name
+		}
+	}
+	return ""
+}
+
 // copiesOf returns the copies of a snapshot that an earlier history has listed, cheapest first.
 func (f *Finder) copiesOf(origin btrfs.UUID) []StoredCopy {
 	var copies []StoredCopy

@@ -28,7 +28,7 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 		notices = append(notices, Notice{Kind: Edited, Snapshot: part.Snapshot.Name})
 	}
 	if !from.IsWhole() {
-		notices = append(notices, Notice{Kind: Filtered, Ignored: from.Provenance.Ignored})
+		notices = append(notices, Notice{Kind: Filtered, Ignored: from.Provenance.Ignored, Snapshot: from.lastWholeBefore()})
 	}
 	if part.Passed != "" {
 		notices = append(notices, Notice{Kind: PassedOver, Snapshot: part.Passed})

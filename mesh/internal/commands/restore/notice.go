@@ -93,7 +93,7 @@ const (
 
 	ForeignSnapshots // the vault Pool has Count snapshots of other programs
 	Edited           // restic has changed the chosen Snapshot, or the newest snapshots of the shares Names in the vault Pool
-	Filtered         // the chosen copy lacks the files that Ignored describes
+	Filtered         // the chosen copy lacks the files that Ignored describes; Snapshot, if set, is an earlier whole one
 	IgnoredFilesStay // the same in place, where those files are not changed
 	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
 

@@ -157,6 +157,9 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 	for _, i := range append(model.SideTips(history), model.Witnesses(history)...) {
 		rules[i] = append(rules[i], "other branch")
 	}
+	for _, i := range model.LastWithIgnoredFiles(history) {
+		rules[i] = append(rules[i], "has ignored files")
+	}
 	return newRetentionPlan(entries, rules, candidates, protections)
 }
 
