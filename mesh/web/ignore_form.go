@@ -118,11 +118,11 @@ func (s *Server) ignoreOwnerOf(ctx context.Context, t control.Task) (ignoreOwner
 		if p.Name != t.Policy || p.Filter() != t.Filter() || len(seq.Filter(p.To, setting.IsVaultTarget)) != int(p.Copies) {
 			continue
 		}
-		return ignoreOwner{"all shares of the policy " + p.Name, p.TaskSettings,
-			func(ctx context.Context, patch task.Patch, dry control.Dry) ([]control.Fact, error) {
-				change, err := s.API.EditPolicy(ctx, control.SetPolicy{Name: p.Name, Set: patch, Dry: dry})
-				return describe(change.Ignored, change.Caveats), err
-			}}, nil
+		edit := func(ctx context.Context, patch task.Patch, dry control.Dry) ([]control.Fact, error) {
+			change, err := s.API.EditPolicy(ctx, control.SetPolicy{Name: p.Name, Set: patch, Dry: dry})
+			return describe(change.Ignored, change.Caveats), err
+		}
+		return ignoreOwner{"all shares of the policy " + p.Name, p.TaskSettings, edit}, nil
 	}
 	return ignoreOwner{t.Share, t.TaskSettings, func(ctx context.Context, patch task.Patch, dry control.Dry) ([]control.Fact, error) {
 		set, err := json.Marshal(patch)

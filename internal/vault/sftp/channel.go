@@ -110,6 +110,9 @@ func (s *session) start(work func() error) (wait func() error) {
 	return func() error { return <-result }
 }
 
+// closeInBackground closes a file that was not written, so the result does not matter.
+func (s *session) closeInBackground(file io.Closer) { s.start(file.Close) }
+
 // pipe carries the packets of a channel. It never returns io.EOF, which the library would take for the end of a file or a listing.
 type pipe struct {
 	channel  *channel

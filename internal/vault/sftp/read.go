@@ -65,7 +65,7 @@ func (s *session) read(name string, offset int64, buf []byte) error {
 	if err != nil {
 		return err
 	}
-	defer s.start(file.Close)
+	defer s.closeInBackground(file)
 	// The library takes a short answer for the end of the file, but only an empty one proves that.
 	for len(buf) > 0 {
 		n, err := file.ReadAt(buf, offset)

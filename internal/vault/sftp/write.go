@@ -178,7 +178,7 @@ func (s *session) durably(dirs []string, change func() error) error {
 func (s *session) syncDirectory(name string, after <-chan struct{}) error {
 	dir, err := s.Open(name)
 	if err == nil {
-		defer s.start(dir.Close)
+		defer s.closeInBackground(dir)
 		<-after
 		err = dir.Sync()
 	}

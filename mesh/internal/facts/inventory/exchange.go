@@ -34,7 +34,7 @@ func encode(r Report) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode report: %w", err)
 	}
-	return s2.Encode(nil, text), nil
+	return s2.Encode(nil, text), nil //nolint:staticcheck // every release expects S2
 }
 
 func decode(data []byte) (Report, error) {

@@ -50,6 +50,7 @@ func TestDecode_RefusesOversizeReports(t *testing.T) {
 		"entries": `{"copies":[` + strings.Repeat("{},", maxEntries) + "{}]}",
 		"bytes":   strings.Repeat(" ", maxReportBytes+1),
 	} {
+		//nolint:staticcheck // reports are compressed with S2
 		if _, err := decode(s2.Encode(nil, []byte(text))); !errors.Is(err, errTooLarge) {
 			t.Errorf("%s: %v", name, err)
 		}
