@@ -66,13 +66,12 @@ func (c *Catalog) In(disk *pools.Pool) *Pool {
 // Mounted prepares the catalog of a pool that has been mounted, and may have changed elsewhere. It
 // removes the records of snapshots that no longer exist.
 func (c *Catalog) Mounted(disk *pools.Pool) {
-	c.mu.Lock()
-	delete(c.caches, disk.UUID)
-	c.mu.Unlock()
+	p := c.In(disk)
+	p.resetCache()
 	if disk.ReadOnly() {
 		return
 	}
-	if err := c.In(disk).sweepRecords(); err != nil {
+	if err := p.sweepRecords(); err != nil {
 		c.Log.Warn("records of deleted snapshots not removed", "pool", disk.Name, "err", err)
 	}
 }

@@ -11,8 +11,6 @@ func (p *Pool) Purge(ctx context.Context) error {
 	if err := p.disk.ErasePrivateData(ctx); err != nil {
 		return fmt.Errorf("purge pool %s: %w", p.disk.Name, err)
 	}
-	p.catalog.mu.Lock()
-	defer p.catalog.mu.Unlock()
-	delete(p.catalog.caches, p.disk.UUID)
+	p.resetCache()
 	return nil
 }

@@ -8,8 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
@@ -87,33 +85,6 @@ func (r record) isEmpty() bool {
 type records map[string]record
 
 func (all records) of(snapshot btrfs.UUID) record { return all[snapshot.String()] }
-
-// cache keeps what was read from one mount of a pool, so that a run does not reread every kept
-// snapshot and an idle disk can sleep. Only the catalog changes records and damage notes.
-type cache struct {
-	mountID uint64
-	writer  chan struct{} // held by the one goroutine that loads or changes records
-	records atomic.Pointer[records]
-	nesting atomic.Pointer[knownNesting]
-
-	mu        sync.Mutex
-	received  map[btrfs.UUID]receivedFacts // by local UUID
-	epoch     uint32                       // see model.Epoch
-	strangers map[btrfs.UUID]bool          // see NoteStranger
-}
-
-func newCache(mountID uint64) *cache {
-	return &cache{
-		mountID: mountID, writer: make(chan struct{}, 1), received: map[btrfs.UUID]receivedFacts{},
-		epoch: newEpochID(), strangers: map[btrfs.UUID]bool{},
-	}
-}
-
-// takeTurn waits until no other goroutine loads or changes the records of the pool.
-func (p *Pool) takeTurn() (done func()) {
-	p.cache.writer <- struct{}{}
-	return func() { <-p.cache.writer }
-}
 
 // records returns all records of the pool.
 func (p *Pool) records() (records, error) {
