@@ -113,24 +113,27 @@ func (g *revocationGuard) unheldRevocations(group issuerGroup) []RecordHash {
 // count as removed.
 func (g *revocationGuard) removesMajority(group issuerGroup) bool {
 	members, lost := 0, 0
-	without, with := g.members(group.keys, false), g.members(group.keys, true)
+	without := g.members(group.keys, func(RecordHash) bool { return false })
+	withAll := g.members(group.keys, func(RecordHash) bool { return true })
+	// A revocation that stays held preserves no admission, so this can be the smaller set.
+	withUnheld := g.members(group.keys, func(h RecordHash) bool { return !g.rulings.holds(h) })
 	for id := range without {
 		if group.dependants[id] {
 			continue
 		}
 		members++
-		if !with[id] && !g.leaves[id] {
+		if stays := withAll[id] && withUnheld[id]; !stays && !g.leaves[id] {
 			lost++
 		}
 	}
 	return 2*lost > members
 }
 
-// members returns the members that result from applying all revocations signed by keys
-// (if with is true) or none of them. Approved revocations always apply. New revocations
+// members returns the members that result from those revocations signed by keys
+// for which applies returns true. Approved revocations always apply. New revocations
 // by other issuers are ignored, so that two issuers revoking the same members cannot
 // mask each other.
-func (g *revocationGuard) members(keys map[ID]bool, with bool) map[ID]bool {
+func (g *revocationGuard) members(keys map[ID]bool, applies func(RecordHash) bool) map[ID]bool {
 	rulings := g.rulings.With(nil)
 	for _, h := range g.set.sorted {
 		r := g.set.records[h]
@@ -139,7 +142,7 @@ func (g *revocationGuard) members(keys map[ID]bool, with bool) map[ID]bool {
 		}
 		held := rulings[h] == Held || g.isFresh[h]
 		if keys[r.id] {
-			held = !with
+			held = !applies(h)
 		}
 		switch {
 		case held:

@@ -185,3 +185,12 @@ func TestBrake_EmptySet(t *testing.T) {
 		t.Errorf("unexpected overrides: %+v", overrides)
 	}
 }
+
+func TestBrake_HeldRevocationPreservesNoMember(t *testing.T) {
+	fx := newFixture(t)
+	held, next := fx.revoke("b", "a", "c"), fx.revoke("b", "a", "b")
+	before := fx.set(append(fx.parseHistory("a+b a+c"), held)...)
+	if got := Brake(before, []Record{next}, Rulings{held.Hash(): Held}); got[next.Hash()] != Held {
+		t.Error("a revocation that removes two of three members is not held")
+	}
+}
