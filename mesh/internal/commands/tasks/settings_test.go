@@ -48,9 +48,12 @@ func TestMerge_RejectsInvalidSettings(t *testing.T) {
 func TestWithDefaults_InheritsEverySetting(t *testing.T) {
 	var inherited control.TaskSettings
 	for _, field := range reflect.ValueOf(&inherited).Elem().Fields() {
-		if field.CanInt() {
+		switch {
+		case field.CanInt():
 			field.SetInt(77)
-		} else {
+		case field.Kind() == reflect.Bool:
+			field.SetBool(true)
+		default:
 			field.SetString("inherited")
 		}
 	}
