@@ -81,8 +81,12 @@ func TestGuide_UnitFailsWithItsOwnDisk(t *testing.T) {
 	}
 	lab.WriteRandom(t, filepath.Join(r.A.Pool.Path(), "photos", "film"), 40<<20)
 	r.A.Must("sync", "--to", "other")
-	if err := runUnit(r.A, image, usb); err == nil {
-		t.Fatal("the unit succeeded with a full disk")
+	device, err := exec.CommandContext(t.Context(), "findmnt", "-no", "SOURCE", usb).Output() // the unit cannot tell that an image is mounted
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := runUnit(r.A, strings.TrimSpace(string(device)), usb); err == nil || !strings.Contains(err.Error(), "is full") {
+		t.Fatalf("the unit ended with %v, want the error for a full disk", err)
 	}
 	if err := os.Remove(filler); err != nil {
 		t.Fatalf("the disk has not stayed mounted: %v", err)
