@@ -108,10 +108,16 @@ func (g *commitGroup) await(ctx context.Context, s *Reader, own *change) (isStor
 func storeChanges(ctx context.Context, s *Reader, changes []*change) error {
 	ctx = throttle.WithOnly(ctx, s.repo.options.Limit) // the limit of one session must not delay the others
 	u := newUploader(s)
-	var uploads errgroup.Group
+	uploads, uploadCtx := errgroup.WithContext(ctx)
 	uploads.SetLimit(parallelUploads)
 	for _, pack := range mergeChanges(changes) {
-		uploads.Go(func() error { return u.upload(ctx, pack) })
+		uploads.Go(func() error {
+			stored, err := u.upload(uploadCtx, pack)
+			if err != nil {
+				return err
+			}
+			return u.record(uploadCtx, stored)
+		})
 	}
 	if err := uploads.Wait(); err != nil {
 		return err

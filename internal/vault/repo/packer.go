@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	packSize     = 16 << 20 // only a single larger blob makes a larger pack
-	treePackSize = 4 << 20  // a cold cache fetches these whole
+	packSize     = 16_000_000 // only a single larger blob makes a larger pack
+	treePackSize = 4 << 20    // a cold cache fetches these whole
 	maxPackBlobs = 10_000
 	smallBuffer  = 1 << 20 // a pack that outgrows this gets its full size at once
 

@@ -121,6 +121,27 @@ func TestWrite_SurvivesKillAtEveryRequest(t *testing.T) {
 	})
 }
 
+func TestWrite_UploadsWhileAnIndexFileIsSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
+		var first sync.Once
+		var uploaded int64
+		f.memory.SetHook(func(_ context.Context, op backendtest.Op, h backend.Handle) error {
+			if op == backendtest.Save && h.Kind == backend.Index {
+				first.Do(func() {
+					synctest.Wait()
+					uploaded = f.memory.Used()
+				})
+			}
+			return nil
+		})
+		f.backup(seeds(1<<20, 1<<20+2*80, 2)...)
+		if uploaded < 3.5*packSize {
+			t.Errorf("uploaded %d bytes before the first index file was stored, want four packs", uploaded)
+		}
+	})
+}
+
 func TestWrite_RepeatsLittleAfterKill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := inMemory(t)

@@ -9,16 +9,19 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"btrmesh/internal/vault/format"
 )
 
-// A kill wastes the packs that no index file lists yet: less than maxUnindexedBytes, and one more pack for each
-// upload. That is under 52 MiB.
+// A kill wastes the packs that no index file lists yet. The limit leaves room to upload two packs while two are being indexed.
 const (
 	parallelUploads   = 2
-	maxUnindexedBytes = 20 << 20
-	maxUnindexedBlobs = 2 * maxPackBlobs
+	maxUnindexedBytes = 4 * packSize
+
+	// An index file is due when the uploaded packs reach either amount.
+	indexAfterBytes = 20 << 20
+	indexAfterBlobs = 2 * maxPackBlobs
 
 	readBackBlobs = 3
 )
@@ -31,6 +34,7 @@ type uploader struct {
 	sent     []*outgoingPack // uploads that may be running; guarded by the Writer's turn
 	hasBegun bool            // a pack has been sent; guarded likewise
 
+	window     *semaphore.Weighted // of maxUnindexedBytes
 	deliveries deliveries
 
 	turn     turn          // for the fields below
@@ -40,7 +44,15 @@ type uploader struct {
 }
 
 func newUploader(s *Reader) *uploader {
-	return &uploader{session: s, queue: make(chan *outgoingPack), buffers: make(bufferPool, parallelUploads), turn: newTurn()}
+	return &uploader{
+		session: s, queue: make(chan *outgoingPack), buffers: make(bufferPool, parallelUploads),
+		window: semaphore.NewWeighted(maxUnindexedBytes), turn: newTurn(),
+	}
+}
+
+// windowShare returns how much of the window a pack takes. A pack with one huge blob must fit too.
+func windowShare(entries []format.Entry) int64 {
+	return min(format.Pack{Blobs: entries}.Size(), packSize)
 }
 
 // run serves uploads while work runs. If work fails, it abandons the running uploads and indexes the finished ones.
@@ -65,18 +77,30 @@ func (u *uploader) run(ctx context.Context, work func() error) error {
 	return err
 }
 
+// serve uploads one pack after another, and does not wait for their index files.
 func (u *uploader) serve(ctx context.Context) {
+	var recording sync.WaitGroup
+	defer recording.Wait()
 	for {
 		select {
 		case pack := <-u.queue:
-			if err := u.upload(ctx, pack); err != nil && ctx.Err() == nil {
-				u.session.fail(err)
+			stored, err := u.upload(ctx, pack)
+			if err != nil {
+				u.finish(ctx, pack, err)
+				continue
 			}
-			close(pack.uploaded)
+			recording.Go(func() { u.finish(ctx, pack, u.record(ctx, stored)) })
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+func (u *uploader) finish(ctx context.Context, pack *outgoingPack, err error) {
+	if err != nil && ctx.Err() == nil {
+		u.session.fail(err)
+	}
+	close(pack.uploaded)
 }
 
 func (u *uploader) newPack(ctx context.Context, kind format.BlobType) *outgoingPack {
@@ -122,16 +146,25 @@ func (u *uploader) stopped() error {
 	}
 }
 
-func (u *uploader) upload(ctx context.Context, p *outgoingPack) error {
+// upload stores a pack, which the caller must pass to record. If either fails, the caller must end ctx.
+func (u *uploader) upload(ctx context.Context, p *outgoingPack) (format.Pack, error) {
+	if err := u.window.Acquire(ctx, windowShare(p.entries)); err != nil {
+		return format.Pack{}, context.Cause(ctx)
+	}
 	observed, end := u.deliveries.follow(ctx, &p.packer)
 	pack, _, err := u.session.repo.savePack(observed, &p.packer)
 	end(err == nil)
 	if err != nil {
-		return err
+		return format.Pack{}, err
 	}
 	if body := u.session.unindexed.stored(p, pack.ID); p.kind == format.DataBlob {
 		u.buffers.put(body)
 	}
+	return pack, nil
+}
+
+// record notes an uploaded pack, and writes an index file if one is due.
+func (u *uploader) record(ctx context.Context, pack format.Pack) error {
 	u.turn.wait()
 	defer u.turn.end()
 	u.uploaded = append(u.uploaded, pack)
@@ -142,7 +175,7 @@ func (u *uploader) upload(ctx context.Context, p *outgoingPack) error {
 		bytes += pack.Size()
 		blobs += len(pack.Blobs)
 	}
-	if bytes < maxUnindexedBytes && blobs < maxUnindexedBlobs {
+	if bytes < indexAfterBytes && blobs < indexAfterBlobs {
 		return nil
 	}
 	if err := u.index(ctx); err != nil {
@@ -172,6 +205,9 @@ func (u *uploader) index(ctx context.Context) error {
 		return err
 	}
 	u.session.unindexed.drop(u.uploaded)
+	for _, pack := range u.uploaded {
+		u.window.Release(windowShare(pack.Blobs))
+	}
 	u.uploaded = nil
 	return nil
 }
