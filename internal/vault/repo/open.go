@@ -96,7 +96,7 @@ func Open(ctx context.Context, store backend.Backend, password string, options O
 		configIntact, err := id.confirm(ctx, store)
 		if err == nil {
 			r := newRepository(store, id, password, key, config, options)
-			r.rounds.isConfirmed = configIntact && options.Visitor
+			r.rounds.isPrepared = configIntact && options.Visitor
 			return r, nil
 		}
 		if !errors.Is(err, ErrOtherRepository) {
@@ -138,7 +138,7 @@ func openStored(ctx context.Context, store backend.Backend, password string, opt
 		key, config, err := id.unlock(password)
 		if err == nil {
 			r := newRepository(store, id, password, key, config, options)
-			r.rounds.isConfirmed = options.Visitor
+			r.rounds.isPrepared = options.Visitor
 			return r, nil
 		}
 		if !errors.Is(err, ErrWrongKey) {

@@ -29,6 +29,7 @@ type Options struct {
 	// Limit paces the uploads of all sessions together. It may be nil. A session also obeys the limits of its context.
 	Limit *rate.Limiter
 	// Visitor makes the Repository change nothing in the storage. It neither takes nor honours locks, and only Read works.
+	// Its first session must begin with Snapshots.
 	Visitor bool
 	// ExpectsSession, if it is set and reports true, keeps the lock of a round after its last session. Its owner must
 	// call EndRound when the answer has become false. It must not block.

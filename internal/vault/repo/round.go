@@ -33,8 +33,8 @@ func (r *round) serves(purpose access, now time.Time) bool {
 
 // rounds tracks the round that new sessions join.
 type rounds struct {
-	beginning   turn // so that sessions which start together share one round
-	isConfirmed bool // Open has read the config for the first round of a visitor; guarded by beginning
+	beginning  turn // so that sessions which start together share one round
+	isPrepared bool // Open has done all that the first round of a visitor needs; guarded by beginning
 
 	mu      sync.Mutex
 	current *round // may be nil
@@ -77,10 +77,6 @@ func (all *rounds) isShared(r *round) bool {
 }
 
 func (r *Repository) confirmIdentity(ctx context.Context) error {
-	if r.rounds.isConfirmed {
-		r.rounds.isConfirmed = false
-		return nil
-	}
 	configIntact, err := r.identity.confirm(ctx, r.store)
 	if err == nil && !configIntact {
 		r.health.alarm()
@@ -89,6 +85,24 @@ func (r *Repository) confirmIdentity(ctx context.Context) error {
 }
 
 func (r *Repository) beginRound(ctx context.Context, purpose access) (*round, error) {
+	held, err := r.prepareRound(ctx, purpose)
+	if err != nil {
+		return nil, err
+	}
+	if r.locker.isAlone(held) { // the shared purposes differ only in how they judge other locks
+		purpose = max(purpose, writing)
+	}
+	return &round{
+		purpose: purpose, lease: held, began: r.options.now(), commits: commitGroup{leading: newTurn()}, sessions: 1, surveying: newTurn(),
+	}, nil
+}
+
+// prepareRound confirms the storage, takes the lock and refreshes the index.
+func (r *Repository) prepareRound(ctx context.Context, purpose access) (*lease, error) {
+	if r.rounds.isPrepared { // a visitor reads the index with the snapshots, and whenever it misses a blob
+		r.rounds.isPrepared = false
+		return r.locker.acquire(ctx, purpose)
+	}
 	if err := r.confirmIdentity(ctx); err != nil {
 		return nil, err
 	}
@@ -100,12 +114,7 @@ func (r *Repository) beginRound(ctx context.Context, purpose access) (*round, er
 		r.locker.release(ctx, held)
 		return nil, err
 	}
-	if r.locker.isAlone(held) { // the shared purposes differ only in how they judge other locks
-		purpose = max(purpose, writing)
-	}
-	return &round{
-		purpose: purpose, lease: held, began: r.options.now(), commits: commitGroup{leading: newTurn()}, sessions: 1, surveying: newTurn(),
-	}, nil
+	return held, nil
 }
 
 // leaveRound ends a session. After a failure, the next session checks the storage again.

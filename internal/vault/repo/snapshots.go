@@ -50,7 +50,7 @@ func (s *Reader) eachSnapshot(ctx context.Context, visit func(Stored)) (files li
 		return files, nil, nil
 	}
 	// Another program may have written these, and their index files, since the session began.
-	if err := s.repo.index.refresh(ctx, s.codec); err != nil {
+	if err := s.repo.catchUp(ctx, s.codec); err != nil {
 		return nil, nil, err
 	}
 	for len(unknown) > 0 {
