@@ -115,7 +115,17 @@ func (p *Set) Claim(ctx context.Context, v View, dry bool) (View, error) {
 	}
 	defer leave()
 	v.UUID = pool.UUID
-	return v, pool.Claim(p.Me)
+	if err := pool.Claim(p.Me); err != nil {
+		return v, err
+	}
+	// The first use of an owned pool cleans it up, which must not happen during the caller's work.
+	v.There.Owner = p.Me
+	_, leaveOwned, err := p.Use(ctx, v, func(error) {})
+	if err != nil {
+		return v, err
+	}
+	leaveOwned()
+	return v, nil
 }
 
 // enter opens the pool for one user, unless its disk hangs.
