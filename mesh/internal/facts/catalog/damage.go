@@ -16,13 +16,14 @@ const damageNote = "damage"
 
 // receivedFacts are the facts of a received snapshot that take effort to read.
 type receivedFacts struct {
+	encoded    string // the stored provenance, which changes when restic edits a snapshot in a vault
 	provenance model.Provenance
 	mark       model.Damage
 	isMarked   bool // otherwise the snapshot has not been examined
 }
 
 func (p *Pool) receivedFacts(replica receive.Replica, got receive.Received) (receivedFacts, error) {
-	if facts, cached := p.cache.cachedReceived(got.UUID); cached {
+	if facts, cached := p.cache.cachedReceived(got.UUID); cached && facts.encoded == got.Provenance {
 		return facts, nil
 	}
 	defer p.takeTurn()() // a concurrent Mark must not be overwritten in the cache
@@ -36,7 +37,7 @@ func (p *Pool) receivedFacts(replica receive.Replica, got receive.Received) (rec
 		provenance.Sequence = got.CTransID
 		provenance.Inexact = true
 	}
-	facts := receivedFacts{provenance: provenance}
+	facts := receivedFacts{provenance: provenance, encoded: got.Provenance}
 	note, err := p.disk.ReadNote(replica, got, damageNote)
 	if err != nil {
 		return facts, err

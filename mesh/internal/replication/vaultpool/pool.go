@@ -33,8 +33,8 @@ type disk struct {
 	vault *Vault
 }
 
-// MountID changes whenever the vault is loaded or restic has edited a snapshot, so that the catalog reads its records again.
-func (d disk) MountID() uint64 { return d.vault.instance + d.vault.edits.Load() }
+// MountID changes whenever the vault is loaded, so that the catalog reads its records again.
+func (d disk) MountID() uint64 { return d.vault.instance }
 
 func (d disk) ReadOnly() bool { return d.vault.State().TakenOverBy != "" }
 
