@@ -84,6 +84,7 @@ const (
 	targetSucceeded   trouble = "target-succeeded"
 	shareForgotten    trouble = "share-forgotten"
 	serverReinstalled trouble = "server-reinstalled"
+	lostWhileCopying  trouble = "lost-while-copying"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -99,7 +100,7 @@ var (
 		vaultFilesLost, standInAttacked, shareReplaced, vaultMoved, rolledBackByHand, vaultSwapped, recoveredInSteps,
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
-		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled,
+		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 	}
 )
 
@@ -148,7 +149,7 @@ var impossibilities = []impossibility{
 	},
 	{
 		setups:   []setup{quickStart, btrfsDisk, relay, rockstor, mutual, namesakes},
-		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited, serverReinstalled},
+		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited, serverReinstalled, lostWhileCopying},
 		reason:   "there is no vault",
 	},
 	{
@@ -231,5 +232,6 @@ var (
 		{mutual, plain, targetSucceeded},
 		{threeTwoOne, plain, shareForgotten},
 		{vaultDisk, plain, serverReinstalled},
+		{vaultDisk, plain, lostWhileCopying},
 	}
 )

@@ -52,6 +52,7 @@ var troubleScripts = map[trouble]func(*drill){
 	targetSucceeded:   (*drill).succeedTarget,
 	shareForgotten:    (*drill).forgetShare,
 	serverReinstalled: (*drill).reinstallServer,
+	lostWhileCopying:  (*drill).loseSourceWhileCopying,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
