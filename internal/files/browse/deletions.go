@@ -37,11 +37,23 @@ func (h *history) readSince(req control.RestoreFile) (time.Time, error) {
 	return since, nil
 }
 
-// supersededAt returns the time of the next accepted snapshot after s, or zero if there is none.
+// markBackdated finds the snapshots whose time precedes that of an earlier one, as when the clock was behind.
+func (h *history) markBackdated() {
+	var latest time.Time
+	for _, s := range slices.Backward(h.snapshots) {
+		s.isBackdated = s.taken.Before(latest)
+		if !s.isBackdated && !s.taken.After(h.browser.Now) {
+			latest = s.taken
+		}
+	}
+}
+
+// supersededAt returns the first credible time of an accepted snapshot after s, or zero if there is none.
 func (h *history) supersededAt(s *snapshot) time.Time {
 	position, _ := slices.BinarySearchFunc(h.snapshots, s, newestFirst)
 	for _, next := range slices.Backward(h.snapshots[:position]) {
-		if !next.isUnfinished() && !h.isRejected(next) && !next.record.MayOmitFilesOf(s.record) {
+		isAccepted := !next.isUnfinished() && !h.isRejected(next)
+		if isAccepted && !next.isBackdated && !next.record.MayOmitFilesOf(s.record) {
 			return next.taken
 		}
 	}

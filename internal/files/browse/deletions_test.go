@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 )
 
@@ -42,6 +43,21 @@ func TestRestore_SinceSelectsRecentDeletions(t *testing.T) {
 		if got := f.shell(f.share, listFiles); got != want {
 			t.Errorf("since %s: the share has %s, want %s", since, got, want)
 		}
+	}
+}
+
+func TestRestore_SinceIncludesDeletionsWhileTheClockWasBehind(t *testing.T) {
+	f := newFixture(t, "echo 1 | tee old a", "echo 2 >a")
+	for i, script := range []string{"echo 3 >b", "true"} {
+		id := btrfs.UUID{0xff, byte(i)}
+		f.dirs[id] = t.TempDir()
+		f.shell(f.dirs[id], script)
+		taken := december(i+1).AddDate(-1, 0, 0)
+		f.local.Add(Snapshot{Origin: id, Name: btrfs.SnapshotName(taken), Taken: taken}, id)
+	}
+	f.mustRestore(control.RestoreFile{Path: "photos", Missing: true, Since: "today"})
+	if got, want := f.shell(f.share, listFiles), "./a=2 ./b=3"; got != want {
+		t.Errorf("the share has %s, want %s", got, want)
 	}
 }
 

@@ -120,6 +120,7 @@ type snapshot struct {
 	age     int       // its position in the history, in which the newest has the lowest
 	holders []*holder // cheapest first
 
+	isBackdated bool            // see markBackdated
 	isEditNoted bool            // see provesAbsence
 	hasTag      map[string]bool // by directory; see isIgnoredIn
 }

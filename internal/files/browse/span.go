@@ -132,6 +132,7 @@ func (h *history) order(histories ...[]model.Snapshot) {
 		h.snapshots = append(h.snapshots, s)
 		h.byOrigin[s.origin] = s
 	}
+	h.markBackdated()
 }
 
 // shift converts between the paths of a history and those of a share that encloses its share or is nested in it.
