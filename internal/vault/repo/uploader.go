@@ -14,9 +14,9 @@ import (
 	"btrmesh/internal/vault/format"
 )
 
-// A kill wastes the packs that no index file lists yet. The limit leaves room to upload two packs while two are being indexed.
+// A kill wastes the packs that no index file lists yet. The limit leaves room for uploads while two packs are being indexed.
 const (
-	parallelUploads   = 2
+	parallelUploads   = 3
 	maxUnindexedBytes = 4 * packSize
 
 	// An index file is due when the uploaded packs reach either amount.
@@ -163,8 +163,15 @@ func (u *uploader) upload(ctx context.Context, p *outgoingPack) (format.Pack, er
 	return pack, nil
 }
 
-// record notes an uploaded pack, and writes an index file if one is due.
+// record notes an uploaded pack. The reserve grows after each index file, and does not delay the next one.
 func (u *uploader) record(ctx context.Context, pack format.Pack) error {
+	if wasDue, err := u.indexIfDue(ctx, pack); !wasDue || err != nil {
+		return err
+	}
+	return u.session.repo.growReserve(ctx)
+}
+
+func (u *uploader) indexIfDue(ctx context.Context, pack format.Pack) (wasDue bool, err error) {
 	u.turn.wait()
 	defer u.turn.end()
 	u.uploaded = append(u.uploaded, pack)
@@ -176,12 +183,9 @@ func (u *uploader) record(ctx context.Context, pack format.Pack) error {
 		blobs += len(pack.Blobs)
 	}
 	if bytes < indexAfterBytes && blobs < indexAfterBlobs {
-		return nil
+		return false, nil
 	}
-	if err := u.index(ctx); err != nil {
-		return err
-	}
-	return u.session.repo.growReserve(ctx)
+	return true, u.index(ctx)
 }
 
 // sample gives each pack the same chance of being read back.
