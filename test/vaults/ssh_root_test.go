@@ -166,3 +166,27 @@ func TestSSH_SurvivesADowngrade(t *testing.T) {
 	a.Upgrade()
 	a.Must("vault", "check", "box")
 }
+
+//test:full
+func TestSSH_StatusNoticesALostSnapshot(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a")
+	a, server := l.Nodes[0], l.StartSSHServer(t.TempDir())
+	location := sftptest.Location(server.Address, "vault")
+	access := []string{"--key-file", a.Dir + "/key", "--host-key", server.Fingerprint, "--ssh-key", server.KeyFile}
+	startWithPhotos(t, a)
+	a.Must(append([]string{"vault", "add", "box", location}, access...)...)
+	a.Must("protect", "--to", "box", "--every", "1d", "--yes")
+	a.Must("sync")
+	lab.MustRun(t, "cp", "-a", server.Home+"/vault", server.Home+"/image")
+	a.InPool("echo new >photos/newest")
+	a.Must("sync")
+	lab.MustRun(t, "sh", "-c", `cd "$0" && mv vault lost && mv image vault`, server.Home)
+
+	a.Eventually(2*lab.Patience, "the vault has the newest file again", func() bool {
+		a.Run("status")
+		_, _, exit := a.Run(append([]string{"restore", "photos/newest", "--to", a.Pool.Path() + "/", "--from", location}, access...)...)
+		return exit == 0
+	})
+	a.WantInPool("newest", "new")
+}

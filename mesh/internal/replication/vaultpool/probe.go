@@ -29,8 +29,8 @@ const (
 	probeTimeout = time.Minute
 )
 
-// Probe finds out whether the vault can be used. It only lists the key files unless they have changed, so that an
-// idle disk can sleep.
+// Probe finds out whether the vault can be used. It only lists the key files, and the snapshot files of a server, unless
+// they have changed, so that an idle disk can sleep.
 func (v *Vault) Probe(ctx context.Context) { v.probeIf(ctx, func(Status) bool { return true }) }
 
 // probeIf is like Probe, if isNeeded still holds once the earlier probes have ended.
@@ -62,8 +62,11 @@ func (v *Vault) probeIf(ctx context.Context, isNeeded func(Status) bool) {
 func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 	var differs bool
 	var comparing sync.WaitGroup
-	if isQuestioned {
+	switch kind := v.State().Location.Kind(); {
+	case isQuestioned:
 		comparing.Go(func() { differs = !v.looksUnchanged(ctx) })
+	case kind == OnSSHServer, kind == OnRESTServer: // it may return to an older image between two probes, and bills no request
+		comparing.Go(func() { differs = !v.listsAllSnapshots(ctx) })
 	}
 	keyFiles, err := v.contact(ctx)
 	comparing.Wait()
@@ -113,6 +116,19 @@ func (v *Vault) probe(ctx context.Context, isQuestioned bool) error {
 		return err
 	}
 	return v.checkKey(ctx, r)
+}
+
+// listsAllSnapshots reports whether the storage confirms each snapshot that counts as a copy. It takes no lock, and the runs
+// that add or delete snapshots meanwhile do not affect its answer.
+func (v *Vault) listsAllSnapshots(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	expected := v.allSnapshots()
+	listed, err := v.listSnapshotFiles(ctx, impatient(v.storage))
+	return err == nil && !slices.ContainsFunc(expected, func(s snapshot) bool {
+		now, isKnown := v.snapshot(s.Facts.Local)
+		return isKnown && now.Presence == present && !listed[now.File]
+	})
 }
 
 // contact returns the names of the key files, and measures the storage.

@@ -11,7 +11,6 @@ import (
 
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/fail"
-	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/mesh/pools"
 )
@@ -97,15 +96,11 @@ func (v *Vault) looksUnchanged(ctx context.Context) bool {
 		}
 	}
 	storage := impatient(v.storage)
-	listed := map[format.ID]bool{}
+	var listed map[format.ID]bool
 	var listing errgroup.Group
-	listing.Go(func() error {
-		return storage.List(ctx, backend.Snapshot, func(file backend.Info) error {
-			if id, err := format.ParseID(file.Name); err == nil && !v.isIgnored(id) {
-				listed[id] = true
-			}
-			return nil
-		})
+	listing.Go(func() (err error) {
+		listed, err = v.listSnapshotFiles(ctx, storage)
+		return err
 	})
 	hasData, err := r.Glance(ctx, storage)
 	return errors.Join(err, listing.Wait()) == nil && hasData && maps.Equal(listed, expected)

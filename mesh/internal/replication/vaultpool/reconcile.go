@@ -15,7 +15,7 @@ import (
 func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 	expected := v.allSnapshots() // before the listing, which may miss a concurrent commit
 	manifestFile := v.State().Manifest.File
-	listed, err := v.listSnapshotFiles(ctx)
+	listed, err := v.listSnapshotFiles(ctx, v.storage)
 	if err != nil {
 		return err
 	}
@@ -64,9 +64,9 @@ func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 	return nil
 }
 
-func (v *Vault) listSnapshotFiles(ctx context.Context) (map[format.ID]bool, error) {
+func (v *Vault) listSnapshotFiles(ctx context.Context, storage backend.Backend) (map[format.ID]bool, error) {
 	listed := map[format.ID]bool{}
-	err := v.storage.List(ctx, backend.Snapshot, func(file backend.Info) error {
+	err := storage.List(ctx, backend.Snapshot, func(file backend.Info) error {
 		if id, err := format.ParseID(file.Name); err == nil && !v.isIgnored(id) {
 			listed[id] = true
 		}
