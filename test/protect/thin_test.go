@@ -102,6 +102,7 @@ func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
 
 		p.a.MustEditPolicy(control.SetPolicy{Set: thinTo("last=2")})
 		time.Sleep(time.Minute)
+		p.a.WantCondition("task.no_space", false)
 		p.a.WantSynced()
 		p.b.WantFile(p.b.NewestPath("docs@nas-a"), "video", meshtest.Blob(99, videoBytes))
 		p.wantHistory("2 3 4 5")

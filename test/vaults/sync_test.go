@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/control"
+	"btrmesh/state/task"
 )
 
 // wantSyncGivesUp begins an outage during a slow sync, which must then fail soon with text.
@@ -87,5 +88,24 @@ func TestSync_NamesTheSizeLimitOfAProxy(t *testing.T) {
 		}
 		server.Inject(nil)
 		a.WantSynced()
+	})
+}
+
+func TestSync_UsesThinningThatWasTurnedOnDuringARun(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
+		isData := func(r *http.Request) bool {
+			return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/data/")
+		}
+		server.Inject(s3test.When(isData, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			time.Sleep(20 * time.Second)
+			s3test.Refuse(http.StatusInsufficientStorage, "QuotaExceeded", "")(w, r, next)
+		}))
+		a.Write("photos", map[string]string{"one": "changed"})
+		_, err := a.RunTask(a.Ctx(), control.RunTask{Task: "photos-cloud"})
+		a.Check(err)
+		time.Sleep(5 * time.Second)
+		_, err = a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "cloud", Set: task.Patch{WhenFull: new(task.Thin)}})
+		a.Check(err)
+		a.WantSyncFailure("It was not thinned")
 	})
 }

@@ -195,7 +195,7 @@ func (svc *Service) revise(tx *state.Tx, t *state.Task, r Revision) error {
 	if r.Release {
 		t.Policy = ""
 	}
-	t.Settings = r.SettingsOf(*t)
+	svc.setSettings(t, r.SettingsOf(*t))
 	return setting.Check(&t.Settings)
 }
 

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // RunRequest describes a run that was requested.
@@ -154,6 +155,21 @@ func (svc *Service) describeRequest(t state.Task) RunRequest {
 		request.Waiting = step.Reason
 	}
 	return request
+}
+
+// endBackoff lets a failing task try again at once.
+func (svc *Service) endBackoff(t *state.Task) {
+	if t.Failures > 0 {
+		t.NextTry = svc.Now()
+	}
+}
+
+// setSettings changes the settings of t. Its last failure may recommend thinning, so turning that on starts a retry.
+func (svc *Service) setSettings(t *state.Task, settings task.Settings) {
+	if settings.Thins() && !t.Thins() {
+		svc.endBackoff(t)
+	}
+	t.Settings = settings
 }
 
 // numberOf returns the number of a live run of t. A run that has only just been registered is about to

@@ -203,6 +203,22 @@ func (svc *Service) noteRetirement(one *Syncing) error {
 	return nil
 }
 
+// requestAgain waits for a new run instead of the one that was under way at the first request.
+func (svc *Service) requestAgain(one *Syncing) error {
+	_, err := svc.modify(one.Task.Name, false, func(_ *state.Tx, t *state.Task) (unchanged bool, _ error) {
+		svc.endBackoff(t)
+		return false, nil
+	})
+	if err != nil {
+		return err
+	}
+	one.request.Run = one.Run.Number + 1
+	one.request.Already = false
+	one.Run = state.Run{}
+	svc.WakeUp()
+	return nil
+}
+
 // advance updates a pending task. A plan from before the request may name an obstacle that is gone.
 func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 	name := one.Task.Name
@@ -216,12 +232,15 @@ func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 	}
 	one.Run = run
 	one.Reason = step.Reason
+	lackedRoom := run.State == state.Failed && (run.Code == control.CodeNoSpace || run.Code == control.CodeQuotaExceeded)
 	switch {
 	case run.State == state.Done && run.AsOf.Before(one.request.AskedAt), run.State == state.Failed && run.Skipped:
 		one.EarlierBytes += run.AppliedBytes
 		one.Run = state.Run{}
 		one.request.Run++
 		return svc.advance(one, isPlanCurrent)
+	case lackedRoom && one.request.Already: // it began with the settings from before the request, which may now allow thinning
+		return svc.requestAgain(one)
 	case run.State == state.Done:
 		one.State = SyncCopied
 	case run.State != state.Failed && svc.Inventory.IsAsleep(one.Task): // a run may still be trying to reach it

@@ -185,9 +185,11 @@ func (svc *Service) Edit(ctx context.Context, t state.Task, patch task.Patch, dr
 	var old task.Settings
 	change, err := svc.modify(t.Name, dry, func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
 		old = t.Settings
-		if t.Settings, err = patched(*t, patch); err != nil {
+		wanted, err := patched(*t, patch)
+		if err != nil {
 			return false, err
 		}
+		svc.setSettings(t, wanted)
 		return len(setting.Changed(old, t.Settings)) == 0, nil
 	})
 	if err != nil {
