@@ -90,7 +90,7 @@ func (a *API) previewIgnoredBy(ctx context.Context, c *policy.Change, set task.P
 	var tasks []state.Task
 	for _, g := range c.Goals {
 		s := g.Share
-		tasks = append(tasks, state.Task{Settings: c.Settings, Share: s.Name, ShareUUID: s.UUID, Set: g.Set, Pool: s.Pool, PoolName: s.PoolName})
+		tasks = append(tasks, state.Task{Settings: c.Settings, Share: s.Name, ShareUUID: s.UUID, Pool: s.Pool, PoolName: s.PoolName})
 	}
 	p := a.previewIgnored(ctx, tasks...)
 	for _, d := range c.Demands {

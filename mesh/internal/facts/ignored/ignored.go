@@ -3,37 +3,48 @@ package ignored
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/foldersize"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
-// FilterOf returns the filter for a new copy of the subvolume of t. Patterns start at the outermost share of its set.
+// FilterOf returns the filter for a new copy of the subvolume of t. Patterns start at the top of its share, whether or not
+// a task copies that, so no change of a policy's selection can move them.
 func FilterOf(ctx context.Context, pool *pools.Pool, t state.Task, subvolume btrfs.Share) (ignore.Filter, error) {
 	if !t.IgnoresFiles() {
 		return ignore.Filter{}, nil
 	}
-	filter := t.Filter()
-	top := subvolume
-	if !t.Set.IsZero() && t.Set != subvolume.UUID {
-		outer, err := pool.ShareByUUID(ctx, t.Set)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return ignore.Filter{}, fmt.Errorf("find the share around %s: %w", subvolume.Name, err)
-		}
-		if part := sharetree.OfNames([]string{outer.Name, subvolume.Name}).At(subvolume.Name); err == nil && part.Parent() != nil {
-			top = outer
-			filter.Part = part.Parent().PathTo(part)
+	top, err := outermost(ctx, pool, subvolume)
+	if err != nil {
+		return ignore.Filter{}, fmt.Errorf("find the share around %s: %w", subvolume.Name, err)
+	}
+	filter := t.Filter().Within(top.Path, rockstor.MountPoint(top.Name))
+	if part := sharetree.OfNames([]string{top.Name, subvolume.Name}).At(subvolume.Name); part.Parent() != nil {
+		filter.Part = part.Parent().PathTo(part)
+	}
+	return filter, nil
+}
+
+// outermost returns the top of the share that a subvolume belongs to. Pool.Shares would omit one that a handover has frozen.
+func outermost(ctx context.Context, pool *pools.Pool, subvolume btrfs.Share) (btrfs.Share, error) {
+	for _, name := range sharetree.NamesAround(subvolume.Name) {
+		outer, err := pool.Share(ctx, name)
+		switch {
+		case shares.IsGone(err): // a plain directory
+		case err != nil:
+			return btrfs.Share{}, err
+		case outer.Elsewhere == subvolume.Elsewhere && outer.Path != "":
+			return outer, nil
 		}
 	}
-	return filter.Within(top.Path, rockstor.MountPoint(top.Name)), nil
+	return subvolume, nil
 }
 
 // Count walks the subvolume of t. If ctx ends first, it returns the sums so far with the error.

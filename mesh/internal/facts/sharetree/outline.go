@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"
 )
@@ -121,6 +122,9 @@ func OfReplicas(listed []inventory.Replica) PoolOutline[inventory.Replica] {
 func OfNames(names []string) PoolOutline[string] {
 	return InPool(names, func(name string) string { return name })
 }
+
+// NamesAround returns the names that the subvolumes around another one may have, outermost first.
+func NamesAround(name string) []string { return nesting.Parents(name) }
 
 // RootNames returns the names of the Roots.
 func (o *Outline[T]) RootNames() []string {
