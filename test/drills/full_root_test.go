@@ -80,6 +80,11 @@ func (d *drill) thinFullPlace() {
 	}
 	filler := p.disk.dir + "/.filler"
 	d.fill(filler)
+	if d.ignored != "" && p.kind == usbVault { // larger than all that thinning could free
+		ignored := d.live.path(d.shares()[0] + "/file-large3")
+		d.system("dd", "if=/dev/urandom", "of="+ignored, "bs=1M", "count=130")
+		defer func() { d.must(os.Remove(ignored)) }()
+	}
 	replaceLarge()
 	if slices.ContainsFunc(d.live.status().Warnings, func(c cause) bool { return c.Code == "task.no_space" }) {
 		d.fail(hintsLeadHome, "%s is full, and was not thinned: %s", p, d.lastSync)

@@ -214,6 +214,7 @@ var (
 		{threeTwoOne, converted, sourceDiskDead},
 		{threeTwoOne, filesIgnored, sourceDiskDead},
 		{vaultDisk, filesIgnored, sourceLost},
+		{vaultDisk, filesIgnored, placeThinned},
 		{rockstor, converted, filesDeleted},
 		{quickStart, excluded, standInAttacked},
 		{rockstor, plain, mountsDiffer},

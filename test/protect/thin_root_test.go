@@ -218,3 +218,20 @@ func TestThin_OlderTargetStops(t *testing.T) {
 		t.Errorf("sync exits with %d, and %v became %v:\n%s", code, before, p.snapshots(), diag)
 	}
 }
+
+//test:full
+func TestThin_IgnoredFilesNeedNoRoom(t *testing.T) {
+	t.Parallel()
+	p := newThinnedVault(t)
+	p.source.Must("protect", "--to", "usb", "--ignore", "*.iso", "--yes")
+	p.fill()
+	before := p.snapshots()
+	lab.Fill(t, p.path("raw"), "new.iso", 4*p.videoBytes)
+	p.videoBytes *= 2
+	p.replaceVideo()
+	p.source.Must("sync")
+	if left := p.snapshots(); !p.hasLost(before) || len(left) < len(before)-2 {
+		t.Errorf("a video of twice the size has turned %v into %v", before, left)
+	}
+	p.check()
+}

@@ -46,6 +46,8 @@ type Provenance struct {
 	Edited bool `json:"edited,omitempty"`
 	// Ignored describes the files that this copy leaves out. Only a copy in a vault, or a download of it, has any.
 	Ignored ignore.Filter `json:"ignored,omitzero"`
+	// Remainder says whether Ignored has left any file.
+	Remainder ignore.Remainder `json:"remainder,omitempty"`
 
 	// Converted lists the directories whose files "share convert" has moved into parts, at any time in the past.
 	Converted []string `json:"converted,omitempty"`

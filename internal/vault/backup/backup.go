@@ -58,15 +58,17 @@ type Result struct {
 	Root         format.ID // for the snapshot file
 	Files, Bytes int64     // regular files of the whole snapshot and their sizes; zero unless the run visited all
 	ReadBytes    int64
+	Remainder    ignore.Remainder
 }
 
 // Write saves the blobs of a snapshot. The caller commits them. A file that is damaged on the disk gives a
 // [*btrfs.UnreadableError].
 func Write(ctx context.Context, to *repo.Writer, r Request) (Result, error) {
-	w, old, err := newWalker(ctx, to, r)
+	w, old, err := newWalker(ctx, to.Reader, r)
 	if err != nil {
 		return Result{}, err
 	}
+	w.polynomial = to.Polynomial()
 	var root tree.Node
 	err = runPipeline(ctx, to, func(ctx context.Context, p *pipeline) error {
 		w.pipeline = p
@@ -79,7 +81,11 @@ func Write(ctx context.Context, to *repo.Writer, r Request) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	result := Result{Root: id, ReadBytes: w.meter.bytes}
+	remainder, err := w.sieve.remainder(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	result := Result{Root: id, ReadBytes: w.meter.bytes, Remainder: remainder}
 	if w.changed == nil {
 		result.Files = w.files
 		result.Bytes = w.bytes
@@ -88,7 +94,7 @@ func Write(ctx context.Context, to *repo.Writer, r Request) (Result, error) {
 }
 
 // newWalker decides how far a run relies on its parent. It also returns the earlier version of the top directory.
-func newWalker(ctx context.Context, to *repo.Writer, r Request) (*walker, version, error) {
+func newWalker(ctx context.Context, to *repo.Reader, r Request) (*walker, version, error) {
 	_, sourceParent := r.Source.UUIDs()
 	hasParent := !r.Parent.Root.IsZero() && !btrfs.UUID(sourceParent).IsZero()
 	base := r.Parent
@@ -96,8 +102,8 @@ func newWalker(ctx context.Context, to *repo.Writer, r Request) (*walker, versio
 		base = r.Hint
 	}
 	w := &walker{
-		source: r.Source, index: to.Reader, stored: newStoredTrees(to.Reader), meter: &meter{report: r.Progress, matched: r.Matched},
-		polynomial: to.Polynomial(), hasParent: hasParent, reread: r.Reread, links: map[uint64]*linkedFile{},
+		source: r.Source, index: to, stored: newStoredTrees(to), meter: &meter{report: r.Progress, matched: r.Matched},
+		hasParent: hasParent, reread: r.Reread, links: map[uint64]*linkedFile{},
 		sieve: sieve{r.Ignore, r.Source}, aboveParts: dirsAbove(r.Parts),
 	}
 	root, err := w.stored.open(ctx, base)

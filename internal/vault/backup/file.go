@@ -43,6 +43,10 @@ func (w *walker) storeFile(ctx context.Context, at string, inode inodes.Inode, o
 	if err != nil {
 		return nil, readError(w.source, at, 0, err)
 	}
+	if w.tally != nil {
+		w.tally.bytes.Add(f.newBytes(largestHoles(holes)))
+		return f.content, nil
+	}
 	var next int64
 	for _, hole := range largestHoles(holes) {
 		if err := f.storeData(ctx, inodes.Range{Start: next, End: hole.Start}); err != nil {

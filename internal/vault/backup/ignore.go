@@ -65,6 +65,44 @@ func (s sieve) isCache(ctx context.Context, at string, entries []inodes.Entry) (
 	return string(start) == ignore.CacheSignature, err
 }
 
+// remainder finds out whether the filter leaves any file. It stops at the first one.
+func (s sieve) remainder(ctx context.Context) (ignore.Remainder, error) {
+	if s.filter.IsZero() {
+		return ignore.SomeFiles, nil
+	}
+	keepsFile, err := s.keepsFileIn(ctx, inodes.Root, ".", s.filter.Top())
+	if err != nil || keepsFile {
+		return ignore.SomeFiles, err
+	}
+	hasFile, err := sieve{source: s.source}.keepsFileIn(ctx, inodes.Root, ".", ignore.Cursor{})
+	if err != nil || hasFile {
+		return ignore.AllIgnored, err
+	}
+	return ignore.NoFiles, nil
+}
+
+// keepsFileIn reports whether a copy has a file in or below a directory. The tag of a cache does not count.
+func (s sieve) keepsFileIn(ctx context.Context, number uint64, at string, c ignore.Cursor) (bool, error) {
+	if ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	dir, err := s.list(ctx, number, at, c, func(string) bool { return false })
+	if err != nil || dir.isCache {
+		return false, err
+	}
+	entries := slices.DeleteFunc(dir.entries, func(e inodes.Entry) bool { return e.Number == inodes.Stub })
+	if slices.ContainsFunc(entries, func(e inodes.Entry) bool { return !e.IsDir }) {
+		return true, nil
+	}
+	for _, e := range entries {
+		found, err := s.keepsFileIn(ctx, e.Number, path.Join(at, e.Name), dir.cursorAt(e.Name))
+		if err != nil || found {
+			return found, err
+		}
+	}
+	return false, nil
+}
+
 // dirsAbove returns the directories that lead to some paths.
 func dirsAbove(paths []string) map[string]bool {
 	dirs := map[string]bool{}

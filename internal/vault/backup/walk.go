@@ -28,6 +28,7 @@ type walker struct {
 	polynomial chunker.Pol
 	sieve      sieve
 	aboveParts map[string]bool
+	tally      *tally // if not nil, files are only measured
 
 	hasParent bool            // the stored trees describe the parent of source; otherwise they are only a hint
 	reread    bool            // equal extents do not excuse a file from being read
@@ -131,6 +132,9 @@ func (w *walker) visit(ctx context.Context, at string, entry inodes.Entry, in ol
 	}
 	if node.IsDir() {
 		return child{node: &node}, w.visitDir(ctx, at, &node, old, s)
+	}
+	if w.tally != nil { // it gets no blobs, and the encoder compares those with the size
+		node.Size = 0
 	}
 	data, err := w.visitFile(ctx, at, inode, old)
 	return child{node: &node, content: data}, err

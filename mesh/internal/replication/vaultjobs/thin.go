@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -61,7 +62,7 @@ func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thin
 	if err != nil || freesLater {
 		return model.ThinFreesLater, err
 	}
-	need, err := sizeOf(ctx, u)
+	need, err := s.sizeOf(ctx, u)
 	if err != nil {
 		return "", fmt.Errorf("estimate the run: %w", err)
 	}
@@ -88,8 +89,13 @@ func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thin
 	return "", nil
 }
 
-// sizeOf estimates the bytes of an upload before the vault compresses and deduplicates them.
-func sizeOf(ctx context.Context, u vaultpool.Upload) (int64, error) {
+// sizeOf estimates the bytes of an upload before the vault compresses and deduplicates them. A send stream also knows of
+// reflinks, but it describes the upload only if both the snapshot and its parent are stored whole.
+func (s *Session) sizeOf(ctx context.Context, u vaultpool.Upload) (int64, error) {
+	isFilteredParent := func(e catalog.Entry) bool { return e.Origin == u.Subject.Parent && !e.IsWhole() }
+	if !u.Ignore.IsZero() || slices.ContainsFunc(s.entries, isFilteredParent) {
+		return s.vault.Estimate(ctx, u)
+	}
 	stream, err := u.Pool.Plan(ctx, btrfs.SendRequest{Snapshot: u.Snapshot, Parent: u.Parent, Version: 1, Nested: true})
 	if err != nil {
 		return 0, err

@@ -2,10 +2,12 @@ package vaultpool
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/backup"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/s3"
@@ -75,6 +77,21 @@ func (v *Vault) MeasureRoom(ctx context.Context, histories [][]btrfs.UUID) (Room
 		return err
 	})
 	return room, err
+}
+
+// Estimate returns the bytes that an upload would add; see backup.Estimate.
+func (v *Vault) Estimate(ctx context.Context, u Upload) (bytes int64, err error) {
+	req, _ := requestFor(u, v.history(u.Subject.Share))
+	source, err := u.Pool.OpenSource(ctx, u.Snapshot, u.Parent)
+	if err != nil {
+		return 0, err
+	}
+	req.Source = source
+	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) (err error) {
+		bytes, err = backup.Estimate(ctx, r, req)
+		return err
+	})
+	return bytes, errors.Join(err, source.Close())
 }
 
 // Apportion returns the stored bytes that each snapshot needs and no earlier one in the list does, by local UUID.

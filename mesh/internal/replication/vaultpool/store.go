@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backup"
 	"btrmesh/internal/vault/format"
@@ -125,6 +126,9 @@ func (v *Vault) sidecarOf(subject receive.Subject, history []snapshot, result ba
 		Schema: sidecarSchema, Subject: subject, Received: v.set.Now(), StreamBytes: addedBytes, SizeBytes: result.Bytes, TotalBytes: addedBytes,
 	}
 	sidecar.Taken = sidecar.Taken.UTC()
+	if result.Remainder != ignore.SomeFiles {
+		sidecar.Provenance = changeProvenance(subject.Provenance, func(p *model.Provenance) { p.Remainder = result.Remainder })
+	}
 	if len(history) == 0 {
 		return sidecar
 	}
