@@ -141,6 +141,9 @@ func describeNotice(n restore.Notice) string {
 	case restore.Filtered:
 		elsewhere := say.Prefixed(", but may be in the earlier snapshot ", n.Snapshot)
 		return about("this copy leaves out " + n.Ignored.String() + "; those files are not restored" + elsewhere)
+	case restore.IgnoredFilesElsewhere:
+		return subject + " came back without its ignored files. To add those that " + n.Appliance + " has: " +
+			shell.Command("sudo btrmesh restore %s", n.Pool+":"+n.Share)
 	case restore.IgnoredFilesStay:
 		return about("this copy leaves out " + n.Ignored.String() + "; those files stay as they are")
 	case restore.AbsentFromVault:

@@ -91,6 +91,12 @@ func (f Forks) compare(p Position) Order {
 	}
 }
 
+// LostIgnoredFilesOf reports whether the history continues from a filtered copy of a subvolume.
+func (f Forks) LostIgnoredFilesOf(subvolume btrfs.UUID) bool {
+	i := f.index(subvolume)
+	return i >= 0 && f[i].Filter != ""
+}
+
 // startAt reports whether the history left the subvolume of p at that very state.
 func (f Forks) startAt(p Position) bool {
 	i := f.index(p.Subvolume)

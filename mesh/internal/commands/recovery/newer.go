@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/mesh/pools"
 )
 
 // NewerSnapshot is a snapshot with work that a recovered share may lack.
@@ -70,6 +71,29 @@ func (svc *Service) noteNewerWork(p *recoveryPlan, s *lostShare) {
 			})
 		}
 	}
+}
+
+// noteIgnoredFiles names a place with files that a share lacks, because it was recovered from a filtered copy.
+func (svc *Service) noteIgnoredFiles(p *recoveryPlan, pool *pools.Pool, s *lostShare) error {
+	restoration, _, err := svc.Catalog.In(pool).Restoration(btrfs.Share{UUID: s.present})
+	if err != nil {
+		return fmt.Errorf("read the origin of %s: %w", s.name, err)
+	}
+	noted := seq.Filter(p.notices, func(n restore.Notice) bool { return n.Kind == restore.IgnoredFilesElsewhere && n.Pool == pool.Name })
+	if len(restoration.Forks) == 0 || sharetree.InPool(noted, func(n restore.Notice) string { return n.Share }).At(s.name).IsCovered() {
+		return nil
+	}
+	lostFilesOf := restoration.Forks.LostIgnoredFilesOf
+	isAbandoned := func(a model.Alarm) bool { return a.Kind == model.AbandonedBranch }
+	for _, c := range p.finder.Reported().Copies() {
+		awaitsRun := c.Ignored.IsZero() && lostFilesOf(c.Share)
+		awaitsOwner := slices.ContainsFunc(c.EarlierShares, lostFilesOf) && slices.ContainsFunc(c.Alarms, isAbandoned)
+		if awaitsRun || awaitsOwner {
+			p.note(restore.Notice{Kind: restore.IgnoredFilesElsewhere, Share: s.name, Pool: pool.Name, Appliance: svc.Restores.PlaceOf(c)})
+			break
+		}
+	}
+	return nil
 }
 
 // livePosition returns a position after all snapshots of a subvolume.

@@ -73,6 +73,9 @@ func (svc *Service) planVanishedIn(ctx context.Context, p *recoveryPlan, v pools
 			return fmt.Errorf("find the share of %s: %w", t.Name, err)
 		}
 		if !s.present.IsZero() {
+			if err := svc.noteIgnoredFiles(p, pool, s); err != nil {
+				return err
+			}
 			continue
 		}
 		if p.ofTasks[t.Pool] == nil {

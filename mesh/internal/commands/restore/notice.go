@@ -91,11 +91,12 @@ const (
 	HomeHandedOver  // Task on Appliance has to be taken back
 	HomeStopped     // Task on Appliance has to be enabled
 
-	ForeignSnapshots // the vault Pool has Count snapshots of other programs
-	Edited           // restic has changed the chosen Snapshot, or the newest snapshots of the shares Names in the vault Pool
-	Filtered         // the chosen copy lacks the files that Ignored describes; Snapshot, if set, is an earlier whole one
-	IgnoredFilesStay // the same in place, where those files are not changed
-	AbsentFromVault  // the shares Names had tasks for the vault Pool, but have no snapshot in it
+	ForeignSnapshots      // the vault Pool has Count snapshots of other programs
+	Edited                // restic has changed the chosen Snapshot, or the newest snapshots of the shares Names in the vault Pool
+	Filtered              // the chosen copy lacks the files that Ignored describes; Snapshot, if set, is an earlier whole one
+	IgnoredFilesElsewhere // the share in Pool was restored without its ignored files, and the place Appliance may have them
+	IgnoredFilesStay      // like Filtered, but in place, where those files are not changed
+	AbsentFromVault       // the shares Names had tasks for the vault Pool, but have no snapshot in it
 
 	RockstorSeesSnapshot // Rockstor takes the new subvolume Names[0] for a snapshot
 	RockstorForgets      // Rockstor drops the share Names[0] once it is read-only

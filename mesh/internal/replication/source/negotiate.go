@@ -8,6 +8,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/peers"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -40,6 +42,9 @@ func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
 			candidates, searched = s.findBases(ctx), true
 			d, err = s.decide(ctx)
 		}
+		if err == nil && d.Action == plan.Refuse && len(candidates) == 0 {
+			d, err = s.allowAfterFilteredRestore(ctx, d)
+		}
 		if err != nil {
 			s.to.hangUp(ctx, err)
 			return plan.Decision{}, err
@@ -49,6 +54,25 @@ func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
 		}
 		s.to.hangUp(ctx, &wire.Refusal{Code: wire.Cancelled, Text: "the source has more snapshots to offer"})
 	}
+}
+
+// allowAfterFilteredRestore turns a refusal into a full run if the share has come back from a filtered copy since the
+// replica's last run. Such a copy is never a parent, so the owner has no alternative to consider.
+func (s *sending) allowAfterFilteredRestore(ctx context.Context, refusal plan.Decision) (plan.Decision, error) {
+	restoration, isRestored, err := s.svc.Catalog.In(s.pool).Restoration(s.share)
+	if err != nil || !isRestored {
+		return refusal, err
+	}
+	inv, err := s.svc.Inventory.Refresh(ctx, peers.AskTimeout)
+	if err != nil {
+		return plan.Decision{}, err
+	}
+	replica, _ := inv.Copy(s.svc.Inventory.Task(s.task).Route())
+	readsForks := replica.SnapshotName != "" // an earlier release would prune the last snapshot with the ignored files
+	if !readsForks || replica.State != inventory.Intact || !restoration.Forks.LostIgnoredFilesOf(replica.Share) {
+		return refusal, nil
+	}
+	return plan.Decision{Action: plan.Full, Reason: "the share was restored without its ignored files"}, nil
 }
 
 // survey learns what the target holds, and closes the earlier runs that the source did not see finish.

@@ -82,6 +82,7 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 	for i := range places {
 		places[i].node = outline.At(places[i].locate())
 		places[i].others = places
+		places[i].addIgnored = svc.addIgnoredHints(tree, places[i])
 		places[i].restored = own.Restored
 	}
 	return append(list, svc.incidentConditions(tree.Inventory, slices.Clone(places))...)
@@ -145,6 +146,7 @@ type alarmPlace struct {
 	key             string                          // begins the name of a restored snapshot
 	subvolumes      []btrfs.UUID                    // that its snapshots were taken of
 	restored        map[inventory.RestoredCopy]bool // all on this appliance
+	addIgnored      []string                        // see addIgnoredHints
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
 	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 )
 
@@ -19,7 +20,7 @@ func newerWorkCondition(inv *inventory.Inventory, at alarmPlace, subject string,
 	if name, isDone := at.restoredAs(a); isDone {
 		hints = []string{at.acknowledge(a.Snapshot) + shell.Command("  # once you have taken what you need from %s", name)}
 	}
-	return apiview.Condition(codeAbandoned, subject, control.Degraded, hints,
+	return apiview.Condition(codeAbandoned, subject, control.Degraded, slices.Concat(at.addIgnored, hints),
 		"snapshot %s of %s has %s that a restore left out. It is kept on %s until you acknowledge this.",
 		a.Snapshot, at.name, lackedBy(inv, at.source), at.place)
 }
@@ -34,6 +35,17 @@ func lackedBy(inv *inventory.Inventory, source certs.ID) string {
 	return "newer work"
 }
 
+// addIgnoredHints returns the hint that completes the share of at, or nil unless that was restored from a filtered copy.
+func (svc *Service) addIgnoredHints(tree *sharetree.Tree, at alarmPlace) []string {
+	for _, t := range tree.TasksOf(at.source) {
+		if t.Phase.Runs() && slices.ContainsFunc(at.subvolumes, t.BasePosition.Forks.LostIgnoredFilesOf) && tree.ShareOf(t) != nil {
+			add := shell.Command("sudo btrmesh restore %s  # once, to add the ignored files", tree.ShareOf(t).Root().Address())
+			return []string{svc.View.On(at.source, add)}
+		}
+	}
+	return nil
+}
+
 // newerWorkHints returns the hints for all newer work of the source of at. A restore comes first while any remains to be done.
 func (at alarmPlace) newerWorkHints() []string {
 	for _, other := range append([]alarmPlace{at}, at.others...) {
@@ -42,7 +54,7 @@ func (at alarmPlace) newerWorkHints() []string {
 				continue
 			}
 			if _, isDone := other.restoredAs(a); !isDone {
-				return []string{other.restoreWhole(a), at.acknowledgeNewer + "  # once you have restored it"}
+				return slices.Concat(other.addIgnored, []string{other.restoreWhole(a), at.acknowledgeNewer + "  # once you have restored it"})
 			}
 		}
 	}
