@@ -247,7 +247,7 @@ func runReplicaDelete(s *session) error {
 
 func lastCopyWarning(r control.DeletedReplica) string {
 	if !r.LastCopy {
-		return ""
+		return say.Prefixed(" Warning: ", say.OnlyBackupOfIgnored(r))
 	}
 	return " Warning: neither the share nor another copy that is as new was found."
 }

@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/say"
 )
 
 // Replicas lists the replicas of this appliance, of another, or of all.
@@ -167,17 +168,20 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 	if !hasAddress(r, req.Replica) {
 		return control.DeletedReplica{}, fail.ReplicaNotFound(req.Replica, r.Address)
 	}
-	isLastCopy, err := a.svc.Recovery.Delete(ctx, r, req.DryRun)
+	loss, err := a.svc.Recovery.Delete(ctx, r, req.DryRun)
 	if err != nil {
 		return control.DeletedReplica{}, err
 	}
 	done := control.DeletedReplica{
 		Replica: r.Name, Source: r.From, Pool: r.Pool.Name, Snapshots: int64(len(r.Snapshots)), TakenAt: r.Newest().Taken,
-		LastCopy: isLastCopy,
+		LastCopy: loss.IsLastCopy, LeftOutElsewhere: loss.LeftOutElsewhere.String(),
 	}
 	done.Plan = req.Would("delete %s with %s", r.Address, control.Count(done.Snapshots, "snapshot"))
-	if req.DryRun && isLastCopy {
+	if req.DryRun && loss.IsLastCopy {
 		done.Plan.Facts = []control.Fact{{Name: "warning", Text: "this may be the last copy: neither the share nor another copy was found"}}
+	}
+	if warning := say.OnlyBackupOfIgnored(done); req.DryRun && warning != "" {
+		done.Plan.Facts = append(done.Plan.Facts, control.Fact{Name: "warning", Text: warning})
 	}
 	return done, nil
 }

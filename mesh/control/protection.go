@@ -34,7 +34,7 @@ type Copy struct {
 	Appliance  string    `json:"appliance"` // the holder
 	Pool       string    `json:"pool"`
 	Replica    string    `json:"replica"` // selects it in commands on the holder
-	State      string    `json:"state"`   // intact, incomplete, damaged, modified or promoted
+	State      string    `json:"state"`   // intact, incomplete, empty, damaged, modified or promoted
 	AgeSeconds *float64  `json:"age_seconds,omitempty"`
 	Late       bool      `json:"late,omitempty"`
 	Offline    bool      `json:"offline,omitempty"` // the holder or its disk is unavailable

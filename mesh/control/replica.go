@@ -113,6 +113,8 @@ type DeletedReplica struct {
 	TakenAt   time.Time `json:"taken_at"`            // time of the newest snapshot
 	LastCopy  bool      `json:"last_copy,omitempty"` // neither the share nor another copy is known to exist
 	Plan      *Plan     `json:"plan,omitempty"`
+	// LeftOutElsewhere names patterns of the remaining copies, if each of those may lack files that this one has.
+	LeftOutElsewhere string `json:"left_out_elsewhere,omitempty"`
 }
 
 // ReverseReplica adds a task that replicates a promoted share back to its old source. Pool is a pool on that

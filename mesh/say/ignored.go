@@ -50,3 +50,8 @@ func Omissions(shares []control.Protection, place func(string) string) (sentence
 	slices.Sort(sentences)
 	return sentences
 }
+
+// OnlyBackupOfIgnored warns that the deletion of a replica leaves only filtered copies, or returns "".
+func OnlyBackupOfIgnored(r control.DeletedReplica) string {
+	return Prefixed("some files may have no other backup, because the other copies leave out ", r.LeftOutElsewhere)
+}

@@ -141,6 +141,13 @@ func (l locale) safeSummary(st control.Status) string {
 	default:
 		sentences = append(sentences, "Each has at least "+currentCopies(slices.Min(counts))+".")
 	}
+	placeName := func(place string) string {
+		appliance, pool, _ := strings.Cut(place, ":")
+		return l.Place(appliance, pool)
+	}
+	for _, omission := range say.Omissions(st.Protection, placeName) {
+		sentences = append(sentences, omission+".")
+	}
 	var next time.Time
 	for _, t := range st.Send {
 		if t.Enabled && !t.LocalOnly && t.NextAt.After(l.Now) && (next.IsZero() || t.NextAt.Before(next)) {

@@ -118,3 +118,11 @@ func TestMovePlan_CautionNamesNoFlag(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestOverview_SafeSummaryNamesIgnoredFiles(t *testing.T) {
+	filtered := control.Copy{Appliance: "nas-a", Pool: "vault/usb", State: control.CopyIntact, Ignore: "*.iso"}
+	st := control.Status{Protection: []control.Protection{{Share: "photos", Copies: []control.Copy{filtered}}}}
+	if got, want := (locale{Self: "nas-a"}).safeSummary(st), "It has 1 current copy. Left out of photos in usb: *.iso."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

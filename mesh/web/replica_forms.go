@@ -224,6 +224,9 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 	if would.LastCopy {
 		intro = append(intro, "Warning: neither the share nor another copy that is as new was found.")
 	}
+	if warning := say.OnlyBackupOfIgnored(would); warning != "" {
+		intro = append(intro, "Warning: "+warning+".")
+	}
 	name := s.locale().CopyName(address)
 	return &form{
 		Title: "Delete " + name + "?", Intro: intro, Button: "Delete copy", Danger: true,

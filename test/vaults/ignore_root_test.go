@@ -202,16 +202,17 @@ func TestIgnore_FilteredRecoveryKeepsTheLastWholeCopy(t *testing.T) {
 
 			b.Start()
 			a.Eventually(lab.Patience, "nas-b answers", func() bool { return a.Pings(b) == nil })
-			for _, task := range []string{"photos-raw-nas-b", "photos-nas-b"} { // as sync hints
-				a.Must("task", "run", task, "--full", "--wait")
-			}
+			a.wantSays(a.output("recover", "--yes"), "sudo btrmesh restore tank:photos")
 			a.age()
-			a.wantSays(a.output("status"), "has ignored files")
+			a.wantSays(a.output("status"), "has ignored files", "sudo btrmesh restore tank:photos ")
 			a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
 			for _, name := range []string{"photos/big.iso", "photos/raw/thumbs/x"} {
 				a.Must("restore", name, "--to", a.Pool.Path()+"/")
 				a.WantInPool(filepath.Base(name), "old")
 			}
+			a.Must("restore", "tank:photos", "--yes")
+			a.WantInPool("photos/big.iso", "old")
+			a.WantInPool("photos/raw/thumbs/x", "old")
 		})
 	}
 }
@@ -259,4 +260,26 @@ func TestIgnore_EarlierReleaseTakesNoFilteredSnapshotForWhole(t *testing.T) {
 	a.Upgrade()
 	a.Must("rollback", "photos", "--to", first, "--yes")
 	a.WantInPool("photos/big.iso", "old")
+}
+
+//test:full
+func TestIgnore_PatternsKeepTheirAnchorWhenThePolicyNarrows(t *testing.T) {
+	t.Parallel()
+	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
+	a.protect("--ignore", "/tmp")
+	a.Must("sync")
+	a.Must("policy", "edit", "box", "--share", "photos/raw", "--yes")
+	a.InPool("echo new > photos/raw/tmp/kept")
+	a.Must("sync")
+	a.Must("restore", "photos/raw", "--at", "latest", "--from", a.vault, "--key-file", a.keyFile, "--to", a.Pool.Path()+"/back")
+	a.WantInPool("back/tmp/kept", "new")
+	a.InPool("test ! -e back/thumbs")
+}
+
+//test:full
+func TestIgnore_DeletingTheLastWholeCopyWarns(t *testing.T) {
+	t.Parallel()
+	a, b := besidePool(t, (*lab.Appliance).Start)
+	a.Must("task", "disable", "photos-nas-b")
+	a.wantSays(b.Must("replica", "delete", "photos@nas-a", "--dry-run"), "the other copies leave out *.iso")
 }

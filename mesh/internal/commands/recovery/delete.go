@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/health"
@@ -18,54 +19,60 @@ import (
 	"btrmesh/state"
 )
 
-// Delete deletes a replica that no task needs. It reports whether it is the
-// last copy of a share. btrfs frees the space within about a minute.
-func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (isLastCopy bool, err error) {
+// Loss describes the protection that ends with a deletion.
+type Loss struct {
+	IsLastCopy       bool
+	LeftOutElsewhere ignore.Filter // for the first replica; see health.LeftOutElsewhere
+}
+
+// Delete deletes a replica that no task needs. btrfs frees the space within about a minute.
+func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (loss Loss, err error) {
 	return svc.DeleteTogether(ctx, []inventory.Replica{r}, dry)
 }
 
 // DeleteTogether is like Delete for several replicas in one pool. It deletes none if one is needed or protected.
-func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Replica, dry bool) (isLastCopy bool, err error) {
+func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Replica, dry bool) (loss Loss, err error) {
 	asked := svc.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {
-		return false, err
+		return Loss{}, err
 	}
 	var doomed []inventory.Copy
 	for _, r := range replicas {
 		if err := svc.neededBy(r, inv, asked); err != nil {
-			return false, err
+			return Loss{}, err
 		}
 		doomed = append(doomed, svc.Inventory.Describe(r, asked))
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, replicas[0].ID.Pool, replicas[0].Pool.Name)
 	if err != nil {
-		return false, err
+		return Loss{}, err
 	}
 	defer leave()
 	deletions, err := svc.planDeletions(ctx, pool, replicas, func(share btrfs.UUID) bool {
 		return health.ConfirmedElsewhere(inv, share, doomed, asked)
 	})
 	if err != nil {
-		return false, err
+		return Loss{}, err
 	}
-	isLastCopy = slices.ContainsFunc(deletions, func(deletion catalog.Plan) bool {
+	loss.LeftOutElsewhere = health.LeftOutElsewhere(inv, doomed[0])
+	loss.IsLastCopy = slices.ContainsFunc(deletions, func(deletion catalog.Plan) bool {
 		return slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
 	})
 	if dry {
-		return isLastCopy, nil
+		return loss, nil
 	}
 	for i, r := range replicas {
 		if err := svc.Catalog.In(pool).DeleteReplica(ctx, deletions[i]); err != nil {
-			return false, catalog.Explain(r.Address, err)
+			return Loss{}, catalog.Explain(r.Address, err)
 		}
 		event.ReplicaDeleted(r.Name, r.Pool.Name, int64(len(r.Snapshots))).Publish(svc.Log)
 		if err := svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) }); err != nil {
-			return false, err
+			return Loss{}, err
 		}
 	}
-	return isLastCopy, nil
+	return loss, nil
 }
 
 // CheckUnprotected returns the error of DeleteTogether for a protected snapshot, whether or not a task needs the replicas.

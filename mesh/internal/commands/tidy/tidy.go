@@ -174,7 +174,9 @@ func groupReplicas(tree *sharetree.Tree, replicas []inventory.Replica) []copySet
 // deleteCopy deletes all replicas of a set, or none if one of them must stay.
 func (svc *Service) deleteCopy(ctx context.Context, set copySet, dry bool) (Item, error) {
 	item := itemOf(set)
-	item.LastCopy, item.Kept = svc.Recovery.DeleteTogether(ctx, set, dry)
+	loss, err := svc.Recovery.DeleteTogether(ctx, set, dry)
+	item.LastCopy = loss.IsLastCopy
+	item.Kept = err
 	if item.Kept != nil && !isRefusal(item.Kept) {
 		return Item{}, item.Kept
 	}

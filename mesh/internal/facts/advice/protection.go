@@ -34,6 +34,9 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 	case len(p.Tasks) == 0:
 		return a.ForUnsent(p.Node)
 	}
+	if t, ignoresAll := p.IgnoringTask(); ignoresAll {
+		return a.forEmptyCopy(t)
+	}
 	t := p.MainTask()
 	switch p.Status {
 	case health.Incomplete:
@@ -64,6 +67,22 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 		}
 		return a.runAll(source, shell.Command("btrmesh task show %s", t.Name))
 	}
+}
+
+// forEmptyCopy returns the steps for a task whose patterns have left out every file.
+func (a Adviser) forEmptyCopy(t inventory.Task) []step.Step {
+	run := a.run(t.Share.Appliance, shell.Command("sudo btrmesh task run %s", t.Name))
+	if !t.Settings.IgnoresFiles() {
+		return []step.Step{run}
+	}
+	edit := shell.Command("sudo btrmesh task edit %s --ignore off", t.Name)
+	if t.Policy != "" {
+		edit = shell.Command("sudo btrmesh policy edit %s --ignore off", t.Policy)
+	}
+	if t.Settings.IgnoreCaches {
+		edit += " --ignore-caches=false"
+	}
+	return []step.Step{a.run(t.Share.Appliance, edit), run.Remark("if you have corrected the patterns instead")}
 }
 
 // ForUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.

@@ -207,6 +207,9 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 		if c.State == inventory.Intact && failedAsRelay(inv, reported, all) {
 			c.State = inventory.Damaged
 		}
+		if c.State == inventory.Intact && isEmpty(inv, p.Node, reported) {
+			c.State = inventory.Empty
+		}
 		holder, _ := inv.Member(c.ID.Holder)
 		c.Offline = c.Offline || !holder.Online || now.Sub(c.ObservedAt) > MaxReportAge
 		c.AsOf = currentAsOf(inv, p.Share, reported, all)
@@ -357,7 +360,8 @@ func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
 	}
 	c, exists := inv.Copy(t.Route())
 	lostNewest := !c.Snapshot.IsZero() && c.Snapshot != t.Base
-	isRepairedByRun := c.State == inventory.Damaged && model.IsVault(t.TargetPool)
+	lacksWantedFiles := !c.Ignored.IsZero() && !t.Settings.IgnoresFiles()
+	isRepairedByRun := (c.State == inventory.Damaged || lacksWantedFiles) && model.IsVault(t.TargetPool)
 	return inv.Checked(t) && (!exists || lostNewest || isRepairedByRun || c.State == inventory.Modified || c.State == inventory.Promoted)
 }
 

@@ -20,6 +20,7 @@ const (
 	Promoted CopyState = "promoted" // a live share took over from it
 
 	Unconfirmed CopyState = "unconfirmed" // intact, but in a vault whose key the owner has not entered
+	Empty       CopyState = "empty"       // its patterns leave out every file of the share; package health derives this
 )
 
 // Copy is a replica as its holder found it on disk.
@@ -34,11 +35,12 @@ type Copy struct {
 	Sequence uint64     `json:"sequence,omitzero"` // of that snapshot, as in model.Provenance
 
 	// Earlier releases omit these facts about that snapshot. See Inventory.Position.
-	SnapshotName string        `json:"snapshot_name,omitempty"`
-	Exact        bool          `json:"exact,omitempty"`
-	Forks        model.Forks   `json:"forks,omitempty"`
-	Epochs       model.Epochs  `json:"epochs,omitempty"`
-	Ignored      ignore.Filter `json:"ignored,omitzero"`
+	SnapshotName string           `json:"snapshot_name,omitempty"`
+	Exact        bool             `json:"exact,omitempty"`
+	Forks        model.Forks      `json:"forks,omitempty"`
+	Epochs       model.Epochs     `json:"epochs,omitempty"`
+	Ignored      ignore.Filter    `json:"ignored,omitzero"`
+	Remainder    ignore.Remainder `json:"remainder,omitempty"`
 
 	SentBy string `json:"-"` // the name that its source had at the time; known only on the holder
 
@@ -84,6 +86,7 @@ func (c *Copy) setNewest(s model.Snapshot) {
 	c.Forks = position.Forks
 	c.Epochs = position.Epochs.Recent()
 	c.Ignored = s.Provenance.Ignored
+	c.Remainder = s.Provenance.Remainder
 	c.setParts(s.Provenance)
 }
 

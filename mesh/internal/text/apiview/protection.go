@@ -146,6 +146,10 @@ func (svc *Service) ShareCondition(p health.Protection) control.Condition {
 		name += " on " + svc.SourceName(p)
 	}
 	code, subject := "share."+string(p.Status), source+":"+p.PoolName+":"+p.Name
+	if t, ignoresAll := p.IgnoringTask(); ignoresAll {
+		return Condition(code, subject, Level(p.Severity), step.Hints(svc.Adviser.Next(p)...),
+			"%s has an empty copy on %s:%s, because the patterns leave out every file.", name, source, t.TargetPool)
+	}
 	if problem, hint := svc.goalProblem(p); problem != "" {
 		return Condition(code, subject, Level(p.Severity), []string{hint}, "%s: %s.", name, problem)
 	}

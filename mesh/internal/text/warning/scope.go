@@ -188,6 +188,9 @@ var shareSummaries = map[health.Status]string{
 	health.Orphaned:      "were lost with their appliance",
 }
 
+// codeAllIgnored is the cause of the shares whose copies are empty.
+const codeAllIgnored = "share.all_ignored"
+
 // symptoms are the statuses that another condition can explain.
 var symptoms = []health.Status{health.Pending, health.NoCopy, health.Late, health.Offline, health.SourceOffline, health.TooFewCopies}
 
@@ -216,6 +219,11 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		scope.Cause.Code = codeLost
 		scope.Summary = "shares of " + name + " are missing together with their local snapshots, and have not been recovered"
 		scope.CommonHints = step.Hints(svc.View.Adviser.ForLostDisk(p)...)
+	}
+	if _, ignoresAll := p.IgnoringTask(); ignoresAll {
+		scope.Cause.Code = codeAllIgnored
+		scope.Summary = "shares of " + name + " have empty copies, because the patterns leave out every file"
+		return scope
 	}
 	lacksParts := p.Status == health.Incomplete && len(p.Omits) == 0
 	if !lacksParts && !slices.Contains(symptoms, p.Status) {

@@ -1,0 +1,48 @@
+package vaults
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+func ignoreInVault(a *meshtest.Member, patterns ...string) {
+	_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Set: task.Patch{Ignore: new(strings.Join(patterns, "\n"))}})
+	a.Check(err)
+	time.Sleep(2 * time.Minute)
+}
+
+func TestIgnore_CopyWithoutAnyFileDoesNotCount(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		a.NewShare("empty", nil)
+		a.NewShare("homes", nil)
+		a.NewShare("homes/ann", map[string]string{"letter": "good"})
+		for _, patterns := range [][]string{{"/raw"}, {"one", "dir"}} {
+			ignoreInVault(a, patterns...)
+			a.WantSynced()
+			for _, share := range []string{"photos", "photos/raw", "empty", "homes"} {
+				a.WantShare(share, "safe", 1)
+			}
+		}
+
+		ignoreInVault(a, "*", "!deep")
+		a.WantSynced()
+		a.Restart()
+		time.Sleep(time.Minute)
+		a.WantShare("photos", "no_copy", 0)
+		a.WantShare("homes", "no_copy", 0)
+		a.WantShare("empty", "safe", 1)
+		wantInStatus(a, control.Critical, "leave out every file")
+		a.WantFirstHint("policy edit usb --ignore off")
+		if got := a.TryRecoveryTest(control.RecoveryScope{}).Places[0].Failures; len(got) != 2 {
+			t.Errorf("the recovery test finds %q, want failures for homes and photos", got)
+		}
+
+		ignoreInVault(a)
+		a.WantShare("photos", "safe", 1) // long before the next scheduled run
+	})
+}
