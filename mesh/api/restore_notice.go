@@ -103,6 +103,8 @@ func describeNotice(n restore.Notice) string {
 		return subject + " is from snapshot " + n.Snapshot + ", which was not taken together with the share around it"
 	case restore.PartLeftEmpty:
 		return "the nested subvolume " + subject + " is left empty, because no copy of it was found for this snapshot"
+	case restore.PartWasFolder:
+		return describeFormerFolder(subject, n.Folder)
 	case restore.PartNotPlaced:
 		return "the nested subvolume " + subject + " is left out, because the snapshot has other data at its path"
 	case restore.PartInHandover:
@@ -118,7 +120,11 @@ func describeNotice(n restore.Notice) string {
 	case restore.LeftOutDeleted:
 		return subject + " is left out, because it was deleted. To get it back: " + step.Recover(n.Share).String()
 	case restore.LeftOutUncopied:
-		return subject + " is lost: it had no copy on another disk. To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
+		fate := " is lost: it had no copy on another disk"
+		if n.Snapshot != "" {
+			fate = " was never copied as a subvolume. If it was a folder before, snapshot " + n.Snapshot + " has its files"
+		}
+		return subject + fate + ". To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
 	case restore.Postponed:
 		return "this leaves " + btrfs.Some(n.Names) + " for later. To recover the rest: " + step.Recover().String()
 	case restore.NoRoom:
@@ -185,6 +191,18 @@ func describeNotice(n restore.Notice) string {
 			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))
 	}
 	return about(fmt.Sprintf("notice %d", n.Kind))
+}
+
+// describeFormerFolder says how to get the files that a part without a copy had as a folder.
+func describeFormerFolder(subject string, folder restore.FormerFolder) string {
+	command := shell.Command("sudo btrmesh restore %s --at %s", folder.From, folder.Snapshot)
+	if folder.To != "" {
+		command += " --to " + shell.Quote(folder.To)
+	}
+	if folder.IsCertain {
+		return subject + " was converted from a folder after snapshot " + folder.Snapshot + ". To get its files of that time: " + command
+	}
+	return subject + " became a subvolume after snapshot " + folder.Snapshot + ". If it was a folder then, to get its files: " + command
 }
 
 // describeLastCopy says why a share or part is left out, and how to get it.

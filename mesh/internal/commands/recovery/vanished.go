@@ -146,6 +146,9 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 	}
 	returns, kind := gone.fate()
 	notice := restore.Notice{Kind: kind, Share: t.Share, Task: t.Name, Last: restore.LastCopy{Share: t.Share, Task: t.Name}}
+	if kind == restore.LeftOutUncopied {
+		notice.Snapshot = f.LastBeforePart(t)
+	}
 	switch {
 	case kind == 0:
 	case returns:

@@ -53,6 +53,8 @@ type Choice struct {
 	Parts  []nesting.Part
 	Named  bool // the owner chose it over any newer one
 
+	FormerFolders []FormerFolder
+
 	modified *receive.Received // root, if it has changed in the pool and the owner asks for it nevertheless
 }
 
@@ -111,6 +113,7 @@ func (o *Order) complete(c Choice) Choice {
 			c.Parts[i].State = nesting.Missing
 		}
 	}
+	c.FormerFolders = o.formerFolders(c)
 	return c
 }
 
@@ -130,7 +133,11 @@ func (f *Finder) Check(c Choice, subject string, accept Tolerance) error {
 		}
 	}
 	if len(missing) > 0 {
-		return WithGaps(fail.PartsMissing(subject, c.Root.Name, missing), f.AllGaps())
+		e := fail.PartsMissing(subject, c.Root.Name, missing)
+		for _, folder := range c.FormerFolders {
+			e = e.Fact("snapshot %s is from before %s was a subvolume, and may have its files", folder.Snapshot, folder.Part)
+		}
+		return WithGaps(e, f.AllGaps())
 	}
 	if accept.Damage {
 		return nil

@@ -58,6 +58,11 @@ func (f *Finder) findingsOfEmpty(c Choice, part nesting.Part) []Notice {
 	if part.State == nesting.Missing || part.Elsewhere {
 		notices = append(notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
 	}
+	for _, folder := range c.FormerFolders {
+		if folder.Part == part.Path {
+			notices = append(notices, Notice{Kind: PartWasFolder, Part: part.Path, Folder: folder})
+		}
+	}
 	if part.State != nesting.Excluded {
 		return notices
 	}

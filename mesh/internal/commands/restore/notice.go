@@ -28,6 +28,7 @@ const (
 	NewerMayExist                           // Pool of Appliance was not searched, because of Problem
 	PartOfOtherTime                         // Snapshot
 	PartLeftEmpty
+	PartWasFolder  // Folder
 	PartNotPlaced  // other data is at its path
 	PartInHandover // on Appliance
 	NotAnAncestor  // the share was copied file by file, so Task cannot continue incrementally
@@ -38,7 +39,7 @@ const (
 	LeftOutNameTaken
 	LeftOutNameCopied
 	LeftOutDeleted
-	LeftOutUncopied        // Task has never sent it
+	LeftOutUncopied        // Task has never sent it; Snapshot, if set, may have its files as a folder
 	Postponed              // the shares Names
 	NoRoom                 // for the shares Names
 	DiskOnlyRead           // the disk at Names[0] cannot become the pool Pool
@@ -119,6 +120,7 @@ type Notice struct {
 	Order                      model.Order // of the restored state to Snapshot
 	Ignored                    ignore.Filter
 	Last                       LastCopy
+	Folder                     FormerFolder
 }
 
 // LastCopy locates the copy of a share or part that no task continues.

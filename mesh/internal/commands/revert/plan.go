@@ -69,7 +69,7 @@ func (p *Plan) Root() *Step { return p.Steps[0] }
 func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]BoundShare, root BoundShare, c restore.Planned) error {
 	p.Chosen = c.Plan
 	appliesInPlace := func(n restore.Notice) bool {
-		if n.Kind == restore.NoLongerCopied {
+		if n.Kind == restore.NoLongerCopied || n.Kind == restore.PartWasFolder {
 			return !slices.Contains(root.Nested, n.Part) // a live part stays
 		}
 		return n.Kind != restore.Filtered && n.Kind != restore.PartLeftEmpty && n.Kind != restore.RockstorSeesSnapshot

@@ -12,6 +12,9 @@ import (
 	"btrmesh/mesh/plan"
 )
 
+// ruleMissingPart marks the result of model.KeptForMissingParts.
+const ruleMissingPart = "part not copied"
+
 // PlanReplicaRetention applies a retention policy to a replica. base is the parent of the next run.
 func (p *Pool) PlanReplicaRetention(ctx context.Context, replica receive.Replica, keep plan.Keep, base btrfs.UUID) (Plan, error) {
 	h, err := p.readReplica(ctx, replica)
@@ -159,6 +162,11 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 	}
 	for _, i := range model.LastWithIgnoredFiles(history) {
 		rules[i] = append(rules[i], "has ignored files")
+	}
+	if received := protections.nesting.received; received != nil {
+		for _, i := range model.KeptForMissingParts(history, received.hasPart) {
+			rules[i] = append(rules[i], ruleMissingPart)
+		}
 	}
 	return newRetentionPlan(entries, rules, candidates, protections)
 }

@@ -244,6 +244,12 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 			redundant: livesOn || e.isCopy() || replicated[e.Share],
 		}
 	}
+	if t.LocalOnly { // otherwise the target keeps the history
+		wasTaken := func(_ model.Snapshot, part model.Part) bool { return !part.Snapshot.IsZero() }
+		for _, i := range model.KeptForMissingParts(Snapshots(entries), wasTaken) {
+			rules[i] = append(rules[i], ruleMissingPart)
+		}
+	}
 	retention := newRetentionPlan(entries, rules, candidates, protections)
 	retention.tasks = []string{t.Name}
 	return retention

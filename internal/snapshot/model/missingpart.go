@@ -1,0 +1,59 @@
+package model
+
+import "slices"
+
+// Files move from a share into its parts, as when a folder becomes a subvolume. A snapshot whose part has no copy
+// therefore does not replace the snapshots before it. The rule needs only the lists of parts, so it also covers a
+// conversion by hand.
+
+// HasPart reports whether a copy of a part of outer is available.
+type HasPart func(outer Snapshot, part Part) bool
+
+// IsWanted reports whether a restore would use a copy of p.
+func (p Part) IsWanted() bool { return !p.Excluded || p.Paused }
+
+// LastBeforeMissing returns the index of the last intact snapshot from before a part went missing, or -1. history is
+// ordered oldest first, and ends with the snapshot that lacks the part.
+func LastBeforeMissing(history []Snapshot, missing Part, has HasPart) int {
+	for i, s := range slices.Backward(history) {
+		lacksIt := slices.ContainsFunc(s.Provenance.Parts, func(p Part) bool {
+			return (p.Share == missing.Share || p.Path == missing.Path) && !has(s, p)
+		})
+		if !lacksIt && s.IsIntact() && s.IsOfSameShare(history[len(history)-1]) {
+			return i
+		}
+	}
+	return -1
+}
+
+// KeptForMissingParts returns the indexes of the snapshots that may have the last copy of the files of a missing part. It
+// includes a snapshot that was restored without that part, because no later one shows the loss. history is as for
+// AbandonedTips.
+func KeptForMissingParts(history []Snapshot, has HasPart) (kept []int) {
+	for i, s := range history {
+		isNewest := i == len(history)-1
+		if !isNewest && !history[i+1].takesOverFrom(s) {
+			continue
+		}
+		for _, part := range s.Provenance.Parts {
+			if !part.IsWanted() || has(s, part) {
+				continue
+			}
+			switch last := LastBeforeMissing(history[:i+1], part, has); {
+			case last < 0:
+			case isNewest:
+				kept = append(kept, last)
+			default:
+				kept = append(kept, last, i)
+			}
+		}
+	}
+	slices.Sort(kept)
+	return slices.Compact(kept)
+}
+
+// takesOverFrom reports whether s is of another subvolume than previous, and knows no later state of that one.
+func (s Snapshot) takesOverFrom(previous Snapshot) bool {
+	isLater := func(fork Fork) bool { return fork.Share == previous.Share && fork.end() > previous.Provenance.Sequence }
+	return s.Share != previous.Share && !slices.ContainsFunc(s.Provenance.Forks, isLater)
+}
