@@ -15,6 +15,13 @@ type RevertRequest struct {
 	Share Share
 	To    UUID // local UUID of a read-only subvolume on the same file system, taken or received
 
+	// From, unless it is empty, is the directory of To that the share is made equal to. It excludes Folder. If To has no
+	// such directory, the error wraps [ErrNoFolder].
+	From string
+	// Moved, if not nil, has the paths in the share at which a directory of To has become a nested subvolume. They are
+	// passed over. If To has any of them, all metadata is read.
+	Moved *Directories
+
 	// Keep has the paths, relative to the share, of the nested subvolumes that belong to To's state.
 	// A directory at such a path is emptied, but not removed if To has nothing there. The live
 	// share's nested subvolumes stay whether or not they are listed.
@@ -61,7 +68,8 @@ type Reversion struct {
 // NestedConflictError reports that a revert would have to move or delete a nested subvolume, because
 // the snapshot has other data at its path.
 type NestedConflictError struct {
-	Path string // of the nested subvolume, relative to the share
+	Path     string // of the nested subvolume, relative to the share
+	IsFolder bool   // the subvolume exists, and that data is a directory; see [RevertRequest.Moved]
 }
 
 // Error implements error.
@@ -208,10 +216,18 @@ func (p *Pool) openRevertTrees(r RevertRequest) (revertTrees, error) {
 	if err != nil {
 		return revertTrees{}, errors.Join(err, live.Close())
 	}
-	return revertTrees{
+	trees := revertTrees{
 		share: fileTree{live, liveInfo.ID}, live: fileTree{live, liveInfo.ID}, to: fileTree{to, toInfo.ID},
 		liveInfo: liveInfo, toInfo: toInfo, blockSize: uint64(fs.sectorSize),
-	}, nil
+	}
+	if r.From == "" {
+		return trees, nil
+	}
+	if err := trees.startAt(r.From); err != nil {
+		trees.close()
+		return revertTrees{}, err
+	}
+	return trees, nil
 }
 
 func (t revertTrees) isToReceived() bool { return !t.toInfo.ReceivedUUID.IsZero() }

@@ -1,6 +1,7 @@
 package btrfs
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"math"
@@ -16,6 +17,7 @@ type pins struct {
 	opaque map[entryName]bool // neither entered nor changed: nested subvolumes, ignored files and .btrmesh
 	kept   map[entryName]bool // directories that stay, even if the snapshot lacks them
 	mounts map[entryName]bool // mount points
+	moved  map[string]bool    // by path, the directories of the snapshot that are passed over
 }
 
 // pinRequest has the paths, relative to the share, that a revert must leave in place.
@@ -27,7 +29,6 @@ type pinRequest struct {
 
 // pinAll fills p.pins. It returns a NestedConflictError if the snapshot needs the place of a subvolume.
 func (p *revertPlanner) pinAll(r pinRequest) error {
-	p.pins = pins{opaque: map[entryName]bool{}, kept: map[entryName]bool{}, mounts: map[entryName]bool{}}
 	subvolumes, err := p.share.nestedEntries()
 	if err != nil {
 		return err
@@ -90,8 +91,16 @@ func (t fileTree) nestedEntries() (map[entryName]uint64, error) {
 // resolve returns the inodes along a path, as far as they exist. It stops after a file, a stub or a
 // subvolume. The last two have only the number subvolumeEntry.
 func (t fileTree) resolve(parts []string) ([]fullInode, error) {
+	return t.resolveFrom(rootInode, parts)
+}
+
+// resolveInSnapshot is resolve for the counterpart of a path in the share.
+func (t revertTrees) resolveInSnapshot(parts []string) ([]fullInode, error) {
+	return t.to.resolveFrom(cmp.Or(t.toDir, rootInode), parts)
+}
+
+func (t fileTree) resolveFrom(dir uint64, parts []string) ([]fullInode, error) {
 	var found []fullInode
-	dir := uint64(rootInode)
 	for _, name := range parts {
 		number, err := t.lookup(dir, name)
 		if err != nil || number == 0 {
@@ -117,8 +126,8 @@ func (t fileTree) resolve(parts []string) ([]fullInode, error) {
 // subvolume exists, it may have a tree of directories, which a restore creates to reach the subvolumes further in.
 func (p *revertPlanner) checkVacant(at string, exists bool) error {
 	parts := strings.Split(at, "/")
-	way, err := p.to.resolve(parts)
-	if err != nil || len(way) == 0 {
+	way, err := p.resolveInSnapshot(parts)
+	if err != nil || len(way) == 0 || p.pins.moved[at] {
 		return err
 	}
 	last := way[len(way)-1]
@@ -130,7 +139,7 @@ func (p *revertPlanner) checkVacant(at string, exists bool) error {
 		}
 	}
 	if isFile || hasEntries {
-		return &NestedConflictError{Path: at}
+		return &NestedConflictError{Path: at, IsFolder: hasEntries && exists}
 	}
 	return nil
 }
@@ -163,7 +172,7 @@ func (p *revertPlanner) pin(at string) (entryName, error) {
 	if err != nil || len(live) < len(parts) {
 		return entryName{}, err
 	}
-	to, err := p.to.resolve(parts)
+	to, err := p.resolveInSnapshot(parts)
 	if err != nil {
 		return entryName{}, err
 	}

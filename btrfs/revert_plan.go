@@ -96,12 +96,17 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 		revertPlan: &revertPlan{
 			revertTrees: t, partners: map[uint64]handle{}, locked: map[handle]InodeFlags{}, repairs: map[uint64]InodeFlags{},
 		},
-		// Only a walk by name can leave out the private directory, ignored files, or all but a folder.
-		related: liveRoot.isSame(toRoot.fileInode) && pinned.private == "" && r.Folder == "" && r.Ignored.IsZero(),
-		folder:  r.Folder, ignored: r.Ignored,
+		folder: r.Folder, ignored: r.Ignored,
 		busy: busy, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
 		replaced: map[uint64]bool{}, depths: map[uint64]int{rootInode: 0},
+		pins: pins{opaque: map[entryName]bool{}, kept: map[entryName]bool{}, mounts: map[entryName]bool{}, moved: map[string]bool{}},
 	}
+	if err := planner.passOver(r.Moved); err != nil {
+		return nil, err
+	}
+	// Only a walk by name can leave out the private directory, ignored files, a moved folder, or all but a folder.
+	isWhole := pinned.private == "" && r.Ignored.IsZero() && len(planner.pins.moved) == 0 && r.Folder == ""
+	planner.related = isWhole && liveRoot.isSame(toRoot.fileInode)
 	if planner.related {
 		planner.candidates, err = p.candidates(ctx, t)
 		if err != nil {
@@ -112,7 +117,8 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 		return nil, err
 	}
 	if !r.Ignored.IsZero() {
-		if _, err := planner.pinIgnored(ctx, liveRoot, toRoot, ".", r.Ignored.Top()); err != nil {
+		top := cmp.Or(r.From, ".")
+		if _, err := planner.pinIgnored(ctx, liveRoot, toRoot, top, r.Ignored.Top().At(top)); err != nil {
 			return nil, err
 		}
 	}

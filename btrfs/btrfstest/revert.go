@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -41,17 +42,23 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 	if err != nil {
 		return revertPlan{}, err
 	}
+	want := to.files.wantedBy(r)
+	if r.From != "" && len(to.files.inFolder(r.From)) == 0 {
+		return revertPlan{}, btrfs.ErrNoFolder
+	}
 	for _, kept := range r.Keep {
 		if !fs.ValidPath(kept) || kept == "." {
 			return revertPlan{}, fail("keep", kept, fs.ErrInvalid)
 		}
 	}
 	for _, nested := range append(f.nestedIn(f.nameOf(live)), r.Keep...) {
-		if (r.Folder == "" || within(nested, r.Folder)) && to.files.occupies(nested) {
-			return revertPlan{}, &btrfs.NestedConflictError{Path: nested}
+		if (r.Folder == "" || within(nested, r.Folder)) && want.occupies(nested) {
+			_, isFile := want[nested]
+			isFolder := !isFile && len(want.inFolder(nested)) > 0 && !slices.Contains(r.Keep, nested)
+			return revertPlan{}, &btrfs.NestedConflictError{Path: nested, IsFolder: isFolder}
 		}
 	}
-	plan := revertPlan{live: live, have: maps.Clone(live.files), want: to.files, crashes: f.crashes}
+	plan := revertPlan{live: live, have: maps.Clone(live.files), want: want, crashes: f.crashes}
 	if !saved.IsZero() {
 		base, err := f.readOnly(saved)
 		if err != nil {
@@ -67,7 +74,7 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(plan.have)) {
-		if _, wanted := plan.want[name]; !wanted && !isIgnored(name, r.Ignored, live.files, to.files) {
+		if _, wanted := plan.want[name]; !wanted && !isIgnored(path.Join(r.From, name), r.Ignored, live.files, to.files) {
 			plan.Removed++
 			plan.names = append(plan.names, name)
 		}
@@ -248,4 +255,16 @@ func (f files) inFolder(dir string) files {
 	found := maps.Clone(f)
 	maps.DeleteFunc(found, func(name, _ string) bool { return !within(name, dir) })
 	return found
+}
+
+// wantedBy returns the files of a snapshot that a revert gives to the share, by their paths there.
+func (f files) wantedBy(r btrfs.RevertRequest) files {
+	wanted := files{}
+	for name, content := range f {
+		rel, isInside := strings.CutPrefix(name, r.From+"/")
+		if (isInside || r.From == "") && !r.Moved.Contains(path.Dir(rel)) {
+			wanted[rel] = content
+		}
+	}
+	return wanted
 }

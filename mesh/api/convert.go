@@ -2,8 +2,10 @@ package api
 
 import (
 	"context"
+	"strings"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/convert"
 )
 
 // ConvertFolder turns a folder into a share.
@@ -28,10 +30,30 @@ func (a *API) ConvertFolder(ctx context.Context, req control.ConvertFolder) (con
 		}
 		if r.Outer != "" {
 			done.Plan.Facts = append(done.Plan.Facts,
-				control.Fact{Name: "copies", Text: "it becomes a part of " + r.Outer + "; pools receive its data again"},
-				control.Fact{Name: "history", Text: "older snapshots of " + r.Outer + " keep its files, but a rollback cannot return to them"},
+				control.Fact{Name: "copies", Text: "it becomes a part of " + r.Outer + "; " + a.describeFutureCopies(r)},
+				control.Fact{Name: "history", Text: "older snapshots of " + r.Outer + " keep its files, for a restore or a rollback of " + r.Outer},
 			)
 		}
 	}
 	return done, nil
+}
+
+// describeFutureCopies says which places would copy a new part.
+func (a *API) describeFutureCopies(plan convert.Result) string {
+	var places []string
+	for _, t := range plan.Lacking {
+		if t.LocalOnly {
+			places = append(places, "the local snapshots")
+		} else {
+			places = append(places, a.Peers.NameOf(t.Target)+":"+t.TargetPool)
+		}
+	}
+	switch {
+	case len(places) > 0:
+		return "it will no longer be copied to " + strings.Join(places, ", ") + ", until it has a task and room for all its data there"
+	case plan.HasTask:
+		return "pools receive its data again"
+	default:
+		return "nothing copies it"
+	}
 }

@@ -21,6 +21,11 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 		return "the nested subvolume " + subject + " stays as it is, because no copy of it was found", true
 	case restore.PartIsNewer:
 		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
+	case restore.PartGetsFolder:
+		return subject + " was a folder then; it gets the files of that folder, and remains a subvolume", true
+	case restore.PartMayGetFolder:
+		return "the nested subvolume " + subject + " is newer than the snapshot; " +
+			"it gets the files of a folder that was in its place, and otherwise stays as it is", true
 	case restore.PartUnrelated:
 		return fmt.Sprintf("%s stays as it is. To get the files that %s saved in its place, run: ", subject, n.Appliance) +
 			shell.Command("sudo btrmesh replica restore %s --as %s", n.Names[0], n.Names[1]), true

@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // convertFolders follows docs/maintenance.md for a folder at the top of the tank, and for one that has most files of its
@@ -25,6 +26,7 @@ func (d *drill) convertFolders() {
 	}
 	d.must(os.WriteFile(image, content, 0o600))
 	d.syncEverywhere()
+	before := time.Now().Format(time.RFC3339)
 
 	d.subvolumes = append(d.subvolumes, folders...)
 	for _, s := range folders {
@@ -39,6 +41,9 @@ func (d *drill) convertFolders() {
 	}
 	d.must(os.Remove(image))
 	d.syncEverywhere()
+	if r := d.live.run("rollback", "photos", "--to", before, "--dry-run"); !r.ok() {
+		d.fail(hintsLeadHome, "no rollback leads to the time before the conversion: %s", r)
+	}
 	d.work()
 	d.syncEverywhere() // a place reviews each snapshot before it accepts the next
 	for _, a := range d.running() {

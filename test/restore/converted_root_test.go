@@ -38,6 +38,7 @@ func pasteFolderRestore(t *testing.T, a *lab.Appliance, args ...string) {
 func TestRestore_NamesTheFolderOfAPartWithoutCopy(t *testing.T) {
 	t.Parallel()
 	a, b, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+	wantOutput(t, a, "no longer be copied to nas-b:tank", "share", "convert", "photos/raw", "--dry-run")
 	a.Must("share", "convert", "photos/raw")
 	a.Run("sync") // it reports the part
 	pasteFolderRestore(t, a, "task", "restore", "photos-nas-b", "--as", "beside")
@@ -45,6 +46,45 @@ func TestRestore_NamesTheFolderOfAPartWithoutCopy(t *testing.T) {
 	pasteFolderRestore(t, b, "replica", "restore", "photos@nas-a", "--as", "there")
 	b.InPool(`cmp there/7 there/raw/2026/7`)
 	a.Kill(syscall.SIGKILL)
-	pasteFolderRestore(t, b, "failover", "--from", "nas-a", "--allow-missing", "--yes")
+	pasteFolderRestore(t, b, "failover", "photos", "--from", "nas-a", "--allow-missing", "--yes")
 	b.InPool(`diff -r there photos`)
+}
+
+// wantOutput runs a command that must print a text once, and returns its stdout.
+func wantOutput(t *testing.T, a *lab.Appliance, want string, args ...string) string {
+	t.Helper()
+	stdout, stderr, _ := a.Run(args...)
+	if strings.Count(stdout+stderr, want) != 1 {
+		t.Errorf("%v must print %q once:\n%s%s", args, want, stdout, stderr)
+	}
+	return stdout
+}
+
+func TestRollback_ReturnsToBeforeAConversion(t *testing.T) {
+	t.Parallel()
+	a, b, before := newFolderLab(t, "protect", "--to", "nas-b", "--every", "1h", "--yes")
+	wantOutput(t, a, "pools receive its data again", "share", "convert", "photos/raw", "--dry-run")
+	a.Must("share", "convert", "photos/raw")
+	a.InPool(`cd photos; mv raw/2026 old; btrfs subvolume create raw/2026; cp -a old/. raw/2026
+		rm 2 raw/2026/2; echo new | tee raw/new raw/2026/3; cp -a . ../later`)
+	a.Must("sync")
+
+	if out := wantOutput(t, a, "photos/raw separately", "snapshot", "diff", "photos", before); strings.Contains(out, "raw/1") {
+		t.Errorf("the diff lists files of the part:\n%s", out)
+	}
+	wantOutput(t, a, "modified\traw", "snapshot", "diff", "photos", before, "latest")
+	wantOutput(t, a, "added\tnew", "snapshot", "diff", "photos/raw", before)
+	wantOutput(t, a, "nas-b:tank", "file", "versions", "photos/raw/1")
+	wantOutput(t, a, "restore photos/raw --at "+before, "rollback", "photos/raw", "--to", before, "--dry-run")
+	if stdout, stderr, code := a.Run("rollback", "photos", "--to", before, "--dry-run"); !strings.Contains(stdout+stderr, "gets the files") {
+		t.Errorf("the preview exits with %d, and says:\n%s%s", code, stdout, stderr)
+	}
+
+	a.Must("rollback", "photos", "--to", before, "--yes")
+	a.InPool(`diff -r good photos; btrfs subvolume show photos/raw; btrfs subvolume show photos/raw/2026`)
+	a.Must("sync")
+	b.Must("replica", "restore", "photos@nas-a", "--as", "there")
+	b.InPool(`cmp there/2 there/raw/2026/2; test ! -e there/raw/new`)
+	a.Must("rollback", "photos", "--undo", "--yes")
+	a.InPool(`diff -r later photos`)
 }

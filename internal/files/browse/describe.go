@@ -37,7 +37,9 @@ func (s *snapshot) describe() control.FileSnapshot {
 func locationNames(holders []*holder) []string {
 	names := []string{}
 	for _, at := range slices.SortedFunc(slices.Values(holders), func(a, b *holder) int { return a.rank - b.rank }) {
-		names = append(names, at.String())
+		if !slices.Contains(names, at.String()) { // a place has a holder for each subvolume that has had the path
+			names = append(names, at.String())
+		}
 	}
-	return slices.Compact(names)
+	return names
 }

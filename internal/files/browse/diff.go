@@ -57,7 +57,7 @@ func (h *history) changedParts(ctx context.Context, r filetree.Range, from, to *
 		case to.isLive() && !h.isPresent(p.Path):
 			gone = append(gone, p)
 		default:
-			h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, p.Path))+" separately")
+			h.noteSeparate(ctx, p.Path)
 		}
 	}
 	roots, err := h.withParts(ctx, nil, gone, SearchQuery{Range: filetree.Range{Dir: r.Dir, After: r.After}})
@@ -69,6 +69,31 @@ func (h *history) changedParts(ctx context.Context, r filetree.Range, from, to *
 		changes = append(changes, control.FileChange{Change: control.FileDeleted, File: describeFile(root.Entry)})
 	}
 	return changes, nil
+}
+
+func (h *history) noteSeparate(ctx context.Context, part string) {
+	h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, part))+" separately")
+}
+
+// partFinder returns a function that names the nested subvolume of s at or above a path, or returns "".
+func (h *history) partFinder(s *snapshot) func(name string) string {
+	isPart := map[string]bool{}
+	if !s.isLive() {
+		for _, p := range h.parts([]*snapshot{s}, true, nesting.Options{}) {
+			isPart[p.Path] = !p.Tentative
+		}
+	}
+	return func(name string) string {
+		for _, dir := range append(nesting.Parents(name), name) {
+			if _, isKnown := isPart[dir]; !isKnown && s.isLive() {
+				isPart[dir] = !nesting.Contains(dir, h.path) && h.hasSubvolumeAt(dir)
+			}
+			if isPart[dir] {
+				return dir
+			}
+		}
+		return ""
+	}
 }
 
 // chooseEnds returns the snapshots to compare. At least one has the requested directory.
@@ -110,9 +135,21 @@ func (h *history) changes(ctx context.Context, r filetree.Range, from, to *snaps
 	scope := h.scopeOf(ctx, Changed, to, from)
 	inFrom := h.cursorIn(scope, r, from)
 	inTo := h.cursorIn(scope, r, to)
+	partBefore := h.partFinder(from)
+	partAfter := h.partFinder(to)
 	changes := []control.FileChange{}
 	add := func(kind control.FileChangeKind, s *sighting) {
 		changes = append(changes, control.FileChange{Change: kind, File: describeFile(s.Entry)})
+	}
+	// A folder that is a subvolume on the other side is one change, which stands for its content.
+	addUnpaired := func(kind control.FileChangeKind, s *sighting, part string) {
+		switch part {
+		case "":
+			add(kind, s)
+		case s.Entry.Path:
+			add(control.FileModified, s)
+			h.noteSeparate(ctx, part)
+		}
 	}
 	for len(changes) < limit {
 		switch before, after, err := nextPair(ctx, inFrom, inTo); {
@@ -121,9 +158,9 @@ func (h *history) changes(ctx context.Context, r filetree.Range, from, to *snaps
 		case before == nil && !h.provesAbsence(ctx, from, to, after.Entry.Path):
 		case after == nil && !h.provesAbsence(ctx, to, from, before.Entry.Path):
 		case before == nil:
-			add(control.FileAdded, after)
+			addUnpaired(control.FileAdded, after, partBefore(after.Entry.Path))
 		case after == nil:
-			add(control.FileDeleted, before)
+			addUnpaired(control.FileDeleted, before, partAfter(before.Entry.Path))
 		default:
 			modified, err := h.differ(ctx, *before, *after)
 			if err != nil {

@@ -98,6 +98,17 @@ func (h *history) hasDirectoryFor(p *part) bool {
 	return err != nil
 }
 
+// hasSubvolumeAt reports whether the live share has a nested subvolume at a path.
+func (h *history) hasSubvolumeAt(name string) bool {
+	dir, err := filetree.OpenDir(h.share.Dir, name)
+	if err != nil {
+		return false
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	_, err = btrfs.Info(dir)
+	return err == nil
+}
+
 // becameDirectory is the warning for a deleted subvolume whose files were restored in its place.
 func (h *history) becameDirectory(p *part) string {
 	return "the nested subvolume " + control.EscapePath(p.Path) + " came back as a plain directory, which is copied with its share. " +

@@ -118,6 +118,8 @@ type RevertedPart struct {
 	// as it is.
 	To    btrfs.UUID `json:"to,omitzero"`
 	Saved btrfs.UUID `json:"saved,omitzero"`
+	// From, unless it is empty, means that To is of an enclosing subvolume, which had this one as the folder From.
+	From string `json:"from,omitempty"`
 	// Ignored is the filter with which To was copied.
 	Ignored ignore.Filter `json:"ignored,omitzero"`
 

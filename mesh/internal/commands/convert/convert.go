@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -54,7 +55,9 @@ type Result struct {
 
 	Unchanged bool // it was a share already
 	Resumed   bool // only the end of an earlier conversion was left, so the files are not counted
-	HasTask   bool // an enabled task takes its snapshots
+	HasTask   bool // an enabled task takes its snapshots; in the plan of a part, a policy would add one
+
+	Lacking []state.Task // in a plan: the tasks of Outer whose places would get no copy of the part
 }
 
 // Convert turns a folder into a share. The work continues if ctx ends.
@@ -102,7 +105,12 @@ func (svc *Service) plan(ctx context.Context, target Target) (Result, error) {
 		return Result{}, err
 	}
 	result.Conversion, err = disk.PlanConversion(ctx, target.Folder)
-	return result, target.explain(err)
+	if err != nil || target.Outer == "" {
+		return result, target.explain(err)
+	}
+	part := placement.Share{Pool: pool.UUID, PoolName: pool.Name, Name: target.Name, Path: target.Path, Size: result.Bytes}
+	result.Lacking, result.HasTask, err = svc.Policies.PlacesWithout(ctx, target.Outer, part)
+	return result, err
 }
 
 func converterOf(pool *pools.Pool) (pools.Converter, error) {

@@ -6,6 +6,8 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
 
@@ -79,6 +81,24 @@ func (f *Finder) LastBeforePart(t state.Task) string {
 		return history[last].Name
 	}
 	return ""
+}
+
+// checkNotBeforePart fails if a rollback asks a part for a snapshot from before it was a subvolume.
+func (o *Order) checkNotBeforePart() error {
+	outer := o.Finder.outline().At(o.Task.Share).Parent()
+	if outer == nil || o.Purpose != ForRollback {
+		return nil
+	}
+	s, found := o.Snapshot.Find(o.Finder.HistoryOf(outer.Items[0].ShareUUID, outer.Items))
+	isIt := func(p model.Part) bool {
+		return p.Share == o.Task.ShareUUID || path.Join(outer.Name, p.Path) == o.Task.Share
+	}
+	if !found || !s.Provenance.ListsParts || slices.ContainsFunc(s.Provenance.Parts, isIt) {
+		return nil
+	}
+	return control.Errorf(control.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", s.Name, o.Task.Share).
+		Fact("if it was a folder, a restore brings back its files and keeps new ones; a rollback of %s also removes those", outer.Name).
+		Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", path.Join(o.Task.Share, o.Folder), s.Name))
 }
 
 func hasNoPart(model.Snapshot, model.Part) bool { return false }

@@ -60,6 +60,8 @@ const (
 
 	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a Work
 	PartIsNewer       // the snapshot lacks Part
+	PartGetsFolder    // the snapshot has Part as a folder
+	PartMayGetFolder  // one of the two; a dry run has not fetched the snapshot
 	PartStaysDeleted  // because of Problem
 	PartNotMoved      // it keeps the name Names[0], because of Problem
 	EarlierAlarm      // Share also has an alarm, from an earlier incident, on Snapshot

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 
 	"btrmesh/btrfs"
@@ -104,6 +105,9 @@ func (o *Order) chooseAmongKnown() (Choice, error) {
 	switch {
 	case o.Task != nil:
 		err = o.checkSearch(history, c.Root, found)
+		if !found {
+			err = cmp.Or(o.checkNotBeforePart(), err)
+		}
 	case found:
 	case o.Replica != nil:
 		c, err = o.chooseModified(history)

@@ -76,6 +76,8 @@ func (svc *Service) Begin(ctx context.Context, p *Plan) (Attempt, error) {
 			}
 			if step.HasSnapshot() {
 				r.Parts[i].Rollback, r.Parts[i].Forks = p.positionAfter(step, left)
+			}
+			if step.HasSnapshot() && step.dir == "" {
 				r.Parts[i].Lineage = step.Snapshot.Lineage
 				r.Parts[i].ID = step.Snapshot.ShareID()
 			}
@@ -219,6 +221,7 @@ func (svc *Service) revertPart(ctx context.Context, a *Attempt, part model.Rever
 	_, err = a.pool.Revert(ctx, btrfs.RevertRequest{
 		Share: live, To: part.To, Ignored: part.Ignored, Keep: placeholders(a.Parts, part.Path), Progress: p.Percent(name, "restored"),
 		Folder: a.FolderOf(part), MayRemoveFolder: a.Kind == model.Undone,
+		From: part.From, Moved: movedOutOf(a.Parts, part.Path, live),
 		Saved:     saved,
 		SaveAgain: func() (btrfs.UUID, error) { return svc.pinAgain(ctx, a, live) },
 		Left:      func(file string) { a.left = append(a.left, path.Join(part.Path, file)) },
@@ -228,7 +231,7 @@ func (svc *Service) revertPart(ctx context.Context, a *Attempt, part model.Rever
 
 // createPart creates a nested subvolume that the share lacks, unless an earlier attempt has done so.
 func (svc *Service) createPart(ctx context.Context, pool *pools.Pool, r model.Reversion, part model.RevertedPart, name string) (err error) {
-	if _, err := pool.Share(ctx, name); err == nil || part.To.IsZero() {
+	if _, err := pool.Share(ctx, name); err == nil || part.To.IsZero() || part.From != "" { // see movedOutOf
 		return nil
 	}
 	from, err := pool.Subvolume(part.To)

@@ -40,7 +40,9 @@ func (a *Attempt) countAltered(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("find %s: %w", part.Path, err)
 		}
-		lost, files, err := CountLost(ctx, a.pool, btrfs.RevertRequest{Share: live, To: part.To, Folder: a.FolderOf(part)})
+		lost, files, err := CountLost(ctx, a.pool, btrfs.RevertRequest{
+			Share: live, To: part.To, Folder: a.FolderOf(part), From: part.From, Moved: movedOutOf(a.Parts, part.Path, live),
+		})
 		if err != nil {
 			return fmt.Errorf("compare %s with its snapshot: %w", live.Name, err)
 		}

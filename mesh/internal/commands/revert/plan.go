@@ -15,7 +15,6 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
@@ -50,10 +49,14 @@ type Step struct {
 	Replica  string           // see model.RevertedPart
 	Ends     model.Promotion
 
+	isInherited bool // Snapshot is that of the unfinished reversion, because the chosen one lacks this part
+
 	// Set by stage.
 	To    btrfs.UUID // local UUID of snapshot; zero if a dry run has not fetched it
 	from  string     // the place that it comes from, unless it was local
 	Files btrfs.Reversion
+	dir   string // see model.RevertedPart.From
+	outer *Step  // with dir: the step that stages the snapshot; nil if an unfinished reversion has done so
 }
 
 // HasSnapshot reports whether the subvolume gets another state, or stays as it is.
@@ -106,8 +109,7 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 		case err != nil:
 			return fmt.Errorf("inspect %s: %w", name, err)
 		case !o.Accept.Missing:
-			return control.Errorf(control.CodePartMissing, "the nested subvolume %s has no task, so its present state cannot be saved.", name).
-				Hint(shell.Command("sudo btrmesh protect %s", name))
+			return errPartWithoutTask(name)
 		}
 	}
 	if p.Kind.IsTakeover() {
@@ -187,6 +189,8 @@ func (p *Plan) inheritUnfinished() error {
 			return fmt.Errorf("the snapshot that %s was being rolled back to is gone", step.Live.Name)
 		}
 		step.Snapshot = entry.Snapshot
+		step.dir = begun.From
+		step.isInherited = true
 	}
 	return nil
 }
@@ -233,6 +237,7 @@ func (p *Plan) parts() []model.RevertedPart {
 	for i, step := range p.Steps {
 		parts[i] = model.RevertedPart{
 			Path: step.Path, Share: step.Live.UUID, To: step.To, Ignored: step.Snapshot.Provenance.Ignored, Replica: step.Replica, Ends: step.Ends,
+			From: step.dir,
 		}
 	}
 	return parts
@@ -308,6 +313,13 @@ func (p *Plan) inPlace() restore.Plan {
 		if step.from != "" && len(p.Finder.TakenOf(step.Live.UUID)) == 0 { // otherwise only the differences are fetched
 			space.Need += row.Bytes
 		}
+	}
+	for _, step := range seq.Filter(p.Steps, func(s *Step) bool { return s.dir != "" }) {
+		plan.Parts = append(plan.Parts, restore.PlannedPart{
+			Name: step.Live.Name, Pool: p.Pool.Name, Action: restore.Revert,
+			Snapshot: step.Snapshot.Name, Taken: step.Snapshot.Taken, From: plan.Parts[0].From,
+		})
+		space.Need += step.Files.NeedBytes
 	}
 	if p.Folder != "" {
 		plan.Parts[0].Name = path.Join(plan.Parts[0].Name, p.Folder)

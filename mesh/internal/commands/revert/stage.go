@@ -142,6 +142,9 @@ func checkSpace(pool *pools.Pool, need int64) error {
 // StageStep brings the snapshot of a step into the pool, and counts the changes.
 func (s *Staging) StageStep(ctx context.Context, p *Plan, step *Step) error {
 	name := path.Join(p.Root().Live.Name, step.Path)
+	if step.dir != "" {
+		return s.stageFolder(ctx, p, step)
+	}
 	copies := p.Finder.SourcesOf(step.Snapshot)
 	remote := slices.IndexFunc(copies, func(c restore.StoredCopy) bool { return !c.IsAtHand() })
 	wouldFetch := s.dry && remote >= 0
@@ -170,12 +173,32 @@ func (s *Staging) StageStep(ctx context.Context, p *Plan, step *Step) error {
 	case !errors.Is(err, restore.ErrNoIntactCopy):
 		return p.explain(step, err)
 	case wouldFetch:
-		return nil
+		return p.previewFolders(step)
 	case len(copies) > 0 && copies[0].IsWhole() && slices.ContainsFunc(p.Finder.SourcesOf(step.Snapshot), isFiltered):
 		return s.StageStep(ctx, p, step) // all whole copies have turned out to be damaged
 	default:
 		return p.Finder.DamageError(step.Snapshot, name)
 	}
+}
+
+// stageFolder counts the changes of a part that gets a folder of a snapshot which is already in the pool.
+func (s *Staging) stageFolder(ctx context.Context, p *Plan, step *Step) error {
+	to := step.Snapshot.Local
+	if step.outer != nil {
+		step.Snapshot = step.outer.Snapshot
+		to = step.outer.To
+	}
+	if to.IsZero() { // a dry run has not fetched it
+		return nil
+	}
+	if err := CheckIdle(ctx, p.Pool, step.Live.Share, ""); err != nil {
+		return p.explain(step, err)
+	}
+	err := s.compare(ctx, p, step, to, step.Snapshot.Provenance.Ignored)
+	if errors.Is(err, places.ErrUnreadable) {
+		return p.Finder.DamageError(step.Snapshot, step.Live.Name)
+	}
+	return p.explain(step, err)
 }
 
 func isFiltered(c restore.StoredCopy) bool { return !c.IsWhole() }
@@ -197,8 +220,8 @@ func (s *Staging) keep(ctx context.Context, p *Plan, step *Step, c restore.Store
 // data that would be restored is damaged.
 func (s *Staging) compare(ctx context.Context, p *Plan, step *Step, to btrfs.UUID, ignored ignore.Filter) (err error) {
 	if step.IsLive() {
-		step.Files, err = p.Pool.PlanRevert(ctx, btrfs.RevertRequest{
-			Share: step.Live.Share, To: to, Ignored: ignored, Keep: placeholders(p.parts(), step.Path),
+		step.Files, err = p.planAroundFolders(ctx, step, btrfs.RevertRequest{
+			Share: step.Live.Share, To: to, From: step.dir, Ignored: ignored, Keep: placeholders(p.parts(), step.Path),
 			Folder: p.folderOf(step), MayRemoveFolder: p.Kind == model.Undone,
 			Verify: !s.dry, Progress: s.progress.Percent(step.Live.Name, "checked"),
 		})

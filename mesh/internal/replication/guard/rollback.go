@@ -32,7 +32,7 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 			return false, err
 		}
 		// A file that was brought back has a new inode, so only a comparison by name and content recognises it.
-		differences, err := r.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: received, To: e.Local})
+		differences, err := r.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: received, To: e.Local, Moved: snap.Provenance.Moved()})
 		if err != nil {
 			return false, err
 		}

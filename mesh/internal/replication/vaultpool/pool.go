@@ -162,7 +162,7 @@ func (d disk) CountChanges(ctx context.Context, r btrfs.CountRequest) (changes b
 
 // PlanRevert counts the files of one snapshot that another lacks, so that the guard can recognise a rollback.
 func (d disk) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
-	changes, err := d.CountChanges(ctx, btrfs.CountRequest{Before: r.To, After: r.Share.UUID})
+	changes, err := d.CountChanges(ctx, btrfs.CountRequest{Before: r.To, After: r.Share.UUID, Moved: r.Moved})
 	return btrfs.Reversion{Restored: changes.Deleted, Replaced: changes.Modified}, err
 }
 

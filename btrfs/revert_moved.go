@@ -1,0 +1,48 @@
+package btrfs
+
+import (
+	"path"
+	"strings"
+)
+
+// A folder of the snapshot may have become a nested subvolume. The revert of the outer subvolume passes over it, and
+// that of the inner one starts from it.
+
+// startAt makes a directory of the snapshot the counterpart of the share's top.
+func (t *revertTrees) startAt(dir string) error {
+	top, err := t.to.inodeAt(dir)
+	if err != nil {
+		return err
+	}
+	if !top.isDir() {
+		return ErrNoFolder
+	}
+	t.toDir = top.number
+	return nil
+}
+
+// passOver pins the places of the folders that the snapshot has among dirs, which may be nil.
+func (p *revertPlanner) passOver(dirs *Directories) error {
+	if dirs == nil {
+		return nil
+	}
+	for _, at := range dirs.Paths {
+		names := strings.Split(at, "/")
+		way, err := p.resolveInSnapshot(names)
+		if err != nil {
+			return err
+		}
+		if len(way) < len(names) || !way[len(way)-1].isDir() {
+			continue
+		}
+		parent, err := p.live.inodeAt(path.Dir(at))
+		if err != nil {
+			return err
+		}
+		if parent.isDir() {
+			p.pins.opaque[entryName{parent.number, path.Base(at)}] = true
+			p.pins.moved[at] = true
+		}
+	}
+	return nil
+}
