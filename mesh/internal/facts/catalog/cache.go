@@ -20,12 +20,13 @@ type cache struct {
 	received  map[btrfs.UUID]receivedFacts // by local UUID
 	epoch     uint32                       // see model.Epoch
 	strangers map[btrfs.UUID]bool          // see NoteStranger
+	awaited   map[btrfs.UUID]*awaited      // by subvolume
 }
 
 func newCache(mountID uint64) *cache {
 	return &cache{
 		mountID: mountID, writer: make(chan struct{}, 1), received: map[btrfs.UUID]receivedFacts{},
-		epoch: newEpochID(), strangers: map[btrfs.UUID]bool{},
+		epoch: newEpochID(), strangers: map[btrfs.UUID]bool{}, awaited: map[btrfs.UUID]*awaited{},
 	}
 }
 

@@ -49,6 +49,12 @@ func TestPruneReplica_KeepsLastWholeSnapshotUntilPartArrives(t *testing.T) {
 	f.send("4", part)
 	f.pruneReplica()
 	f.want(f.received(), "whole 4")
+	if next := f.PruneNext(nil, btrfs.UUID{2}); len(next) > 0 {
+		t.Errorf("another snapshot makes %v due", next)
+	}
+	if next := f.PruneNext(nil, part.Snapshot); !next[f.task.Base] {
+		t.Errorf("the arrival of the part makes %v due, want the share around it", next)
+	}
 }
 
 func TestPruneReplica_ReleasesFolderOfExcludedPart(t *testing.T) {

@@ -67,10 +67,12 @@ func (p *Pool) PlanPruning(ctx context.Context, all []Pruning) ([]Plan, error) {
 		if !slices.ContainsFunc(byItself.Items, mayBeDeleted) {
 			continue
 		}
+		listed := p.cache.awaitParts(entries[len(entries)-1].Snapshot)
 		protected, err := readProtections()
 		if err != nil {
 			return nil, err
 		}
+		listed(protected.nesting.received)
 		plans[i] = replicaRetention(entries, one.Keep, one.Base, protected, r.clock)
 		plans[i].replica = &one.Replica
 	}

@@ -38,17 +38,11 @@ func (r *receiving) prune(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.pruneParts(ctx, deleted)
+	return r.pruneParts(ctx, r.svc.Catalog.In(r.pool).PruneNext(deleted, newest.Snapshot))
 }
 
-// pruneParts prunes the replicas that kept snapshots only as parts of those that were deleted.
-func (r *receiving) pruneParts(ctx context.Context, deleted []catalog.Entry) error {
-	parts := map[btrfs.UUID]bool{} // by origin
-	for _, e := range deleted {
-		for _, part := range e.Provenance.RequiredParts() {
-			parts[part.Snapshot] = true
-		}
-	}
+// pruneParts prunes the replicas that have a result of [catalog.Pool.PruneNext].
+func (r *receiving) pruneParts(ctx context.Context, parts map[btrfs.UUID]bool) error {
 	if len(parts) == 0 {
 		return nil
 	}
@@ -109,5 +103,5 @@ func (r *receiving) pruneNested(ctx context.Context, replicas []inventory.Replic
 		}
 		all = append(all, deleted...)
 	}
-	return r.pruneParts(ctx, all)
+	return r.pruneParts(ctx, pool.PruneNext(all, btrfs.UUID{}))
 }

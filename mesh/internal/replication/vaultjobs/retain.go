@@ -7,7 +7,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
@@ -37,17 +36,11 @@ func (svc *Service) retain(ctx context.Context, v *vaultpool.Vault, key, policy 
 	if err != nil {
 		return err
 	}
-	return svc.retainParts(ctx, v, deleted)
+	return svc.retainParts(ctx, v, svc.Catalog.In(pool).PruneNext(deleted, newest.Snapshot))
 }
 
-// retainParts applies their own policies to the replicas that kept snapshots only as parts of those that were deleted.
-func (svc *Service) retainParts(ctx context.Context, v *vaultpool.Vault, deleted []catalog.Entry) error {
-	parts := map[btrfs.UUID]bool{} // by origin
-	for _, e := range deleted {
-		for _, part := range e.Provenance.RequiredParts() {
-			parts[part.Snapshot] = true
-		}
-	}
+// retainParts applies their own policies to the replicas that have a result of catalog.Pool.PruneNext.
+func (svc *Service) retainParts(ctx context.Context, v *vaultpool.Vault, parts map[btrfs.UUID]bool) error {
 	if len(parts) == 0 {
 		return nil
 	}
