@@ -21,14 +21,14 @@ func newFolderLab(t *testing.T, protect ...string) (a, b *lab.Appliance, snapsho
 		for i in {1..30}; do seq $i 999 | tee $i >raw/2026/$i; done; cp 1 raw/1; cp -a . ../good`)
 	a.Must(protect...)
 	a.Must("sync")
-	return a, l.Nodes[1], regexp.MustCompile(`\d{8}T\d{6}Z`).FindString(a.Must("snapshot", "list", "photos"))
+	return a, l.Nodes[1], regexp.MustCompile(`\d{8}T[\d.]+Z`).FindString(a.Must("snapshot", "list", "photos"))
 }
 
 // pasteFolderRestore runs a command, and then the restore of files that it names.
 func pasteFolderRestore(t *testing.T, a *lab.Appliance, args ...string) {
 	t.Helper()
 	stdout, stderr, code := a.Run(args...)
-	hint := regexp.MustCompile(`btrmesh (restore \S+ --at \w+( --to [^\s;]+)?)`).FindStringSubmatch(stdout + stderr)
+	hint := regexp.MustCompile(`btrmesh (restore \S+ --at [\dT.]+Z( --to [^\s;]+)?)`).FindStringSubmatch(stdout + stderr)
 	if code != 0 || hint == nil {
 		t.Fatalf("%v exits with %d, and must name a restore:\n%s%s", args, code, stdout, stderr)
 	}
@@ -37,10 +37,11 @@ func pasteFolderRestore(t *testing.T, a *lab.Appliance, args ...string) {
 
 func TestRestore_NamesTheFolderOfAPartWithoutCopy(t *testing.T) {
 	t.Parallel()
-	a, b, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+	a, b, before := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
 	wantOutput(t, a, "no longer be copied to nas-b:tank", "share", "convert", "photos/raw", "--dry-run")
 	a.Must("share", "convert", "photos/raw")
 	a.Run("sync") // it reports the part
+	wantOutput(t, a, "restore it with --at "+before, "restore", "photos", "--at", "latest", "--to", a.Pool.Path()+"/files")
 	pasteFolderRestore(t, a, "task", "restore", "photos-nas-b", "--as", "beside")
 	a.InPool(`diff -r good beside`)
 	pasteFolderRestore(t, b, "replica", "restore", "photos@nas-a", "--as", "there")

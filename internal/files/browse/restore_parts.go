@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
@@ -58,12 +59,26 @@ func (r *restoring) recreate(ctx context.Context) error {
 	}
 	for _, p := range r.parts {
 		if p.State == nesting.Missing && !p.Tentative {
-			r.warn(leftEmpty(p.Path))
+			r.warnOfMissing(ctx, p)
 		}
 	}
 	r.finished.Entries++
 	r.finished.Bytes += bytes
 	return r.report(filetree.Totals{})
+}
+
+// warnOfMissing reports a part without a copy, and names the last earlier snapshot that has it as a folder.
+func (r *restoring) warnOfMissing(ctx context.Context, p *part) {
+	r.warn(leftEmpty(p.Path))
+	h := r.history
+	isIt := func(other model.Part) bool { return other.Share == p.Share }
+	precedesPart := func(s *snapshot) bool {
+		return s.age > r.root.snapshot.age && s.record.Provenance.ListsParts && !slices.ContainsFunc(s.record.Provenance.Parts, isIt)
+	}
+	i := slices.IndexFunc(h.snapshots, precedesPart)
+	if i >= 0 && len(h.stat(ctx, StatQuery{Path: p.Path}, copiesOf(h.snapshots[i]))) > 0 {
+		r.warn(control.EscapePath(p.Path) + " was a folder before; to get its files, restore it with --at " + h.snapshots[i].name)
+	}
 }
 
 // restoreParts fills the placeholders of the restored tree. Those without a snapshot become empty directories.
@@ -82,7 +97,7 @@ func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 		case p.Tentative && r.lacks(p, r.accept):
 			return r.checkParts(r.accept, func(other *part) bool { return other == p })
 		case p.State == nesting.Missing:
-			r.warn(leftEmpty(p.Path))
+			r.warnOfMissing(ctx, p)
 		case p.State == nesting.Found:
 			if err := r.restorePart(ctx, p, open); err != nil {
 				return err

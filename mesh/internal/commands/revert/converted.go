@@ -28,7 +28,7 @@ func (p *Plan) planAroundFolders(ctx context.Context, outer *Step, r btrfs.Rever
 		}
 		inner := p.stepAt(path.Join(outer.Path, conflict.Path))
 		if inner == nil {
-			return files, errPartWithoutTask(path.Join(outer.Live.Name, conflict.Path))
+			return files, errPartWithoutTask(control.CodeShareExists, path.Join(outer.Live.Name, conflict.Path))
 		}
 		hasOwnSnapshot := inner.HasSnapshot() && !inner.isInherited && inner.outer != outer
 		if hasOwnSnapshot || r.Moved.Contains(conflict.Path) {
@@ -55,7 +55,7 @@ func (p *Plan) previewFolders(outer *Step) error {
 		at := path.Join(outer.Path, rel)
 		isNewer := p.replaceNewerNotice(at, restore.PartMayGetFolder)
 		if isNewer && slices.Contains(converted, rel) && p.stepAt(at) == nil {
-			return errPartWithoutTask(path.Join(outer.Live.Name, rel))
+			return errPartWithoutTask(control.CodeShareExists, path.Join(outer.Live.Name, rel))
 		}
 	}
 	return nil
@@ -90,8 +90,9 @@ func (p *Plan) stepAt(at string) *Step {
 	return nil
 }
 
-func errPartWithoutTask(name string) error {
-	return control.Errorf(control.CodePartMissing, "the nested subvolume %s has no task, so its present state cannot be saved.", name).
+// errPartWithoutTask takes control.CodePartMissing only where --allow-missing helps.
+func errPartWithoutTask(code, name string) error {
+	return control.Errorf(code, "the nested subvolume %s has no task, so its present state cannot be saved.", name).
 		Hint(shell.Command("sudo btrmesh protect %s", name))
 }
 

@@ -109,7 +109,7 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 		case err != nil:
 			return fmt.Errorf("inspect %s: %w", name, err)
 		case !o.Accept.Missing:
-			return errPartWithoutTask(name)
+			return errPartWithoutTask(control.CodePartMissing, name)
 		}
 	}
 	if p.Kind.IsTakeover() {
