@@ -73,6 +73,39 @@ func TestRecover_ContinuesTheSecondRotatingDiskWhenItIsPluggedIn(t *testing.T) {
 	})
 }
 
+func TestRecover_AddsADiskThatThePolicyOnTheFirstOneLacks(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		a.Halt()
+		b.Halt()
+		a.AutoPools = true
+		b.AutoPools = true
+		a.Start()
+		b.Start()
+		a.NewTree()
+		disks := []*meshtest.Volume{meshtest.NewVolume(f.NewFake("home")), meshtest.NewVolume(f.NewFake("work"))}
+		for _, disk := range disks {
+			plugInto(a, disk)
+			a.MustProtect(control.SetPolicy{To: []string{disk.Fake.Path()}})
+			a.WantSynced()
+		}
+		a.Halt()
+		for _, disk := range disks {
+			plugInto(b, disk)
+			b.MustRecover(control.RecoveryScope{Disk: disk.Fake.Path()})
+			b.WantSynced()
+		}
+		b.NewShare("docs", map[string]string{"letter": "new"})
+		for _, disk := range disks {
+			plugInto(b, disk)
+			b.WantSynced()
+			if _, found, err := disk.Fake.Find(b.Ctx(), b.ID(), "docs"); err != nil || !found {
+				b.T.Errorf("%s lacks the new share: %v", disk.Fake.Label(), err)
+			}
+		}
+	})
+}
+
 func TestRecover_MovesANamedShareToAnotherPoolAfterAFailure(t *testing.T) {
 	withSuccessor(t, func(_, c *meshtest.Member, _ meshtest.Vault) {
 		plugInto(c, meshtest.NewVolume(c.Cluster.NewFake("large")))

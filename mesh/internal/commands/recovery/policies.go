@@ -31,13 +31,15 @@ func (svc *Service) dropTakenNames(p *recoveryPlan) {
 	p.inherited = free
 }
 
+// omitsPolicy reports whether noteNameTaken has reported a lost policy.
+func (p *recoveryPlan) omitsPolicy(name string) bool {
+	return slices.ContainsFunc(p.notices, func(n restore.Notice) bool { return n.Kind == restore.PolicyKept && n.Policy.Name == name })
+}
+
 // noteNameTaken reports a lost policy, once, if one with other rules has its name.
 func (svc *Service) noteNameTaken(p *recoveryPlan, lost state.Policy) {
 	own, isTaken := p.ownPolicy(lost.Name)
-	isNoted := slices.ContainsFunc(p.notices, func(n restore.Notice) bool {
-		return n.Kind == restore.PolicyKept && n.Policy.Name == lost.Name
-	})
-	if !isTaken || isNoted || policy.SameRules(own, lost) {
+	if !isTaken || p.omitsPolicy(lost.Name) || policy.SameRules(own, lost) || svc.isSameRotation(own, lost) {
 		return
 	}
 	omitted := &restore.OmittedPolicy{Policy: lost, FreeName: lost.Name}
@@ -56,7 +58,7 @@ func (svc *Service) noteNameTaken(p *recoveryPlan, lost state.Policy) {
 	p.note(restore.Notice{Kind: restore.PolicyKept, Policy: omitted})
 }
 
-// policiesFor returns the policies to store for the shares that have no problem. A stored policy stays as it is.
+// policiesFor returns the policies to store for the shares that have no problem. A stored policy can only gain disks.
 // The version from a vault takes precedence, then that of a trusted holder. A holder gains no share by reporting a
 // policy, because a policy sends only to trusted appliances; see withholdTrust.
 func (svc *Service) policiesFor(p *recoveryPlan, shares []*lostShare) ([]state.Policy, error) {
@@ -85,5 +87,5 @@ func (svc *Service) policiesFor(p *recoveryPlan, shares []*lostShare) ([]state.P
 			policies = append(policies, reported)
 		}
 	}
-	return policies, nil
+	return svc.completeRotations(p, policies, shares)
 }
