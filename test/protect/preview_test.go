@@ -80,6 +80,19 @@ func TestPreview_CountsTheSharesThatAPoolCannotTake(t *testing.T) {
 	})
 }
 
+func TestPreview_MeasuresAChangedShareAgain(t *testing.T) {
+	withFourShares(t, func(a, b *meshtest.Member) {
+		b.Fake.Resize(3 * previewShareBytes)
+		wantPreview(a, meshtest.HourlyTo("nas-b"), "does not fit")
+		for i := range 4 {
+			a.Write(fmt.Sprint("share", i), map[string]string{"file": "small"})
+		}
+		if done := a.MustProtect(meshtest.HourlyTo("nas-b")); done.Loads[0].TooSmall {
+			a.T.Errorf("the load is still %+v", done.Loads[0])
+		}
+	})
+}
+
 func TestFirstCopy_IntoAFullPoolSuggestsNoRetention(t *testing.T) {
 	withFourShares(t, func(a, b *meshtest.Member) {
 		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: meshtest.HourlyTo("nas-b"), Names: []string{"share0"}})

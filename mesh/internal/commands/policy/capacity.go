@@ -81,8 +81,8 @@ func (o *observation) addPlannedPools(names []string) {
 	}
 }
 
-// addSizes adds the sizes of the shares that are still to be copied.
-func (svc *Service) addSizes(ctx context.Context, o *observation, goals []placement.Goal) {
+// addSizes adds the sizes of the shares that are still to be copied. If remeasure is set, sizeLifetime does not apply.
+func (svc *Service) addSizes(ctx context.Context, o *observation, goals []placement.Goal, remeasure bool) {
 	svc.mu.Lock()
 	known := svc.sizes // replaced, but never modified
 	svc.mu.Unlock()
@@ -101,7 +101,7 @@ func (svc *Service) addSizes(ctx context.Context, o *observation, goals []placem
 			}
 			continue
 		}
-		size, err := svc.measure(ctx, o.shares[s.UUID], known[s.UUID])
+		size, err := svc.measure(ctx, o.shares[s.UUID], known[s.UUID], remeasure)
 		if err != nil { // the target still checks the size of the first run
 			svc.Log.Warn("share not measured", "share", s.Name, "err", err)
 			continue
@@ -164,8 +164,8 @@ func unpluggedPools(info wire.Info) []placement.Pool {
 	return unplugged
 }
 
-func (svc *Service) measure(ctx context.Context, share localShare, known measuredSize) (measuredSize, error) {
-	if time.Since(known.at) < sizeLifetime {
+func (svc *Service) measure(ctx context.Context, share localShare, known measuredSize, remeasure bool) (measuredSize, error) {
+	if !remeasure && time.Since(known.at) < sizeLifetime {
 		return known, nil
 	}
 	pool, leave, err := svc.Pools.Look(ctx, svc.Pools.Of(share.pool.UUID, share.pool.Name))

@@ -83,6 +83,7 @@ type records struct {
 
 	answers      map[certs.ID]*wire.Info // if not nil, acceptGranters asks each member once; see askHolders
 	plannedPools []string                // see Request.PlannedPools
+	remeasure    bool                    // the owner is told whether the shares fit, so their sizes must be current
 }
 
 func readRecords(tx *state.Tx) (records, error) {

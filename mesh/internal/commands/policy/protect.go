@@ -65,6 +65,7 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	}
 	defer done()
 	r.plannedPools = req.PlannedPools
+	r.remeasure = true
 	o := svc.observe(ctx, r)
 	w := wish{Request: req, shares: shares, policies: r.policies, present: placement.Reconcile(r.policies, o.World, o.tasks)}
 	w.hasPeers = len(svc.Peers.Others()) > 0

@@ -66,12 +66,13 @@ func (svc *Service) decide(ctx context.Context, r records, timeout time.Duration
 	}
 	svc.addPools(ctx, o, timeout)
 	o.addPlannedPools(r.plannedPools)
-	svc.addSizes(ctx, o, result.Goals)
+	svc.addSizes(ctx, o, result.Goals, r.remeasure)
 	return o, placement.Reconcile(r.policies, o.World, o.tasks)
 }
 
 // reconcile decides and, unless dry is set, acts. A change that fails becomes the shortage of its share.
 func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placement.Result {
+	r.remeasure = r.remeasure || dry
 	o, result := svc.decide(ctx, r, peers.AskTimeout)
 	if dry {
 		return result
