@@ -33,6 +33,9 @@ func runSnapshotDiff(s *session) error {
 	if a.Value.To != nil {
 		to = s.snapshotLabel(*a.Value.To)
 	}
+	if a.Value.To != nil && s.arg(2) == "" {
+		to += ", because the live share is not here"
+	}
 	t := newTable([]string{"=CHANGE", "=PATH", ">SIZE"}, a.Value.Changes, func(c control.FileChange) row {
 		return row{cells: []cell{textCell(c.Change), fileCell(c.Path, c.File), s.fileSize(c.File)}}
 	})

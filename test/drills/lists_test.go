@@ -220,6 +220,7 @@ var (
 		{rockstor, plain, mountsDiffer},
 		{rotatingDisks, plain, placeFull},
 		{btrfsDisk, plain, placeThinned},
+		{btrfsDisk, plain, shareReplaced},
 		{quickStart, plain, targetSleeps},
 		{rockstor, plain, awkwardNames},
 		{rockstor, plain, secondFailover},

@@ -20,7 +20,14 @@ func (d *drill) replaceShare() {
 		}
 	}
 	d.writeOffLosses()
-	d.live.createSubvolume(share)
+	if diff := d.live.run("snapshot", "diff", share, "latest"); diff.ok() && !strings.Contains(diff.output(), "the live share is not here") {
+		d.fail(nothingVanishes, "snapshot diff does not say that %s is gone: %s", share, diff.output())
+	}
+	if len(d.placesOf(usbPool)) > 0 { // in these set-ups, a client recreates the folder
+		d.must(os.Mkdir(path, 0o755))
+	} else {
+		d.live.createSubvolume(share)
+	}
 	d.must(os.WriteFile(path+"/new", []byte(contentOf("new")), 0o644))
 	d.try(d.live, "sync")
 

@@ -30,6 +30,11 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 		return append(steps, slices.Insert(a.ForLostDisk(p), 1, a.restore(p))...)
 	}
 	keepNew := a.run(source, shell.Command("sudo btrmesh task run %s --full", t.Name)).Remark("to replicate the new share instead")
+	namesake := "the files of the new share, as a folder"
+	if t.Drift == inventory.Deleted { // at most a folder has its name
+		keepNew = a.archive(p)
+		namesake = "the folder that had its name"
+	}
 	isRestorable := len(p.Copies) > 0 || hasRemnant(p)
 	switch swap := t.Absence.Swap; {
 	case swap.Restored != "":
@@ -37,7 +42,7 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 		merge := shell.Command("sudo cp -a --reflink=auto --backup=numbered %s %s", swap.Aside, swap.Place)
 		return append(steps,
 			a.run(source, move).Remark("puts the restored share in place"),
-			a.run(source, merge).Intro("then,").Remark("adds the files of the new share, as a folder"),
+			a.run(source, merge).Intro("then,").Remark("adds "+namesake),
 			keepNew)
 	case t.Drift == inventory.Replaced && isRestorable:
 		return append(steps, a.restore(p), keepNew)
@@ -116,7 +121,7 @@ func (a Adviser) restore(p health.Protection) step.Step {
 // restoreName returns the name under which to restore the share of t: its own if that is free.
 func restoreName(t inventory.Task, share string) string {
 	if t.Drift == inventory.Deleted {
-		return share
+		return cmp.Or(t.Absence.RestoreAs, share)
 	}
 	return cmp.Or(t.Absence.RestoreAs, share+"-restored")
 }

@@ -3,6 +3,7 @@ package inventory
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -29,7 +30,7 @@ type Absence struct {
 	Cause    Cause `json:"cause,omitempty"`
 	SameDisk bool  `json:"same_disk,omitempty"` // the pool is still the file system that had the share
 
-	// These are set only if an unrelated share has its name.
+	// These are set only if an unrelated share, or a folder with files, has its name.
 	MayBeCopied bool   `json:"may_be_copied,omitempty"` // the disk is new, and that share is not empty
 	RestoreAs   string `json:"restore_as,omitempty"`    // a free name for a restored copy
 	Swap        Swap   `json:"swap,omitzero"`           // zero unless a copy with its last state exists, and can take its place
@@ -55,14 +56,18 @@ func (svc *Service) absenceOf(
 		absence.Cause = Lost
 	}
 	if namesake.UUID.IsZero() {
-		return absence, nil
-	}
-	if !absence.SameDisk && absence.Cause == Lost {
+		name := table.Of(t).Name
+		isFolder, err := shares.IsFolderWithFiles(ctx, pool, name)
+		if err != nil || !isFolder {
+			return absence, err
+		}
+		namesake = btrfs.Share{Name: name, Path: path.Join(pool.Path, name)}
+	} else if !absence.SameDisk && absence.Cause == Lost {
 		if absence.MayBeCopied, err = shares.HasFiles(ctx, pool, namesake); err != nil {
 			return Absence{}, err
 		}
 	}
-	absence.RestoreAs = namesake.Name + freeSuffix(listed, namesake.Name, "-restored")
+	absence.RestoreAs = namesake.Name + freeSuffix(ctx, pool, namesake.Name, "-restored")
 	if !canMove(namesake) {
 		return absence, nil
 	}
@@ -82,7 +87,7 @@ func (svc *Service) absenceOf(
 		}
 	}
 	if restored.Path != "" {
-		aside := namesake.Path + freeSuffix(listed, namesake.Name, "-new")
+		aside := namesake.Path + freeSuffix(ctx, pool, namesake.Name, "-new")
 		absence.Swap = Swap{Place: namesake.Path, Aside: aside, Restored: restored.Path}
 	}
 	return absence, nil
@@ -115,10 +120,14 @@ func hasLastState(restored btrfs.Share, origin model.Restoration, last btrfs.Sna
 // canMove reports whether the path of a share is its directory in the pool.
 func canMove(s btrfs.Share) bool { return !s.Elsewhere && strings.HasSuffix(s.Path, "/"+s.Name) }
 
-// freeSuffix numbers suffix until no listed share has name followed by it.
-func freeSuffix(listed map[string]btrfs.Share, name, suffix string) string {
+// freeSuffix numbers suffix until no share or folder has name followed by it.
+func freeSuffix(ctx context.Context, pool *pools.Pool, name, suffix string) string {
+	exists := func(name string) bool {
+		_, err := pool.Share(ctx, name)
+		return err == nil || errors.Is(err, btrfs.ErrNotSubvolume)
+	}
 	free := suffix
-	for n := 2; !listed[name+free].UUID.IsZero(); n++ {
+	for n := 2; exists(name + free); n++ {
 		free = fmt.Sprintf("%s-%d", suffix, n)
 	}
 	return free

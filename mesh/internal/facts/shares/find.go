@@ -116,6 +116,18 @@ func (p Pool) absorberOf(ctx context.Context, name string, nameErr error) (strin
 	return "", nil
 }
 
+// IsFolderWithFiles reports whether a plain directory that is not empty has the name of a share.
+func IsFolderWithFiles(ctx context.Context, pool *pools.Pool, name string) (bool, error) {
+	if _, err := pool.Share(ctx, name); !errors.Is(err, btrfs.ErrNotSubvolume) {
+		return false, nil
+	}
+	isEmpty, err := pools.Read(pool, func() (bool, error) { return isVacant(pool.Path + "/" + name) })
+	if err != nil {
+		return false, fmt.Errorf("read %s: %w", name, err)
+	}
+	return !isEmpty, nil
+}
+
 // isVacant reports whether a path is missing or an empty directory.
 func isVacant(path string) (bool, error) {
 	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
