@@ -150,6 +150,9 @@ func firstStep(st control.Status) []string {
 
 // stepsOfLoneAppliance returns the ways to a first copy, the best one first.
 func stepsOfLoneAppliance(st control.Status) []string {
+	if i := slices.IndexFunc(st.Warnings, func(c control.Condition) bool { return c.Code == control.NoteNoPool }); i >= 0 {
+		return st.Warnings[i].Hints
+	}
 	steps := each(say.ProtectHints(st.Destinations), func(hint string) string { return "protect all shares: " + hint })
 	recoveries := each(st.FoundVaults, func(dir string) string {
 		return step.RecoverFrom(dir).Intro("get the shares of a lost appliance back").String()

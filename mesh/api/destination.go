@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/say"
 )
 
@@ -28,6 +29,44 @@ func (a *API) withDestinations(ctx context.Context, e *control.Error) *control.E
 	extended := *e
 	extended.Hints = append(say.ProtectHints(a.Destinations(ctx)), e.Hints...)
 	return &extended
+}
+
+// noPoolNotes returns a note if this appliance has no pool, although it needs one or a mounted btrfs could become one.
+func (a *API) noPoolNotes(isNeeded bool) []control.Condition {
+	var hints []string
+	for _, v := range a.Engine.Pools.Last() {
+		if v.State != pools.LeftOut {
+			return nil
+		}
+		hints = append(hints, v.Hints...)
+	}
+	if len(hints) == 0 && !isNeeded {
+		return nil
+	}
+	if len(hints) == 0 {
+		hints = []string{"mount a btrfs file system that has a label, then: btrmesh pool list"}
+	}
+	return []control.Condition{apiview.Condition(control.NoteNoPool, "", control.Note, hints,
+		"%s has no pool, so it finds no shares.", a.Name())}
+}
+
+// firstStepNotes asks for a pool, or else for the use of the empty vaults.
+func (a *API) firstStepNotes(st control.Status, hasPolicy bool) []control.Condition {
+	if notes := a.noPoolNotes(hasPolicy); len(notes) > 0 {
+		return notes
+	}
+	return unusedVaultNotes(st)
+}
+
+// withFirstStep gives the error of an appliance without tasks the hints that lead to its first copy.
+func (a *API) withFirstStep(ctx context.Context, e *control.Error) *control.Error {
+	notes := a.noPoolNotes(true)
+	if len(notes) == 0 {
+		return a.withDestinations(ctx, e)
+	}
+	explained := control.Errorf(e.Code, "%s", notes[0].Text)
+	explained.Hints = notes[0].Hints
+	return explained
 }
 
 // unusedVaultNotes names the vaults that nothing is copied to. One that has shares may await a recovery, or be an archive.

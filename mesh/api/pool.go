@@ -50,7 +50,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 		})
 		shown := control.Pool{
 			Appliance: a.Name(), Self: true, Name: v.Name, State: v.State, Problem: v.Problem, Path: v.Path,
-			Replicas: int64(len(replicas)), Warnings: a.svc.Warnings.PoolConditions(v, u.UsesPool(v.UUID), health, unread),
+			Replicas: int64(len(replicas)), Warnings: a.svc.Warnings.PoolConditions(v, u, health, unread),
 		}
 		if !v.UUID.IsZero() {
 			shown.UUID = v.UUID.String()

@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/say"
+	"btrmesh/state"
 )
 
 // Protect creates or extends a policy.
@@ -23,6 +24,12 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		return control.Protected{}, control.Usage("protect cannot enable or disable a policy.")
 	}
 	resolved, disks, err := a.protectRequest(ctx, req)
+	if err != nil {
+		return control.Protected{}, err
+	}
+	sameNames, err := a.sameNameNotes(func(pool string) bool {
+		return slices.Contains(resolved.Targets, state.PolicyTarget{Appliance: a.Me, Pool: pool})
+	})
 	if err != nil {
 		return control.Protected{}, err
 	}
@@ -66,7 +73,8 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		}
 	}
 	shown.Uncopied = a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs))
-	shown.OtherCopies = disks.others
+	shown.Uncopied = append(shown.Uncopied, asSentences(a.noPoolNotes(true))...)
+	shown.OtherCopies = slices.Concat(disks.others, asSentences(sameNames))
 	shown.HistorySeconds = a.historySeconds(done.Settings)
 	switch {
 	case done.Created:
@@ -80,6 +88,14 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Plan.Facts = new(say.Style).Protected(shown)
 	}
 	return shown, nil
+}
+
+// asSentences joins the text of each note to its first hint.
+func asSentences(notes []control.Condition) (sentences []string) {
+	for _, note := range notes {
+		sentences = append(sentences, strings.TrimSuffix(note.Text, ".")+"; "+note.Hints[0])
+	}
+	return sentences
 }
 
 // historySeconds returns how far back the retention of the copies will reach, or nil if that is unknown.

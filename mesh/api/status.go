@@ -159,19 +159,23 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if tested.TestedAt.After(st.Verdict.RestoreTestedAt) {
 		st.Verdict.RestoreTestedAt = tested.TestedAt
 	}
-	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
-	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
-		a.frozenNotes(ctx), unusedVaultNotes(st), foreignVaultNotes(st.FoundVaults), noHistory)
 	policies, err := state.Read(a.Store, (*state.Tx).Policies)
 	if err != nil {
 		return st, err
 	}
+	returned, err := a.returnedDiskNotes(st.Send)
+	if err != nil {
+		return st, err
+	}
+	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
+	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
+		a.frozenNotes(ctx), a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), noHistory, returned)
 	awaitsShares := len(policies) > 0 && len(st.Send) == 0
 	for _, p := range here { // some conditions are detected only by reading the pool
 		isSource := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name })
 		if isSource || (awaitsShares && p.Path != "/") {
 			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {
-				return warning.Folders(p.Name, p.Path, a.vaultDirectories())
+				return warning.Folders(p.Name, p.Path, a.vaultDirectories(), st.Send...)
 			})
 			st.Warnings = append(st.Warnings, notes...)
 		}

@@ -61,7 +61,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	}
 	if err := scope.checkProtected(selected, planned); err != nil {
 		if len(all) == 0 && len(scope) == 0 {
-			return a.withDestinations(ctx, control.AsError(err))
+			return a.withFirstStep(ctx, control.AsError(err))
 		}
 		return a.explainStopped(err, selected)
 	}

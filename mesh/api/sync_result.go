@@ -33,7 +33,7 @@ func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Prote
 		if c.Error == nil || len(hints[c.Task]) == 0 {
 			continue
 		}
-		isReplaced := c.Error.Code == control.CodeNoCommonSnapshot
+		isReplaced := c.Error.Code == control.CodeNoCommonSnapshot || c.Error.Code == control.CodeNotASubvolume
 		if isReplaced || c.Error.Code == control.CodeShareNotFound {
 			copies[i].Error = copyOfError(c.Error)
 			copies[i].Error.Hints = hints[c.Task]
@@ -159,6 +159,9 @@ func (a *API) blockedError(t state.Task, reason string) *control.Error {
 		if disk, isListed := a.Engine.Pools.Place(name); isListed && disk.Obstacle() != "" {
 			e.Hints = append(e.Hints, disk.Hints...)
 		}
+	}
+	if disk, isListed := a.Engine.Pools.Named(t.TargetPool); isListed {
+		e.Hints = append(e.Hints, a.svc.Warnings.ExpectedDisk(disk, t).Hints...)
 	}
 	return e.Hint(shell.Command("btrmesh task show %s", t.Name))
 }

@@ -10,6 +10,7 @@ const (
 	DiskReady    DiskState = "ready"    // it can be unplugged
 	DiskInUse    DiskState = "in_use"   // its copies are current, but a run is due or the daemon reads it
 	DiskUpdating DiskState = "updating" // it is mounted and lacks a current copy
+	DiskBlocked  DiskState = "blocked"  // it is mounted, but cannot take copies
 	DiskAway     DiskState = "away"     // it is not mounted, or its appliance sleeps
 	DiskUnknown  DiskState = "unknown"  // its appliance has not reported recently
 )

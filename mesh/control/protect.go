@@ -26,11 +26,14 @@ type Protected struct {
 	UnconfirmedVaults []string `json:"unconfirmed_vaults,omitempty"`
 	// Vaults lists the vaults on the disks in To that are new or unconfirmed. Except in a dry run, each has its sheet.
 	Vaults []VaultChange `json:"vaults,omitempty"`
-	// OtherCopies describes, in sentences, the copies of other appliances on the disks in To.
+	// OtherCopies describes, in sentences, the copies of other appliances on the disks in To, and other disks with their names.
 	OtherCopies []string `json:"other_copies,omitempty"`
 	// HistorySeconds is how far back each copy will reach if every run finds a change, up to 100 years.
 	HistorySeconds *float64 `json:"history_seconds,omitempty"`
 }
+
+// NoteNoPool is the code of the notice that an appliance has no pool. Its hints come before any Destination.
+const NoteNoPool = "pool.none"
 
 // DestinationKind says what a Destination is.
 type DestinationKind string

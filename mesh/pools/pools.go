@@ -211,6 +211,16 @@ func (p *Set) Of(id btrfs.UUID, name string) View {
 	return list[i]
 }
 
+// Displaced reports whether tasks that expect the file system id find the open pool v under its name instead. It returns
+// the view of the expected one.
+func (p *Set) Displaced(id btrfs.UUID, v View) (View, bool) {
+	expected := p.Of(id, v.Name)
+	if !v.IsOpen() || id.IsZero() || !expected.IsUnplugged() {
+		return View{}, false
+	}
+	return expected.Absent("the disk at "+v.Path+" has its name, but is another one", "to use that disk instead: "+adoptCommand(v)), true
+}
+
 // All iterates over the usable pools in name order. Each pool is open only during its iteration.
 // List reports why the others are unusable.
 func (p *Set) All(ctx context.Context) iter.Seq2[string, *Pool] {

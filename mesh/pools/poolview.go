@@ -168,9 +168,11 @@ func (f Facts) discover() []View {
 		case name == "":
 			v.Problem = shell.Command("the btrfs at %s is not a pool because it has no label; "+
 				"to make it one: sudo btrfs filesystem label %s NAME", m.Path, m.Path)
+			v.Hints = []string{shell.Command("give the btrfs a label: sudo btrfs filesystem label %s NAME", m.Path)}
 		case !m.Top && !m.Used && !meant && m.Path != "/" && !f.isPartOfTarget(name, m):
 			v.Problem = fmt.Sprintf("%s is not a pool because only part of the btrfs %s is mounted there, such as a share; "+
 				"to make it one: %s", m.Path, name, mountTop(m.UUID, "DIRECTORY"))
+			v.Hints = []string{"mount the top level of the btrfs too: " + mountTop(m.UUID, "DIRECTORY")}
 		default:
 			v = f.classify(Place{Name: name, Path: m.Path}, m)
 		}
@@ -213,7 +215,7 @@ const systemPool = "system"
 
 // name returns the pool name of a file system and whether tasks or grants refer to it. Their name
 // takes precedence over the label. An ambiguous name gets the start of the UUID appended, so names
-// do not depend on mount order.
+// do not depend on mount order. A backup disk keeps its name when another with its label is mounted.
 func (f Facts) name(m btrfs.Mount) (name string, meant bool) {
 	name = m.Label
 	if name == "" && slices.ContainsFunc(f.Mounts, func(o btrfs.Mount) bool { return o.UUID == m.UUID && o.Path == "/" }) {
@@ -225,11 +227,13 @@ func (f Facts) name(m btrfs.Mount) (name string, meant bool) {
 		}
 	}
 	taken := slices.ContainsFunc(f.meant, func(t Meant) bool { return t.ID != m.UUID && t.Name == name })
-	if !meant && !taken {
+	unique := name + "-" + m.UUID.String()[:8]
+	isTarget := slices.Contains(f.targets, Target{name, m.UUID}) && !slices.Contains(f.targets, Target{unique, m.UUID})
+	if !meant && !taken && !isTarget {
 		taken = slices.ContainsFunc(f.Mounts, func(o btrfs.Mount) bool { return o.UUID != m.UUID && o.Label == name })
 	}
 	if name != "" && taken {
-		name += "-" + m.UUID.String()[:8]
+		name = unique
 	}
 	return name, meant
 }

@@ -140,7 +140,8 @@ func TestDecide_ConfiguredPool(t *testing.T) {
 // Without configured pools, every labelled mount is a pool.
 func TestDecide_Discovery(t *testing.T) {
 	const share = `left out /mnt2/photos
-  /mnt2/photos is not a pool because only part of the btrfs tank is mounted there, such as a share; to make it one: sudo mount -o subvolid=5 UUID=aa… DIRECTORY`
+  /mnt2/photos is not a pool because only part of the btrfs tank is mounted there, such as a share; to make it one: sudo mount -o subvolid=5 UUID=aa… DIRECTORY
+  mount the top level of the btrfs too: sudo mount -o subvolid=5 UUID=aa… DIRECTORY`
 	for name, c := range map[string]struct {
 		mounts []string
 		meant  []Meant
@@ -163,7 +164,8 @@ func TestDecide_Discovery(t *testing.T) {
   mount the original subvolume, such as the top level: sudo mount -o subvolid=5 UUID=aa… DIRECTORY
   to use the current mount as the pool: sudo btrmesh pool adopt tank`},
 		"no label": {mounts: []string{"aa - /x top"}, want: `left out /x
-  the btrfs at /x is not a pool because it has no label; to make it one: sudo btrfs filesystem label /x NAME`},
+  the btrfs at /x is not a pool because it has no label; to make it one: sudo btrfs filesystem label /x NAME
+  give the btrfs a label: sudo btrfs filesystem label /x NAME`},
 		"two of one label": {
 			mounts: []string{"aa data /a top", "bb data /b top"},
 			want:   "data-aa000000 open /a\ndata-bb000000 open /b",
@@ -236,5 +238,18 @@ func TestDecide_SubvolumeOfTarget(t *testing.T) {
 		if diff := cmp.Diff(c.want, decided(f)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
+	}
+}
+
+func TestDecide_BackupDiskKeepsItsNameBesideANamesake(t *testing.T) {
+	views := Decide(Facts{
+		Mounts: []btrfs.Mount{
+			{Path: "/mnt/a", UUID: btrfs.UUID{1}, Label: "usb", Top: true},
+			{Path: "/mnt/b", UUID: btrfs.UUID{2}, Label: "usb", Top: true},
+		},
+		targets: []Target{{"usb", btrfs.UUID{2}}},
+	})
+	if len(views) != 2 || views[0].Place != (Place{"usb", "/mnt/b"}) || views[1].Name != "usb-01000000" {
+		t.Errorf("the pools are %+v", views)
 	}
 }

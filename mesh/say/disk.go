@@ -16,6 +16,8 @@ func Disk(d control.Disk, now time.Time) string {
 		return name + " is in use; leave it plugged in."
 	case control.DiskUpdating:
 		return name + " is not up to date yet; leave it plugged in."
+	case control.DiskBlocked:
+		return name + " is mounted, but cannot take copies."
 	case control.DiskAway:
 		if d.Overdue {
 			return name + " is away and overdue."

@@ -120,7 +120,8 @@ func (l locale) verdictOf(st control.Status) verdict {
 // awaySummary says when the next disk is due.
 func (l locale) awaySummary(st control.Status) string {
 	away := seq.Filter(st.Disks, func(d control.Disk) bool { return d.State == control.DiskAway })
-	if len(away) == 0 || slices.ContainsFunc(st.Disks, func(d control.Disk) bool { return d.State == control.DiskUpdating }) {
+	isBehind := func(d control.Disk) bool { return d.State == control.DiskUpdating || d.State == control.DiskBlocked }
+	if len(away) == 0 || slices.ContainsFunc(st.Disks, isBehind) {
 		return "The disk is catching up. Leave it plugged in."
 	}
 	next := slices.MinFunc(away, func(a, b control.Disk) int { return a.DueAt.Compare(b.DueAt) })

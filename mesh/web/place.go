@@ -160,6 +160,8 @@ func diskState(d control.Disk) (tone, string) {
 		return warn, "Overdue"
 	case d.State == control.DiskAway:
 		return idle, "Away"
+	case d.State == control.DiskBlocked:
+		return warn, "Blocked"
 	case d.State == control.DiskUpdating:
 		return busy, "Catching up"
 	case d.State == control.DiskReady, d.State == control.DiskInUse:

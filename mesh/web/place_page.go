@@ -214,6 +214,8 @@ func (l locale) diskNotes(p storagePlace) []string {
 		return append(notes, "Safe to unmount and unplug")
 	case d.State == control.DiskInUse, d.State == control.DiskUpdating:
 		return append(notes, "In use; leave it plugged in")
+	case d.State == control.DiskBlocked:
+		return append(notes, "Mounted, but cannot take copies")
 	case d.Overdue:
 		return append(notes, "Was due back on "+l.Date(d.DueAt))
 	case d.State == control.DiskAway:

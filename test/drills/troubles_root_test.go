@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -147,6 +148,9 @@ func (d *drill) loseBackupDisk() {
 		if d.absent == p {
 			d.bringBack()
 		}
+		if p.kind == usbPool && p.isAvailable() {
+			d.turnReadOnly(p)
+		}
 		d.replaceDisk(p.host, p.disk)
 		d.do(p.host, "pool", "adopt", p.disk.label)
 		if d.hasBystander() && d.bystander.disk == p.disk {
@@ -154,6 +158,20 @@ func (d *drill) loseBackupDisk() {
 		}
 	}
 	d.sync()
+}
+
+// turnReadOnly mounts a backup disk read-only, which status must report once a copy waits for it.
+func (d *drill) turnReadOnly(p *place) {
+	eventually(hangTimeout, func() bool { // it is busy during a run
+		return syscall.Mount("", p.disk.dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "") == nil
+	})
+	p.host.run("sync")
+	isReported := func() bool {
+		return slices.ContainsFunc(p.host.warnings(), func(c cause) bool { return c.Code == "pool.read_only" })
+	}
+	if !eventually(*patience, isReported) {
+		d.fail(hintsLeadHome, "status does not say that %s is read-only", p)
+	}
 }
 
 // loseVaultFiles deletes the index of a vault, which the next sync must notice although no share has changed.

@@ -105,6 +105,8 @@ func TestLocalTarget_CopiesToReplacementDiskOnceAdopted(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute)
 		a.WantHistory(task, "1 full ok") // the old disk may come back
+		a.WantFirstHint("sudo btrmesh pool adopt usb")
+		a.WantSyncFailure("sudo btrmesh pool adopt usb")
 
 		for _, unchanged := range []bool{false, true} {
 			done, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb"})

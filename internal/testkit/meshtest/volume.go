@@ -99,6 +99,13 @@ func (v *Volume) MountSubvolume(on bool) {
 	v.erased = on
 }
 
+// Remount makes the mount table show the volume as read-only or writable.
+func (v *Volume) Remount(readOnly bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.IsReadOnly = readOnly
+}
+
 // erasable lets a volume lose its owner together with its private data.
 type erasable struct {
 	*btrfstest.Fake
@@ -159,7 +166,7 @@ func (v *Volume) OpenUUID(subvolume btrfs.UUID) (*os.File, error) {
 
 func (v *Volume) MountID() uint64 { return 1 }
 func (v *Volume) LayBy()          {}
-func (v *Volume) ReadOnly() bool  { return false }
+func (v *Volume) ReadOnly() bool  { return v.Mount("").ReadOnly }
 func (v *Volume) Close() error    { return v.Fake.Close() }
 
 // Unmount makes the pool unavailable with the given error; nil mounts it again.

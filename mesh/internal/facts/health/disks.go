@@ -18,6 +18,7 @@ const (
 	DiskReady    DiskState = "ready"    // all its copies are current and nothing uses it, so it can be unplugged
 	DiskInUse    DiskState = "in_use"   // its copies are current, but a run is due or the daemon reads it
 	DiskUpdating DiskState = "updating" // it is mounted and lacks a current copy
+	DiskBlocked  DiskState = "blocked"  // it is mounted, but cannot take copies
 	DiskAway     DiskState = "away"     // it is not mounted, or its appliance sleeps
 	DiskUnknown  DiskState = "unknown"  // its appliance has not reported recently
 )
@@ -144,6 +145,8 @@ func diskState(inv *inventory.Inventory, holder inventory.Member, tasks []invent
 		return DiskUnknown
 	case slices.ContainsFunc(tasks, inv.IsAway):
 		return DiskAway
+	case pool.Blocked:
+		return DiskBlocked
 	case slices.ContainsFunc(tasks, isBehind):
 		return DiskUpdating
 	case pool.Busy || slices.ContainsFunc(tasks, hasWork):

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -13,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
 // Codes of the conditions about rotating disks.
@@ -33,6 +35,42 @@ func (svc *Service) mayBeAway(v pools.View) bool {
 		allowed = allowed || writes && t.Phase.Runs()
 	}
 	return allowed
+}
+
+// readOnlyDisk reports a read-only pool if some of the tasks send to it. That is only a notice until it holds up a copy,
+// because an owner may keep a backup disk read-only between the runs.
+func (svc *Service) readOnlyDisk(v pools.View, tasks []state.Task) []control.Condition {
+	writers := seq.Filter(tasks, func(t state.Task) bool { return svc.sendsTo(t, v) })
+	if len(writers) == 0 {
+		return nil
+	}
+	isHeldUp := func(t state.Task) bool {
+		return !t.RunRequested.IsZero() || health.Lateness(svc.Now().Sub(svc.View.Fresh.Task(t)), t.Settings) != health.OK
+	}
+	level := control.Note
+	if slices.ContainsFunc(writers, isHeldUp) {
+		level = control.Degraded
+	}
+	return []control.Condition{apiview.Condition(codeReadOnly, v.Name, level, v.Hints,
+		"pool %s is mounted read-only, so it gets no copies.", v.Name)}
+}
+
+// ExpectedDisk returns the disk for which one of the tasks waits although the pool v has its name, or the zero View.
+// The tasks of a rotation accept any disk of that name.
+func (svc *Service) ExpectedDisk(v pools.View, tasks ...state.Task) pools.View {
+	for _, t := range tasks {
+		if !svc.sendsTo(t, v) || t.MayBeAway() {
+			continue
+		}
+		if expected, isDisplaced := svc.Pools.Displaced(t.TargetDisk, v); isDisplaced {
+			return expected
+		}
+	}
+	return pools.View{}
+}
+
+func (svc *Service) sendsTo(t state.Task, v pools.View) bool {
+	return t.Enabled && t.Target == svc.Me && t.TargetPool == v.Name
 }
 
 // markAway marks the appliances that are off as their tasks allow.
@@ -60,6 +98,9 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 		hints := []string{svc.View.On(source, "btrmesh task list --late")}
 		if d.State == health.DiskUpdating {
 			action = "leave it plugged in until it has caught up"
+		}
+		if d.State == health.DiskBlocked {
+			action = "it is mounted, but cannot take copies"
 		}
 		isAsleep := slices.ContainsFunc(d.Tasks, inv.IsAsleep)
 		if isAsleep {

@@ -43,10 +43,14 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 const CodeFolders = "pool.folders"
 
 // Folders returns a note about the plain directories at the top of a pool, which cannot be
-// replicated. It omits those that hold one of the directories in vaults.
-func Folders(pool, path string, vaults []string) []control.Condition {
+// replicated. It omits those that hold one of the directories in vaults, and those in the place of
+// the share of an enabled task, which no conversion brings back.
+func Folders(pool, path string, vaults []string, tasks ...control.Task) []control.Condition {
 	names := slices.DeleteFunc(btrfs.Folders(path), func(name string) bool {
 		return slices.ContainsFunc(vaults, func(vault string) bool { return strings.HasPrefix(vault+"/", filepath.Join(path, name)+"/") })
+	})
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Enabled && !t.Relay && t.Pool == pool && t.Share == name })
 	})
 	if len(names) == 0 {
 		return nil

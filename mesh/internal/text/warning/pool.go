@@ -21,27 +21,36 @@ const (
 	codeDeviceError = "pool.device_error"
 )
 
+const codeReadOnly = "pool.read_only"
+
 // poolConditions reports the problems of the local pools that the kernel knows without waking
 // a disk.
 func (svc *Service) poolConditions(ctx context.Context) (list []control.Condition, err error) {
 	u, err := state.Read(svc.Store, inventory.ReadUsage)
 	for _, v := range svc.Pools.List() {
 		v, health, unread := svc.Pools.Inspect(ctx, v, func(*pools.Pool) error { return nil })
-		list = append(list, svc.PoolConditions(v, u.UsesPool(v.UUID), health, unread)...)
+		list = append(list, svc.PoolConditions(v, u, health, unread)...)
 	}
 	return list, err
 }
 
 // PoolConditions reports the problems of one pool. unread is an error from reading it, or nil.
-func (svc *Service) PoolConditions(v pools.View, inUse bool, h btrfs.Health, unread error) []control.Condition {
+func (svc *Service) PoolConditions(v pools.View, u inventory.Usage, h btrfs.Health, unread error) []control.Condition {
 	var list []control.Condition
+	inUse := u.UsesPool(v.UUID)
 	isMissed := !v.There.UUID.IsZero() || len(svc.Wanted) > 0 || inUse // otherwise the pool may have been retired
+	expected := svc.ExpectedDisk(v, u.Tasks...)
 	switch {
 	case unread != nil:
 		list = append(list, apiview.Condition("pool.unreadable", v.Name, control.Degraded, []string{pools.KernelLog},
 			"%s.", pools.Unreadable(v.Name, unread)))
+	case expected.Problem != "":
+		list = append(list, apiview.Condition(codePoolGone, v.Name, control.Degraded, expected.Hints, "%s.", expected.Problem))
 	case v.IsUnplugged() && svc.mayBeAway(v):
-	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // healthConditions explains read-only pools
+	case v.IsReadOnly() && (inUse || h.Aborted || h.Rescue()): // healthConditions explains these
+	case v.IsReadOnly():
+		list = svc.readOnlyDisk(v, u.Tasks)
+	case v.Problem != "" && isMissed:
 		list = append(list, apiview.Condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
 	}
 	list = append(list, healthConditions(v.Name, v.Path, v.Mount, inUse, h)...)
@@ -81,7 +90,7 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 		list = append(list, apiview.Condition("pool.rescue", pool, control.Degraded, []string{mountAgain},
 			"pool %s is mounted with rescue options: it is read-only, and corruption is not detected.", pool))
 	case h.ReadOnly && inUse:
-		list = append(list, apiview.Condition("pool.read_only", pool, control.Degraded,
+		list = append(list, apiview.Condition(codeReadOnly, pool, control.Degraded,
 			[]string{shell.Command("sudo mount -o remount,rw %s", path)},
 			"pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
 	}

@@ -32,7 +32,7 @@ const syncHint = "sudo btrmesh sync"
 // Codes of the conditions that keep every run to an appliance, or every run from or into a pool, from working.
 var (
 	applianceFaults = []string{codeOffline, apiview.CodeUnreachable, codeRejects, apiview.CodeIncompatible}
-	poolFaults      = []string{codePoolGone, "pool.unreadable", "pool.aborted", "pool.rescue", "pool.read_only"}
+	poolFaults      = []string{codePoolGone, "pool.unreadable", "pool.aborted", "pool.rescue", codeReadOnly}
 )
 
 // placeErrors are the errors of a run that concern its place rather than its share. The empty code stands
@@ -50,6 +50,8 @@ func (svc *Service) obstacle(list []control.Condition, t inventory.Task, isFull 
 	target := svc.Peers.NameOf(t.Target)
 	return slices.IndexFunc(list, func(c control.Condition) bool {
 		switch {
+		case c.Code == codeReadOnly && c.Level == control.Note: // it holds up no copy
+			return false
 		case slices.Contains(applianceFaults, c.Code):
 			return c.Subject == target
 		case slices.Contains(poolFaults, c.Code), c.Code == codeLowSpace && isFull:
