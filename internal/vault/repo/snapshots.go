@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )
@@ -50,12 +52,11 @@ func (s *Reader) eachSnapshot(ctx context.Context, visit func(Stored)) (files li
 		return files, nil, nil
 	}
 	// Another program may have written these, and their index files, since the session began.
-	if err := s.repo.catchUp(ctx, s.codec); err != nil {
-		return nil, nil, err
-	}
+	var indexing errgroup.Group
+	indexing.Go(func() error { return s.repo.catchUp(ctx, s.codec) })
 	for len(unknown) > 0 {
 		contents, err := loadSome(ctx, s.repo.store, backend.Snapshot, unknown, files)
-		if err != nil {
+		if err := cmp.Or(indexing.Wait(), err); err != nil {
 			return nil, nil, err
 		}
 		for i, content := range contents {
