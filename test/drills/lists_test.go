@@ -235,5 +235,6 @@ var (
 		{threeTwoOne, plain, shareForgotten},
 		{vaultDisk, plain, serverReinstalled},
 		{vaultDisk, plain, lostWhileCopying},
+		{rockstor, converted, standInDeleted},
 	}
 )

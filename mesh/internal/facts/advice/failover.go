@@ -163,24 +163,28 @@ func (a Adviser) EndDivergence(p health.Protection, with ...*sharetree.Share) []
 }
 
 // undoDeleted returns the step that ends a failover if s is a deleted stand-in whose home is online, or nil. For a part, the
-// share around it decides.
+// share around it decides. The step includes the other shares in that state.
 func (a Adviser) undoDeleted(s *sharetree.Share) []step.Step {
 	if !slices.ContainsFunc(s.Links(), func(l sharetree.Link) bool { return l.LeadsHome() && l.Drift == inventory.Deleted }) {
 		return nil
 	}
 	open := seq.Filter(s.Tree().AllToUndo(s.Appliance, s.Home), func(other *sharetree.Share) bool { return !other.HasMoved() })
-	whole := s
-	for slices.Contains(open, whole.Parent) {
-		whole = whole.Parent
+	wholeOf := func(part *sharetree.Share) *sharetree.Share {
+		for slices.Contains(open, part.Parent) {
+			part = part.Parent
+		}
+		return part
 	}
-	_, isAtHome := whole.Original()
-	home, _ := s.Tree().Member(s.Home)
-	if !whole.IsGone() || !isAtHome || !home.Online {
+	mayReturn := func(part *sharetree.Share) bool {
+		_, isAtHome := wholeOf(part).Original()
+		return isAtHome && wholeOf(part).IsGone()
+	}
+	if home, _ := s.Tree().Member(s.Home); !home.Online || !mayReturn(s) {
 		return nil
 	}
 	var names []string
 	if slices.ContainsFunc(open, func(other *sharetree.Share) bool { return !other.IsGone() }) {
-		names = operands(whole)
+		names = operands(append(seq.Filter(open, mayReturn), wholeOf(s))...)
 	}
 	return []step.Step{a.on(s.Appliance, step.UndoFailover(a.NameOf(s.Home), names...)).Remark("if you deleted it to end the failover")}
 }
