@@ -150,6 +150,8 @@ func describeNotice(n restore.Notice) string {
 	case restore.IgnoredFilesElsewhere:
 		return subject + " came back without its ignored files. To add those that " + n.Appliance + " has: " +
 			shell.Command("sudo btrmesh restore %s", n.Pool+":"+n.Share)
+	case restore.EmptyPassedOver:
+		return about("the newer snapshot " + n.Snapshot + " is passed over, because its patterns leave out every file")
 	case restore.IgnoredFilesStay:
 		return about("this copy leaves out " + n.Ignored.String() + "; those files stay as they are")
 	case restore.AbsentFromVault:

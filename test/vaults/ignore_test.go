@@ -46,3 +46,25 @@ func TestIgnore_CopyWithoutAnyFileDoesNotCount(t *testing.T) {
 		a.WantShare("photos", "safe", 1) // long before the next scheduled run
 	})
 }
+
+func TestIgnore_EmptyCopiesDoNotReplaceTheLastWithFiles(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Set: task.Patch{KeepTarget: new("1")}})
+		a.Check(err)
+		a.NewShare("homes", nil)
+		a.NewShare("homes/ann", map[string]string{"letter": "good"})
+		a.WantSynced()
+		ignoreInVault(a, "*")
+		for _, name := range []string{"x", "y", "z"} {
+			a.Write("photos", map[string]string{name: "ignored"})
+			a.Write("homes/ann", map[string]string{name: "ignored"})
+			a.WantSynced()
+		}
+
+		a.ReplaceDisk()
+		a.MustRecover(control.RecoveryScope{})
+		a.WantFile("photos", "one", "good")
+		a.WantFile("photos/raw", "two", "good")
+		a.WantFile("homes/ann", "letter", "good")
+	})
+}

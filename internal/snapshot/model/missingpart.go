@@ -1,6 +1,10 @@
 package model
 
-import "slices"
+import (
+	"slices"
+
+	"btrmesh/btrfs"
+)
 
 // Files move from a share into its parts, as when a folder becomes a subvolume. A snapshot whose part has no copy
 // therefore does not replace the snapshots before it. The rule needs only the lists of parts, so it also covers a
@@ -26,25 +30,28 @@ func LastBeforeMissing(history []Snapshot, missing Part, has HasPart) int {
 	return -1
 }
 
-// KeptForMissingParts returns the indexes of the snapshots that may have the last copy of the files of a missing part. It
-// includes a snapshot that was restored without that part, because no later one shows the loss. history is as for
-// AbandonedTips.
-func KeptForMissingParts(history []Snapshot, has HasPart) (kept []int) {
-	for i, s := range history {
-		isNewest := i == len(history)-1
-		if !isNewest && !history[i+1].takesOverFrom(s) {
+// KeptForMissingParts returns the indexes of the snapshots that may have the last copy of the files of a part which a
+// retained snapshot lacks. It includes a snapshot that was restored without that part, because no later one shows the loss.
+// history is as for AbandonedTips.
+func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, has HasPart) (kept []int) {
+	isSettled := map[btrfs.UUID]bool{} // by a later snapshot
+	for i, s := range slices.Backward(history) {
+		wasRestored := i < len(history)-1 && history[i+1].takesOverFrom(s)
+		if !wasRestored && !isRetained(i) {
 			continue
 		}
 		for _, part := range s.Provenance.Parts {
-			if !part.IsWanted() || has(s, part) {
+			isOpen := wasRestored || part.Share.IsZero() || !isSettled[part.Share]
+			isSettled[part.Share] = true
+			if !isOpen || !part.IsWanted() || has(s, part) {
 				continue
 			}
 			switch last := LastBeforeMissing(history[:i+1], part, has); {
 			case last < 0:
-			case isNewest:
-				kept = append(kept, last)
-			default:
+			case wasRestored:
 				kept = append(kept, last, i)
+			default:
+				kept = append(kept, last)
 			}
 		}
 	}

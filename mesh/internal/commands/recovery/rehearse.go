@@ -10,7 +10,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
@@ -272,13 +271,7 @@ func (r *rehearsing) testShare(ctx context.Context, f *restore.Finder, s *restor
 	if i := slices.IndexFunc(result.Plan.Parts, func(p restore.PlannedPart) bool { return p.Damage }); i >= 0 {
 		return result.Planned, control.Errorf(control.CodeSnapshotDamaged, "the newest snapshot of %s is damaged.", result.Plan.Parts[i].Name)
 	}
-	var remainders []ignore.Remainder
-	for _, part := range result.Parts {
-		if part.State == nesting.Found {
-			remainders = append(remainders, part.Snapshot.Provenance.Remainder)
-		}
-	}
-	if ignore.LeavesNothing(remainders) {
+	if restore.LeaveNothing(result.Parts) {
 		return result.Planned, control.Errorf(control.CodeRestoreIncomplete, "the patterns leave out every file.")
 	}
 	return result.Planned, result.Incomplete(o.As)

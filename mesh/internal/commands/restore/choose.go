@@ -50,8 +50,9 @@ func (f *Finder) lacks(p nesting.Part, accept Tolerance) bool {
 type Choice struct {
 	Root   model.Snapshot
 	passed string // a newer snapshot that is damaged
+	empty  string // a newer snapshot whose patterns leave out every file
 	Parts  []nesting.Part
-	Named  bool // the owner chose it over any newer one
+	Named  bool // it was chosen over any newer one, usually by the owner
 
 	FormerFolders []FormerFolder
 

@@ -33,6 +33,9 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 	if part.Passed != "" {
 		notices = append(notices, Notice{Kind: PassedOver, Snapshot: part.Passed})
 	}
+	if part.Path == "." && c.empty != "" {
+		notices = append(notices, Notice{Kind: EmptyPassedOver, Snapshot: c.empty})
+	}
 	if before := o.Finder.massChangeBefore(part.Snapshot); before != "" {
 		notices = append(notices, Notice{Kind: AfterMassChange, Snapshot: before})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
@@ -76,6 +77,8 @@ func (f *Finder) LastBeforePart(t state.Task) string {
 	}
 	if first := slices.IndexFunc(history, listsPart); first >= 0 { // those after a recovery have an empty directory
 		history = history[:first+1]
+	} else { // retention may have left only snapshots from after the deletion of the part
+		history = seq.Filter(history, func(s model.Snapshot) bool { return s.Taken.Before(t.Created) })
 	}
 	if last := model.LastBeforeMissing(history, model.Part{Share: t.ShareUUID}, hasNoPart); last >= 0 {
 		return history[last].Name

@@ -98,6 +98,7 @@ const (
 	Edited                // restic has changed the chosen Snapshot, or the newest snapshots of the shares Names in the vault Pool
 	Filtered              // the chosen copy lacks the files that Ignored describes; Snapshot, if set, is an earlier whole one
 	IgnoredFilesElsewhere // the share in Pool was restored without its ignored files, and the place Appliance may have them
+	EmptyPassedOver       // Snapshot is newer than the restored one, but its patterns leave out every file
 	IgnoredFilesStay      // like Filtered, but in place, where those files are not changed
 	AbsentFromVault       // the shares Names had tasks for the vault Pool, but have no snapshot in it
 

@@ -22,30 +22,6 @@ type nesting struct {
 	received *arrivals                   // nil on a source, and if the replicas were not listed
 }
 
-// arrivals indexes the unmodified snapshots that one source has sent.
-type arrivals struct {
-	origins  map[btrfs.UUID]bool
-	lineages map[btrfs.UUID]bool
-	latest   map[btrfs.UUID]time.Time // by subvolume
-}
-
-func (a *arrivals) add(got receive.Received) {
-	a.origins[got.Snapshot] = true
-	a.lineages[got.Lineage] = true
-	if got.Taken.After(a.latest[got.ShareUUID]) {
-		a.latest[got.ShareUUID] = got.Taken
-	}
-}
-
-// hasPart implements model.HasPart. Any copy counts for a part that was not snapshotted together with outer.
-func (a *arrivals) hasPart(outer model.Snapshot, part model.Part) bool {
-	latest, hasCopy := a.latest[part.Share]
-	if part.Snapshot.IsZero() {
-		return hasCopy || (!part.Share.IsZero() && a.lineages[part.Share])
-	}
-	return a.origins[part.Snapshot] || latest.After(outer.Taken)
-}
-
 // nested is a snapshot with the facts that relate it to others.
 type nested struct {
 	local, origin btrfs.UUID
@@ -128,7 +104,7 @@ func (r reading) replicaNesting(ctx context.Context, source string) (nesting, er
 	}
 	isComplete := unreadable == nil
 	var list []nested
-	received := &arrivals{origins: map[btrfs.UUID]bool{}, lineages: map[btrfs.UUID]bool{}, latest: map[btrfs.UUID]time.Time{}}
+	received := newArrivals()
 	for _, replica := range replicas {
 		hasProblem := slices.ContainsFunc(replica.Snapshots, func(got receive.Received) bool { return got.Problem != "" })
 		isComplete = isComplete && !hasProblem // it may be a failed read, which also hides the source
@@ -139,7 +115,7 @@ func (r reading) replicaNesting(ctx context.Context, source string) (nesting, er
 			facts, _ := r.receivedFacts(replica, got) // the snapshot is then listed with a problem
 			list = append(list, nested{got.UUID, got.Snapshot, facts.provenance.Parts, got.Set, got.Taken})
 			if got.Problem == "" {
-				received.add(got)
+				received.add(got, facts.provenance)
 			}
 		}
 	}

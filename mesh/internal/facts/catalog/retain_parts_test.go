@@ -98,3 +98,14 @@ func TestPruneTask_LocalHistoryKeepsFolderOfPartWithoutSnapshots(t *testing.T) {
 	f.pruneTask(TaskState{})
 	f.want(f.history(), "folder 2")
 }
+
+func TestPruneReplica_KeepsFolderOfDeletedPartLikeDeletedFiles(t *testing.T) {
+	f, _ := withUncopiedPart(t)
+	f.send("deleted")
+	for last, want := range map[int]int{2: 0, 1: 2} {
+		doomed, err := f.Dispensables(t.Context(), f.replica(), plan.Keep{Last: last}, f.task.Base)
+		if err != nil || len(doomed) != want {
+			t.Errorf("last=%d deletes %d snapshots, %v; want %d", last, len(doomed), err, want)
+		}
+	}
+}

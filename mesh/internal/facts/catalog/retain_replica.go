@@ -12,8 +12,16 @@ import (
 	"btrmesh/mesh/plan"
 )
 
-// ruleMissingPart marks the result of model.KeptForMissingParts.
-const ruleMissingPart = "part not copied"
+// These rules keep the files that later snapshots lack although the share had them.
+const (
+	ruleMissingPart  = "part not copied"
+	ruleIgnoredFiles = "has ignored files"
+)
+
+// retainedBy returns a function that reports whether a snapshot has a rule, or is the newest.
+func retainedBy(rules [][]string) func(index int) bool {
+	return func(i int) bool { return len(rules[i]) > 0 || i == len(rules)-1 }
+}
 
 // PlanReplicaRetention applies a retention policy to a replica. base is the parent of the next run.
 func (p *Pool) PlanReplicaRetention(ctx context.Context, replica receive.Replica, keep plan.Keep, base btrfs.UUID) (Plan, error) {
@@ -163,11 +171,14 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 		rules[i] = append(rules[i], "other branch")
 	}
 	for _, i := range model.LastWithIgnoredFiles(history) {
-		rules[i] = append(rules[i], "has ignored files")
+		rules[i] = append(rules[i], ruleIgnoredFiles)
 	}
 	if received := protections.nesting.received; received != nil {
-		for _, i := range model.KeptForMissingParts(history, received.hasPart) {
+		for _, i := range model.KeptForMissingParts(history, retainedBy(rules), received.hasPart) {
 			rules[i] = append(rules[i], ruleMissingPart)
+		}
+		if i := received.lastBeforeEmpty(history); i >= 0 && !slices.Contains(rules[i], ruleIgnoredFiles) {
+			rules[i] = append(rules[i], ruleIgnoredFiles)
 		}
 	}
 	return newRetentionPlan(entries, rules, candidates, protections)

@@ -246,7 +246,7 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 	}
 	if t.LocalOnly { // otherwise the target keeps the history
 		wasTaken := func(_ model.Snapshot, part model.Part) bool { return !part.Snapshot.IsZero() }
-		for _, i := range model.KeptForMissingParts(Snapshots(entries), wasTaken) {
+		for _, i := range model.KeptForMissingParts(Snapshots(entries), retainedBy(rules), wasTaken) {
 			rules[i] = append(rules[i], ruleMissingPart)
 		}
 	}
