@@ -10,8 +10,8 @@ import (
 // therefore does not replace the snapshots before it. The rule needs only the lists of parts, so it also covers a
 // conversion by hand.
 
-// HasPart reports whether a copy of a part of outer is available.
-type HasPart func(outer Snapshot, part Part) bool
+// HasPart reports whether a copy of a part is available.
+type HasPart func(Part) bool
 
 // IsWanted reports whether a restore would use a copy of p.
 func (p Part) IsWanted() bool { return !p.Excluded || p.Paused }
@@ -21,7 +21,7 @@ func (p Part) IsWanted() bool { return !p.Excluded || p.Paused }
 func LastBeforeMissing(history []Snapshot, missing Part, has HasPart) int {
 	for i, s := range slices.Backward(history) {
 		lacksIt := slices.ContainsFunc(s.Provenance.Parts, func(p Part) bool {
-			return (p.Share == missing.Share || p.Path == missing.Path) && !has(s, p)
+			return (p.Share == missing.Share || p.Path == missing.Path) && !has(p)
 		})
 		if !lacksIt && s.IsIntact() && s.IsOfSameShare(history[len(history)-1]) {
 			return i
@@ -43,7 +43,7 @@ func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, ha
 		for _, part := range s.Provenance.Parts {
 			isOpen := wasRestored || part.Share.IsZero() || !isSettled[part.Share]
 			isSettled[part.Share] = true
-			if !isOpen || !part.IsWanted() || has(s, part) {
+			if !isOpen || !part.IsWanted() || has(part) {
 				continue
 			}
 			switch last := LastBeforeMissing(history[:i+1], part, has); {

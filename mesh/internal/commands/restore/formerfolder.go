@@ -104,4 +104,4 @@ func (o *Order) checkNotBeforePart() error {
 		Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", path.Join(o.Task.Share, o.Folder), s.Name))
 }
 
-func hasNoPart(model.Snapshot, model.Part) bool { return false }
+func hasNoPart(model.Part) bool { return false }

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -12,17 +11,13 @@ import (
 
 // arrivals indexes the unmodified snapshots that one source has sent.
 type arrivals struct {
-	origins  map[btrfs.UUID]bool
-	lineages map[btrfs.UUID]bool
-	latest   map[btrfs.UUID]time.Time        // by subvolume
-	fileless map[btrfs.UUID]model.Provenance // of the filtered snapshots without a file, by origin
+	origins    map[btrfs.UUID]bool
+	subvolumes map[btrfs.UUID]bool             // that have any snapshot, and their lineages
+	fileless   map[btrfs.UUID]model.Provenance // of the filtered snapshots without a file, by origin
 }
 
 func newArrivals() *arrivals {
-	return &arrivals{
-		origins: map[btrfs.UUID]bool{}, lineages: map[btrfs.UUID]bool{}, latest: map[btrfs.UUID]time.Time{},
-		fileless: map[btrfs.UUID]model.Provenance{},
-	}
+	return &arrivals{origins: map[btrfs.UUID]bool{}, subvolumes: map[btrfs.UUID]bool{}, fileless: map[btrfs.UUID]model.Provenance{}}
 }
 
 func (a *arrivals) add(got receive.Received, provenance model.Provenance) {
@@ -30,19 +25,16 @@ func (a *arrivals) add(got receive.Received, provenance model.Provenance) {
 		a.fileless[got.Snapshot] = provenance
 	}
 	a.origins[got.Snapshot] = true
-	a.lineages[got.Lineage] = true
-	if got.Taken.After(a.latest[got.ShareUUID]) {
-		a.latest[got.ShareUUID] = got.Taken
-	}
+	a.subvolumes[got.Lineage] = true
+	a.subvolumes[got.ShareUUID] = true
 }
 
-// hasPart implements model.HasPart. Any copy counts for a part that was not snapshotted together with outer.
-func (a *arrivals) hasPart(outer model.Snapshot, part model.Part) bool {
-	latest, hasCopy := a.latest[part.Share]
+// hasPart implements model.HasPart. Any copy counts for a part that was not snapshotted together with the share around it.
+func (a *arrivals) hasPart(part model.Part) bool {
 	if part.Snapshot.IsZero() {
-		return hasCopy || (!part.Share.IsZero() && a.lineages[part.Share])
+		return !part.Share.IsZero() && a.subvolumes[part.Share]
 	}
-	return a.origins[part.Snapshot] || latest.After(outer.Taken)
+	return a.origins[part.Snapshot]
 }
 
 // lastBeforeEmpty returns the index of the last intact snapshot of a share whose patterns have left a file, if the newest

@@ -22,7 +22,7 @@ func (c *cache) awaitParts(newest model.Snapshot) (listed func(*arrivals)) {
 	defer c.mu.Unlock()
 	c.awaited[newest.Share] = w
 	return func(received *arrivals) {
-		isDue := func(part model.Part) bool { return !part.Snapshot.IsZero() && !received.hasPart(newest, part) }
+		isDue := func(part model.Part) bool { return !part.Snapshot.IsZero() && !received.hasPart(part) }
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		w.parts = slices.DeleteFunc(w.parts, func(part model.Part) bool { return !isDue(part) })

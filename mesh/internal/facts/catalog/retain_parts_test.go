@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"testing"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
@@ -108,4 +109,16 @@ func TestPruneReplica_KeepsFolderOfDeletedPartLikeDeletedFiles(t *testing.T) {
 			t.Errorf("last=%d deletes %d snapshots, %v; want %d", last, len(doomed), err, want)
 		}
 	}
+}
+
+func TestPruneReplica_WrongClockDoesNotHideAMissingPart(t *testing.T) {
+	f, part := withUncopiedPart(t)
+	part.Snapshot = f.sendPart()
+	f.send("whole", part)
+	f.clock.Now = f.clock.Now.Add(-24 * time.Hour)
+	part.Snapshot = btrfs.UUID{1}
+	f.send("3", part)
+	f.send("4", part)
+	f.pruneReplica()
+	f.want(f.received(), "whole 4")
 }

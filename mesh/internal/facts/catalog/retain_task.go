@@ -245,7 +245,7 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 		}
 	}
 	if t.LocalOnly { // otherwise the target keeps the history
-		wasTaken := func(_ model.Snapshot, part model.Part) bool { return !part.Snapshot.IsZero() }
+		wasTaken := func(part model.Part) bool { return !part.Snapshot.IsZero() }
 		for _, i := range model.KeptForMissingParts(Snapshots(entries), retainedBy(rules), wasTaken) {
 			rules[i] = append(rules[i], ruleMissingPart)
 		}
