@@ -22,11 +22,13 @@ import (
 func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Protection) {
 	missing := seq.Filter(assessed, func(p health.Protection) bool { return p.Status == health.Deleted })
 	hints := map[string][]string{} // by task
+	isVacant := map[string]bool{}  // no files have taken the place of its share
 	outline := sharetree.Arrange(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name })
 	for i, p := range missing {
 		whole := append(outline.Of(i).Around(), p)[0] // its parts come back with it
 		for _, t := range p.Tasks {
 			hints[t.Name] = a.svc.View.ShareCondition(whole).Hints
+			isVacant[t.Name] = t.AbsorbedBy == "" && t.Absence.RestoreAs == ""
 		}
 	}
 	for i, c := range copies {
@@ -37,6 +39,9 @@ func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Prote
 		if isReplaced || c.Error.Code == control.CodeShareNotFound {
 			copies[i].Error = copyOfError(c.Error)
 			copies[i].Error.Hints = hints[c.Task]
+		}
+		if c.Error.Code == control.CodeNotASubvolume && isVacant[c.Task] { // an empty directory is no reason to give the share up
+			copies[i].Error.Hints = hints[c.Task][:1]
 		}
 	}
 }
