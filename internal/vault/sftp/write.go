@@ -85,11 +85,15 @@ func (c *Client) Save(ctx context.Context, h backend.Handle, content []byte) err
 // create opens a new file, and makes the directories that it needs.
 func (c *Client) create(s *session, kind backend.Kind, name string) (*sftp.File, error) {
 	const flags = os.O_WRONLY | os.O_CREATE | os.O_EXCL | os.O_TRUNC
+	var awaitMkdir func() error
+	if kind == backend.Pack { // its directory is often new, and asking now saves a round trip
+		awaitMkdir = s.start(func() error { return s.Mkdir(path.Dir(name)) })
+	}
 	file, err := s.OpenFile(name, flags)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return file, err
 	}
-	if kind == backend.Pack && s.Mkdir(path.Dir(name)) == nil { // the usual case, in fewer round trips
+	if kind == backend.Pack && awaitMkdir() == nil {
 		return s.OpenFile(name, flags)
 	}
 	if err := c.checkPresent(s); err != nil {
