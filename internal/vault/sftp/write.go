@@ -69,10 +69,11 @@ func (c *Client) Save(ctx context.Context, h backend.Handle, content []byte) err
 			return s.explainWrite(c.config.Location.Path, err)
 		}
 		err = s.durably(c.directoriesToSync(h), func() error {
-			if err := cmp.Or(s.upload(ctx, file, bytes.NewReader(private)), file.Close(), ctx.Err()); err != nil {
+			if err := cmp.Or(s.upload(ctx, file, bytes.NewReader(private)), ctx.Err()); err != nil {
+				_ = file.Close() // it is deleted next
 				return err
 			}
-			return s.replace(temp, name, private)
+			return s.publish(file, name, private)
 		})
 		if err != nil {
 			err = s.explainWrite(c.config.Location.Path, err)
@@ -117,6 +118,20 @@ func (s *session) upload(ctx context.Context, file *sftp.File, content io.Reader
 		return err
 	}
 	return file.Sync()
+}
+
+// publish closes an uploaded file and renames it. A flushed file is complete, so both requests can share a round trip.
+// Windows refuses to rename a file that is still open.
+func (s *session) publish(file *sftp.File, name string, content []byte) error {
+	awaitClose := s.start(file.Close)
+	mayRenameEarly := s.has(fsyncExtension) && s.has(renameExtension)
+	if mayRenameEarly && s.PosixRename(file.Name(), name) == nil {
+		return awaitClose()
+	}
+	if err := awaitClose(); err != nil {
+		return err
+	}
+	return s.replace(file.Name(), name, content)
 }
 
 // replace renames temp, which has content. The protocol's own rename refuses an existing name. Without the extension,
