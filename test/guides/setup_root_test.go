@@ -84,15 +84,20 @@ func TestManual_SingleTask(t *testing.T) {
 func TestManual_TwoHomes(t *testing.T) {
 	t.Parallel()
 	const page = "second-nas.md"
+	pairAt := func(r *lab.Reader, address string) {
+		r.Substitute("--at 192.168.1.10 --receive-into", "--at "+address+" --receive-into")
+		r.Follow(page, "Pair the machines")
+	}
 	for name, connect := range map[string]func(n *lab.Internet, r *lab.Reader, routerOfA *lab.Appliance){
 		"port forward": func(_ *lab.Internet, r *lab.Reader, router *lab.Appliance) {
 			forwardPort(r, router)
+			pairAt(r, router.Addr)
 			r.Follow(page, "Forward a port")
 			r.Follow(page, "Check the path")
 		},
 		"VPN and a move": func(n *lab.Internet, r *lab.Reader, router *lab.Appliance) {
 			linkLikeTailscale(r.A, r.B)
-			r.Follow(page, "Use Tailscale")
+			pairAt(r, "100.64.0.10")
 			r.A.Kill(syscall.SIGTERM) // the VPN's addresses must outlast a restart of both
 			r.B.Kill(syscall.SIGTERM)
 			r.A.Start()
@@ -111,7 +116,7 @@ func TestManual_TwoHomes(t *testing.T) {
 			server.Start()
 			r.Substitute("gateway.example.org", server.Addr)
 			r.Follow(page, "Use a rented server")
-			r.Follow(page, "Pair through the gateway")
+			pairAt(r, server.Addr)
 			r.A.Must("protect", "--yes") // "Check the path" would show the gateway until the path becomes direct
 			r.A.Must("sync")
 		},
