@@ -25,7 +25,26 @@ type Stored struct {
 // Snapshots returns all snapshots, oldest first, and the files that it cannot decode. It reads each file from the
 // storage only once, so only Check notices later damage.
 func (s *Reader) Snapshots(ctx context.Context) (snapshots []Stored, unreadable []format.ID, err error) {
-	_, unreadable, err = s.eachSnapshot(ctx, func(snapshot Stored) { snapshots = append(snapshots, snapshot) })
+	files, err := s.ListSnapshots(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return s.LoadSnapshots(ctx, files)
+}
+
+// ListSnapshots returns the size of each snapshot file.
+func (s *Reader) ListSnapshots(ctx context.Context) (map[format.ID]int64, error) {
+	files, err := list(ctx, s.repo.store, backend.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	s.repo.snapshots.retain(files)
+	return files, nil
+}
+
+// LoadSnapshots is like Snapshots for some of the files that ListSnapshots has returned.
+func (s *Reader) LoadSnapshots(ctx context.Context, files map[format.ID]int64) (snapshots []Stored, unreadable []format.ID, err error) {
+	unreadable, err = s.eachSnapshot(ctx, files, func(snapshot Stored) { snapshots = append(snapshots, snapshot) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -34,12 +53,7 @@ func (s *Reader) Snapshots(ctx context.Context) (snapshots []Stored, unreadable 
 }
 
 // eachSnapshot visits the readable snapshots. Afterwards the current index covers all of them.
-func (s *Reader) eachSnapshot(ctx context.Context, visit func(Stored)) (files listing, unreadable []format.ID, err error) {
-	files, err = list(ctx, s.repo.store, backend.Snapshot)
-	if err != nil {
-		return nil, nil, err
-	}
-	s.repo.snapshots.retain(files)
+func (s *Reader) eachSnapshot(ctx context.Context, files listing, visit func(Stored)) (unreadable []format.ID, err error) {
 	var unknown []format.ID
 	for _, id := range files.sorted() {
 		if snapshot, found := s.cachedSnapshot(id); found {
@@ -49,7 +63,7 @@ func (s *Reader) eachSnapshot(ctx context.Context, visit func(Stored)) (files li
 		}
 	}
 	if len(unknown) == 0 {
-		return files, nil, nil
+		return nil, nil
 	}
 	// Another program may have written these, and their index files, since the session began.
 	var indexing errgroup.Group
@@ -57,7 +71,7 @@ func (s *Reader) eachSnapshot(ctx context.Context, visit func(Stored)) (files li
 	for len(unknown) > 0 {
 		contents, err := loadSome(ctx, s.repo.store, backend.Snapshot, unknown, files)
 		if err := cmp.Or(indexing.Wait(), err); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		for i, content := range contents {
 			if snapshot, ok := s.decodeSnapshot(unknown[i], slices.Clone(content)); ok {
@@ -69,8 +83,7 @@ func (s *Reader) eachSnapshot(ctx context.Context, visit func(Stored)) (files li
 		}
 		unknown = unknown[len(contents):]
 	}
-	unreadable, err = s.stillStored(ctx, unreadable)
-	return files, unreadable, err
+	return s.stillStored(ctx, unreadable)
 }
 
 // stillStored drops the snapshots that were forgotten between the listing and the read.

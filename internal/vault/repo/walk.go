@@ -169,8 +169,12 @@ type snapshotSurvey struct {
 }
 
 func (s *Reader) surveySnapshots(ctx context.Context) (snapshotSurvey, error) {
+	files, err := s.ListSnapshots(ctx)
+	if err != nil {
+		return snapshotSurvey{}, err
+	}
 	var roots []snapshotRoot
-	files, unreadable, err := s.eachSnapshot(ctx, func(snapshot Stored) {
+	unreadable, err := s.eachSnapshot(ctx, files, func(snapshot Stored) {
 		roots = append(roots, snapshotRoot{snapshot: snapshot.ID, tree: snapshot.Tree})
 	})
 	return snapshotSurvey{files: files, roots: roots, unreadable: unreadable}, err

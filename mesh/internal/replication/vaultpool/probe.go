@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
@@ -124,11 +125,26 @@ func (v *Vault) listsAllSnapshots(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	expected := v.allSnapshots()
-	listed, err := v.listSnapshotFiles(ctx, impatient(v.storage))
+	listed, err := v.listSnapshotFiles(ctx)
 	return err == nil && !slices.ContainsFunc(expected, func(s snapshot) bool {
 		now, isKnown := v.snapshot(s.Facts.Local)
 		return isKnown && now.Presence == present && !listed[now.File]
 	})
+}
+
+// listSnapshotFiles needs no session, and does not retry for long.
+func (v *Vault) listSnapshotFiles(ctx context.Context) (map[format.ID]bool, error) {
+	listed := map[format.ID]bool{}
+	err := impatient(v.storage).List(ctx, backend.Snapshot, func(file backend.Info) error {
+		if id, err := format.ParseID(file.Name); err == nil && !v.isIgnored(id) {
+			listed[id] = true
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list snapshots: %w", err)
+	}
+	return listed, nil
 }
 
 // contact returns the names of the key files, and measures the storage.

@@ -95,13 +95,12 @@ func (v *Vault) looksUnchanged(ctx context.Context) bool {
 			expected[file] = true
 		}
 	}
-	storage := impatient(v.storage)
 	var listed map[format.ID]bool
 	var listing errgroup.Group
 	listing.Go(func() (err error) {
-		listed, err = v.listSnapshotFiles(ctx, storage)
+		listed, err = v.listSnapshotFiles(ctx)
 		return err
 	})
-	hasData, err := r.Glance(ctx, storage)
+	hasData, err := r.Glance(ctx, impatient(v.storage))
 	return errors.Join(err, listing.Wait()) == nil && hasData && maps.Equal(listed, expected)
 }

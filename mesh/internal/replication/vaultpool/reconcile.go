@@ -2,10 +2,8 @@ package vaultpool
 
 import (
 	"context"
-	"fmt"
+	"maps"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
 )
@@ -15,14 +13,16 @@ import (
 func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 	expected := v.allSnapshots() // before the listing, which may miss a concurrent commit
 	manifestFile := v.State().Manifest.File
-	listed, err := v.listSnapshotFiles(ctx, v.storage)
+	listed, err := r.ListSnapshots(ctx)
 	if err != nil {
 		return err
 	}
+	maps.DeleteFunc(listed, func(file format.ID, _ int64) bool { return v.isIgnored(file) })
 	gone := map[format.ID]bool{}
 	for _, s := range expected {
+		_, isListed := listed[s.File]
 		switch {
-		case s.Presence == present && !listed[s.File]:
+		case s.Presence == present && !isListed:
 			gone[s.File] = true
 		case s.Presence != missing:
 			for _, file := range s.files() {
@@ -30,7 +30,7 @@ func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 			}
 		}
 	}
-	if !manifestFile.IsZero() && !listed[manifestFile] {
+	if _, isListed := listed[manifestFile]; !isListed && !manifestFile.IsZero() {
 		if err := v.noteManifestLost(manifestFile); err != nil {
 			return err
 		}
@@ -64,20 +64,6 @@ func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 	return nil
 }
 
-func (v *Vault) listSnapshotFiles(ctx context.Context, storage backend.Backend) (map[format.ID]bool, error) {
-	listed := map[format.ID]bool{}
-	err := storage.List(ctx, backend.Snapshot, func(file backend.Info) error {
-		if id, err := format.ParseID(file.Name); err == nil && !v.isIgnored(id) {
-			listed[id] = true
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list snapshots: %w", err)
-	}
-	return listed, nil
-}
-
 // markMissing hides a snapshot whose file has disappeared, unless it is being deleted.
 func (v *Vault) markMissing(gone snapshot) error {
 	return v.changeSnapshot(gone.Facts.Local, func(s *snapshot) {
@@ -88,23 +74,21 @@ func (v *Vault) markMissing(gone snapshot) error {
 }
 
 // examine reads the snapshot files that the local record lacks.
-func (v *Vault) examine(ctx context.Context, r *repo.Reader, unknown, gone map[format.ID]bool) error {
+func (v *Vault) examine(ctx context.Context, r *repo.Reader, unknown map[format.ID]int64, gone map[format.ID]bool) error {
 	if len(unknown) == 0 {
 		return nil
 	}
-	all, unreadable, err := r.Snapshots(ctx)
+	readable, unreadable, err := r.LoadSnapshots(ctx, unknown)
 	if err != nil {
 		return err
 	}
 	for _, file := range unreadable {
-		if unknown[file] {
-			v.ignore(file)
-			if err := v.requestCheck(); err != nil {
-				return err
-			}
+		v.ignore(file)
+		if err := v.requestCheck(); err != nil {
+			return err
 		}
 	}
-	found, err := recognise(ctx, r, seq.Filter(all, func(file repo.Stored) bool { return unknown[file.ID] }), v.allSnapshots())
+	found, err := recognise(ctx, r, readable, v.allSnapshots())
 	if err != nil {
 		return err
 	}
