@@ -31,16 +31,19 @@ func LastBeforeMissing(history []Snapshot, missing Part, has HasPart) int {
 }
 
 // KeptForMissingParts returns the indexes of the snapshots that may have the last copy of the files of a part which a
-// retained snapshot lacks. It includes a snapshot that was restored without that part, because no later one shows the loss.
-// history is as for AbandonedTips.
+// retained snapshot lacks. It includes a snapshot that was restored without that part, and the last one with a converted
+// part that was deleted before its first copy, because no later one shows the loss. history is as for AbandonedTips.
 func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, has HasPart) (kept []int) {
 	isSettled := map[btrfs.UUID]bool{} // by a later snapshot
 	for i, s := range slices.Backward(history) {
-		wasRestored := i < len(history)-1 && history[i+1].takesOverFrom(s)
-		if !wasRestored && !isRetained(i) {
-			continue
-		}
+		hasNext := i < len(history)-1
+		wasRestored := hasNext && history[i+1].takesOverFrom(s)
 		for _, part := range s.Provenance.Parts {
+			wasDeleted := hasNext && s.hasUncopiedFolder(part, has) && history[i+1].isWithout(part)
+			isLastTrace := wasRestored || wasDeleted
+			if !isLastTrace && !isRetained(i) {
+				continue
+			}
 			isOpen := wasRestored || part.Share.IsZero() || !isSettled[part.Share]
 			isSettled[part.Share] = true
 			if !isOpen || !part.IsWanted() || has(part) {
@@ -48,7 +51,7 @@ func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, ha
 			}
 			switch last := LastBeforeMissing(history[:i+1], part, has); {
 			case last < 0:
-			case wasRestored:
+			case isLastTrace:
 				kept = append(kept, last, i)
 			default:
 				kept = append(kept, last)
@@ -57,6 +60,17 @@ func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, ha
 	}
 	slices.Sort(kept)
 	return slices.Compact(kept)
+}
+
+// hasUncopiedFolder reports whether a part of s is known to have been a folder, and has no copy of any age. Other parts may
+// be scratch subvolumes, each of which would hold snapshots for ever.
+func (s Snapshot) hasUncopiedFolder(part Part, has HasPart) bool {
+	return slices.Contains(s.Provenance.Converted, part.Path) && !has(Part{Share: part.Share})
+}
+
+// isWithout reports whether the share is known to have lacked a part at the time of s.
+func (s Snapshot) isWithout(part Part) bool {
+	return s.Provenance.ListsParts && !slices.ContainsFunc(s.Provenance.Parts, func(p Part) bool { return p.Share == part.Share })
 }
 
 // takesOverFrom reports whether s is of another subvolume than previous, and knows no later state of that one.
