@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -10,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/ignored"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -36,6 +38,7 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 	defer cancel()
 	p := ignorePreview{files: new(control.IgnoredFiles), bytes: map[btrfs.UUID]int64{}}
 	var sum foldersize.Ignored
+	endsCopies := false
 	for _, t := range tasks {
 		counted, err := a.countIgnored(ctx, t)
 		if err != nil {
@@ -46,6 +49,11 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 		}
 		p.bytes[t.ShareUUID] = counted.Bytes
 		sum.Add(counted)
+		mayIgnoreFiles := counted.Files > 0 || err != nil
+		endsCopies = endsCopies || (mayIgnoreFiles && a.hasCopyWithOtherRules(t))
+	}
+	if endsCopies {
+		p.caveats = append(p.caveats, "the vault's older copies of newly ignored files expire with their snapshots; pin a snapshot to keep them")
 	}
 	filter := tasks[0].Filter()
 	for i, pattern := range filter.Patterns.List() {
@@ -59,6 +67,17 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 		p.files.Rules = append(p.files.Rules, control.IgnoreRule{Files: size.Files, Bytes: size.Bytes})
 	}
 	return p
+}
+
+// hasCopyWithOtherRules reports whether t or its policy has made a copy of the share with other patterns, or with none.
+func (a *API) hasCopyWithOtherRules(t state.Task) bool {
+	inv := a.svc.Inventory.Current()
+	return slices.ContainsFunc(inv.CopiesOf(t.ShareUUID), func(c inventory.Copy) bool {
+		writer, found := inv.Writer(c.Route())
+		isOwn := writer.Name == t.Name || (t.Policy != "" && writer.Policy == t.Policy)
+		hasSameRules := c.Ignored.Patterns == t.Filter().Patterns && c.Ignored.Caches == t.Filter().Caches
+		return found && isOwn && !hasSameRules
+	})
 }
 
 func (a *API) countIgnored(ctx context.Context, t state.Task) (foldersize.Ignored, error) {
@@ -90,7 +109,9 @@ func (a *API) previewIgnoredBy(ctx context.Context, c *policy.Change, set task.P
 	var tasks []state.Task
 	for _, g := range c.Goals {
 		s := g.Share
-		tasks = append(tasks, state.Task{Settings: c.Settings, Share: s.Name, ShareUUID: s.UUID, Pool: s.Pool, PoolName: s.PoolName})
+		tasks = append(tasks, state.Task{
+			Settings: c.Settings, Policy: g.Policy, Share: s.Name, ShareUUID: s.UUID, Pool: s.Pool, PoolName: s.PoolName,
+		})
 	}
 	p := a.previewIgnored(ctx, tasks...)
 	for _, d := range c.Demands {
