@@ -68,3 +68,65 @@ func TestIgnore_EmptyCopiesDoNotReplaceTheLastWithFiles(t *testing.T) {
 		a.WantFile("homes/ann", "letter", "good")
 	})
 }
+
+// ignoreAllOfPart copies some shares with last=1, and then leaves out the files of homes/ann for several runs.
+func ignoreAllOfPart(a *meshtest.Member, selected string) {
+	_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Shares: []string{selected}, Set: task.Patch{KeepTarget: new("1")}})
+	a.Check(err)
+	a.NewShare("homes", map[string]string{"rules": "good"})
+	a.NewShare("homes/ann", map[string]string{"letter": "good"})
+	a.WantSynced()
+	ignoreInVault(a, "/ann/*")
+	for _, name := range []string{"x", "y", "z"} {
+		a.Write("homes/ann", map[string]string{name: "ignored"})
+		a.WantSynced()
+	}
+}
+
+func TestIgnore_PartWithoutItsShareKeepsTheLastCopyWithFiles(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		ignoreAllOfPart(a, "homes/ann")
+		a.WantShare("homes/ann", "no_copy", 0)
+		a.ReplaceDisk()
+		_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
+		a.Check(err)
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "homes-ann-usb", As: "ann"}))
+		a.WantFile("ann", "letter", "good")
+	})
+}
+
+func TestIgnore_PartOfACopiedShareExpiresLikeAFolder(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		ignoreAllOfPart(a, "homes")
+		if v := a.Vault("usb"); v.Snapshots != int64(len(v.Shares)) {
+			t.Errorf("the vault has %d snapshots of %q, want one of each", v.Snapshots, v.Shares)
+		}
+	})
+}
+
+func TestIgnore_PreviewSaysThatOlderCopiesExpire(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		a.WantSynced()
+		for pattern, want := range map[string]bool{"one": true, "absent": false} {
+			would, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Set: task.Patch{Ignore: &pattern}, Dry: control.Dry{DryRun: true}})
+			a.Check(err)
+			if strings.Contains(strings.Join(would.Caveats, "\n"), "expire") != want {
+				t.Errorf("the preview of %s warns %q", pattern, would.Caveats)
+			}
+		}
+	})
+}
+
+func TestIgnore_CopyThatLacksAPartIsNotEmpty(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Shares: []string{"photos"}})
+		a.Check(err)
+		a.NewShare("homes", map[string]string{"junk": "ignored"})
+		a.AddWith(control.AddTask{Share: "homes", To: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600, Ignore: "junk"}})
+		time.Sleep(2 * time.Minute)
+		a.WantShare("homes", "no_copy", 0)
+		a.NewShare("homes/ann", map[string]string{"letter": "good"})
+		time.Sleep(2 * time.Hour)
+		a.WantShare("homes", "incomplete", 0)
+	})
+}

@@ -1,7 +1,5 @@
 package ignore
 
-import "slices"
-
 // Remainder says whether a filter has left any file of a subvolume. It is stored as JSON.
 type Remainder string
 
@@ -11,8 +9,3 @@ const (
 	NoFiles    Remainder = "no_files"    // the subvolume has none
 	AllIgnored Remainder = "all_ignored" // it has files, and the filter leaves out each
 )
-
-// LeavesNothing reports whether a share has files and its copy has none, given the remainders of all its subvolumes.
-func LeavesNothing(subvolumes []Remainder) bool {
-	return slices.Contains(subvolumes, AllIgnored) && !slices.Contains(subvolumes, SomeFiles)
-}

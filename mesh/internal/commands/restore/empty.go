@@ -3,32 +3,40 @@ package restore
 import (
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 )
 
-// LeaveNothing reports whether the patterns of a copy leave no file in any of its subvolumes.
-func LeaveNothing(subvolumes []nesting.Part) bool {
-	var remainders []ignore.Remainder
+// ContentOf returns the content of the chosen snapshots of a share and all its parts.
+func ContentOf(subvolumes []nesting.Part) model.Content {
+	all := model.CopiedSubvolume{Remainder: ignore.NoFiles}
+	found := map[btrfs.UUID]model.CopiedSubvolume{}
 	for _, part := range subvolumes {
 		if part.State == nesting.Found {
-			remainders = append(remainders, part.Snapshot.Provenance.Remainder)
+			found[part.Snapshot.Origin] = model.CopiedSubvolume{Remainder: part.Snapshot.Provenance.Remainder}
+		}
+		if part.State == nesting.Found || part.State == nesting.Missing {
+			all.Parts = append(all.Parts, part.Snapshot.Origin)
 		}
 	}
-	return ignore.LeavesNothing(remainders)
+	return model.ContentOf(all, func(origin btrfs.UUID) (model.CopiedSubvolume, bool) {
+		copied, isFound := found[origin]
+		return copied, isFound
+	})
 }
 
 // passOverEmpty replaces the newest snapshot by the last one with files, if its patterns have left none. A test must fail instead.
 func (o *Order) passOverEmpty(newest Choice, history []model.Snapshot) Choice {
-	if newest.Named || o.Purpose == ForTest || !LeaveNothing(newest.subvolumes()) {
+	if newest.Named || o.Purpose == ForTest || ContentOf(newest.subvolumes()) != model.Emptied {
 		return newest
 	}
 	for _, s := range slices.Backward(history) {
 		if !s.IsIntact() || s.Provenance.Unfinished {
 			continue
 		}
-		if earlier := o.complete(Choice{Root: s, Named: true, empty: newest.Root.Name}); !LeaveNothing(earlier.subvolumes()) {
+		if earlier := o.complete(Choice{Root: s, Named: true, empty: newest.Root.Name}); ContentOf(earlier.subvolumes()) == model.HoldsFiles {
 			return earlier
 		}
 	}

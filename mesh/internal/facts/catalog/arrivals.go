@@ -12,17 +12,25 @@ import (
 // arrivals indexes the unmodified snapshots that one source has sent.
 type arrivals struct {
 	origins    map[btrfs.UUID]bool
-	subvolumes map[btrfs.UUID]bool             // that have any snapshot, and their lineages
-	fileless   map[btrfs.UUID]model.Provenance // of the filtered snapshots without a file, by origin
+	subvolumes map[btrfs.UUID]bool                  // that have any snapshot, and their lineages
+	enclosed   map[btrfs.UUID]bool                  // the origins that a snapshot requires as its parts
+	fileless   map[btrfs.UUID]model.CopiedSubvolume // the filtered snapshots without a file, by origin
 }
 
 func newArrivals() *arrivals {
-	return &arrivals{origins: map[btrfs.UUID]bool{}, subvolumes: map[btrfs.UUID]bool{}, fileless: map[btrfs.UUID]model.Provenance{}}
+	return &arrivals{
+		origins: map[btrfs.UUID]bool{}, subvolumes: map[btrfs.UUID]bool{}, enclosed: map[btrfs.UUID]bool{},
+		fileless: map[btrfs.UUID]model.CopiedSubvolume{},
+	}
 }
 
 func (a *arrivals) add(got receive.Received, provenance model.Provenance) {
-	if provenance.Remainder != ignore.SomeFiles {
-		a.fileless[got.Snapshot] = provenance
+	copied := copiedSubvolume(provenance)
+	if copied.Remainder != ignore.SomeFiles {
+		a.fileless[got.Snapshot] = copied
+	}
+	for _, origin := range copied.Parts {
+		a.enclosed[origin] = true
 	}
 	a.origins[got.Snapshot] = true
 	a.subvolumes[got.Lineage] = true
@@ -37,34 +45,40 @@ func (a *arrivals) hasPart(part model.Part) bool {
 	return a.origins[part.Snapshot]
 }
 
-// lastBeforeEmpty returns the index of the last intact snapshot of a share whose patterns have left a file, if the newest
-// has none. Otherwise it returns -1. A part may be ignored like any folder.
-func (a *arrivals) lastBeforeEmpty(history []model.Snapshot) int {
-	isEmpty := func(s model.Snapshot) bool { return ignore.LeavesNothing(a.remainders(s)) }
-	if newest := history[len(history)-1]; newest.Provenance.Ignored.Part != "" || !isEmpty(newest) {
-		return -1
+// lastWithFiles returns the index of the last intact snapshot with files and the rule that keeps it, if the newest cannot
+// replace it. Otherwise the index is -1. A part that came with the share around it may be ignored like any folder.
+func (a *arrivals) lastWithFiles(history []model.Snapshot) (index int, rule string) {
+	newest := history[len(history)-1]
+	if a.enclosed[newest.Origin] {
+		return -1, ""
+	}
+	switch a.contentOf(newest) {
+	case model.Emptied:
+		rule = ruleIgnoredFiles
+	case model.AwaitsPart:
+		rule = ruleMissingPart
+	case model.HoldsFiles, model.NothingToCopy:
+		return -1, ""
 	}
 	for i, s := range slices.Backward(history) {
-		if s.IsIntact() && !isEmpty(s) {
-			return i
+		if s.IsIntact() && a.contentOf(s) == model.HoldsFiles {
+			return i, rule
 		}
 	}
-	return -1
+	return -1, ""
 }
 
-// remainders returns those of s and its parts, as far as they can make it empty. A part that has not arrived has no file here.
-func (a *arrivals) remainders(s model.Snapshot) (all []ignore.Remainder) {
-	isSeen := map[btrfs.UUID]bool{}
-	for queue := []model.Provenance{s.Provenance}; len(queue) > 0; queue = queue[1:] {
-		all = append(all, queue[0].Remainder)
-		for _, part := range queue[0].RequiredParts() {
-			if !a.origins[part.Snapshot] {
-				all = append(all, ignore.AllIgnored)
-			} else if !isSeen[part.Snapshot] {
-				isSeen[part.Snapshot] = true
-				queue = append(queue, a.fileless[part.Snapshot])
-			}
-		}
+func (a *arrivals) contentOf(s model.Snapshot) model.Content {
+	return model.ContentOf(copiedSubvolume(s.Provenance), func(origin btrfs.UUID) (model.CopiedSubvolume, bool) {
+		return a.fileless[origin], a.origins[origin]
+	})
+}
+
+// copiedSubvolume identifies the parts by their origins.
+func copiedSubvolume(p model.Provenance) model.CopiedSubvolume {
+	copied := model.CopiedSubvolume{Remainder: p.Remainder}
+	for _, part := range p.RequiredParts() {
+		copied.Parts = append(copied.Parts, part.Snapshot)
 	}
-	return all
+	return copied
 }

@@ -177,8 +177,8 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 		for _, i := range model.KeptForMissingParts(history, retainedBy(rules), received.hasPart) {
 			rules[i] = append(rules[i], ruleMissingPart)
 		}
-		if i := received.lastBeforeEmpty(history); i >= 0 && !slices.Contains(rules[i], ruleIgnoredFiles) {
-			rules[i] = append(rules[i], ruleIgnoredFiles)
+		if i, rule := received.lastWithFiles(history); i >= 0 && !slices.Contains(rules[i], rule) {
+			rules[i] = append(rules[i], rule)
 		}
 	}
 	return newRetentionPlan(entries, rules, candidates, protections)

@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
 )
@@ -19,19 +20,20 @@ func isEmpty(inv *inventory.Inventory, share *sharetree.Share, c inventory.Copy)
 	if outer := share.Parent; outer != nil && slices.ContainsFunc(outer.TasksTo(c.ID.Holder), goesThere) {
 		return false
 	}
-	var remainders []ignore.Remainder
-	isSeen := map[btrfs.UUID]bool{c.Share: true}
-	for queue := []inventory.Copy{c}; len(queue) > 0; queue = queue[1:] {
-		remainders = append(remainders, queue[0].Remainder)
-		writer, _ := inv.Writer(queue[0].Route())
-		for _, part := range partsOf(Copy{Copy: queue[0]}, []inventory.Task{writer}) {
-			if held, found := inv.IntactCopyIn(c.ID.Holder, c.ID.Pool, part.Share); found && !isSeen[part.Share] {
-				isSeen[part.Share] = true
-				queue = append(queue, held)
-			}
-		}
+	return model.ContentOf(copiedSubvolume(inv, c), func(part btrfs.UUID) (model.CopiedSubvolume, bool) {
+		held, found := inv.IntactCopyIn(c.ID.Holder, c.ID.Pool, part)
+		return copiedSubvolume(inv, held), found
+	}) == model.Emptied
+}
+
+// copiedSubvolume identifies the parts by their subvolumes.
+func copiedSubvolume(inv *inventory.Inventory, c inventory.Copy) model.CopiedSubvolume {
+	copied := model.CopiedSubvolume{Remainder: c.Remainder}
+	writer, _ := inv.Writer(c.Route())
+	for _, part := range partsOf(Copy{Copy: c}, []inventory.Task{writer}) {
+		copied.Parts = append(copied.Parts, part.Share)
 	}
-	return ignore.LeavesNothing(remainders)
+	return copied
 }
 
 // IgnoringTask returns a task whose copy is empty, if the share is short of copies.
@@ -48,9 +50,10 @@ func (p Protection) IgnoringTask() (inventory.Task, bool) {
 }
 
 // LeftOutElsewhere returns the filter of another intact copy of the share of c, if each of them may lack files that c has.
-func LeftOutElsewhere(inv *inventory.Inventory, c inventory.Copy) (filter ignore.Filter) {
+// The copies in doomed do not count.
+func LeftOutElsewhere(inv *inventory.Inventory, c inventory.Copy, doomed ...inventory.ReplicaID) (filter ignore.Filter) {
 	for _, other := range inv.CopiesOf(c.Share) {
-		if other.ID == c.ID || other.State != inventory.Intact {
+		if other.ID == c.ID || slices.Contains(doomed, other.ID) || other.State != inventory.Intact {
 			continue
 		}
 		if !other.Ignored.ID().MayOmitFilesOf(c.Ignored.ID()) {

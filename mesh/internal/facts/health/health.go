@@ -207,9 +207,6 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 		if c.State == inventory.Intact && failedAsRelay(inv, reported, all) {
 			c.State = inventory.Damaged
 		}
-		if c.State == inventory.Intact && isEmpty(inv, p.Node, reported) {
-			c.State = inventory.Empty
-		}
 		holder, _ := inv.Member(c.ID.Holder)
 		c.Offline = c.Offline || !holder.Online || now.Sub(c.ObservedAt) > MaxReportAge
 		c.AsOf = currentAsOf(inv, p.Share, reported, all)
@@ -227,6 +224,10 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 		}
 		c.Lateness = Lateness(c.Age, settings)
 		c.Missing = missingParts(inv, excusedParts(inv, p, reported), reported, partsOf(c, p.Tasks), maxNestingDepth)
+		isComplete := c.State == inventory.Intact && len(c.Missing) == 0 // a missing part may bring files
+		if isComplete && isEmpty(inv, p.Node, reported) {
+			c.State = inventory.Empty
+		}
 		copies = append(copies, c)
 	}
 	return copies
