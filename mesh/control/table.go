@@ -339,7 +339,7 @@ const firstCopyTooLarge = "The first copy of {first_copy} does not fit.\n" + tar
 
 // freeTargetSpace explains how to free space in a target pool.
 const freeTargetSpace = targetSpace +
-	"hint: to keep fewer snapshots, on {source}: sudo btrmesh task edit {task} --keep-target last=12,daily=7 --dry-run" + thinInstead
+	"hint: to keep fewer snapshots, on {source}: sudo btrmesh task edit {task} --keep-target {keep} --dry-run" + thinInstead
 
 const thinInstead = "\nhint: to stay current by deleting the oldest snapshots: sudo btrmesh task edit {stopping_task} --when-full thin" +
 	"\nhint: to stay current by deleting the oldest snapshots: sudo btrmesh policy edit {stopping_policy} --when-full thin"

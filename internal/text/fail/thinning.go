@@ -45,6 +45,14 @@ func OfferThinning(full *control.Error, task, policy string) *control.Error {
 	}
 }
 
+// OfferRetention adds the hint to keep fewer snapshots to the error about a full place, unless that proposes a retention already.
+func OfferRetention(full *control.Error, keep string) *control.Error {
+	if full.Args["text"] != "" { // a one-off message has no template
+		return full
+	}
+	return withArg(full, "keep", keep)
+}
+
 // FirstCopyTooLarge rewords the error about a full place for a share that has no history there to shorten.
 func FirstCopyTooLarge(full *control.Error, share string) *control.Error {
 	if full.Args["text"] != "" { // a one-off message has no template

@@ -1,7 +1,6 @@
 package fail
 
 import (
-	"strconv"
 	"time"
 
 	"btrmesh/internal/text/shell"
@@ -27,9 +26,9 @@ func VaultLocked(vault, host string, since time.Time) *control.Error {
 // VaultFull reports that the storage of a vault has no room.
 func VaultFull(vault string) *control.Error { return control.Fail(control.CodeNoSpace, "vault", vault) }
 
-// VaultFullForTask is like VaultFull, and suggests that a task keep only its last few snapshots there.
-func VaultFullForTask(vault, task string, last int) *control.Error {
-	return control.Fail(control.CodeNoSpace, "vault", vault, "task", task, "keep", "last="+strconv.Itoa(last))
+// VaultFullForTask is like VaultFull, and suggests a shorter retention for a task.
+func VaultFullForTask(vault, task, keep string) *control.Error {
+	return control.Fail(control.CodeNoSpace, "vault", vault, "task", task, "keep", keep)
 }
 
 // RemountHints make the file system at a mount point writable again.

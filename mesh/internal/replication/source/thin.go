@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/plan"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -128,7 +129,8 @@ func (svc *Service) knowsOfAlarm() bool {
 	})
 }
 
-// withThinning completes the failure of a run whose place is full. It offers thinning, or says why that did not help.
+// withThinning completes the failure of a run whose place is full. It offers a shorter retention and thinning, or says
+// why thinning did not help.
 func (s *sending) withThinning(failure *control.Error, err error) *control.Error {
 	lacksRoom := failure.Code == control.CodeNoSpace || failure.Code == control.CodeQuotaExceeded
 	isSourceFull := failure.Args["full"] != ""
@@ -138,6 +140,9 @@ func (s *sending) withThinning(failure *control.Error, err error) *control.Error
 	isFirstCopy := s.task.LastCommitted == "" && len(s.have.Snapshots) == 0
 	if isFirstCopy {
 		failure = fail.FirstCopyTooLarge(failure, s.task.Share)
+	}
+	if keep, isShorter := lifecycle.ShorterRetention(s.task.KeepTarget, plan.Keep{Last: 12, Daily: 7}); isShorter {
+		failure = fail.OfferRetention(failure, keep.String())
 	}
 	if !s.task.Thins() {
 		return fail.OfferThinning(failure, s.task.Name, s.task.Policy)

@@ -16,8 +16,10 @@ import (
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -174,7 +176,11 @@ func (s *Session) suggestRetention(err error) error {
 	if len(s.entries) < 2 || s.vault.State().Location.Kind() == vaultpool.AtFriend {
 		return err
 	}
-	return &vaultpool.Error{Explained: fail.VaultFullForTask(s.vault.Name(), s.task.Name, len(s.entries)/2), Cause: err}
+	keep, isShorter := lifecycle.ShorterRetention(s.task.KeepTarget, plan.Keep{Last: len(s.entries) / 2})
+	if !isShorter {
+		return err
+	}
+	return &vaultpool.Error{Explained: fail.VaultFullForTask(s.vault.Name(), s.task.Name, keep.String()), Cause: err}
 }
 
 // applyRetention applies the task's retention although its run has failed, and reports whether that deleted snapshots.
