@@ -43,6 +43,7 @@ func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere 
 	for _, item := range result.Items {
 		leftover := control.Leftover{
 			Kind: leftoverKinds[item.Kind], Name: item.Name, Pool: item.Pool, Snapshots: int64(item.Snapshots), LastCopy: item.LastCopy,
+			LeftOutElsewhere: item.LeftOutElsewhere.String(),
 		}
 		if item.Kept == nil {
 			shown.Deleted = append(shown.Deleted, leftover)

@@ -31,6 +31,9 @@ type Leftover struct {
 	Snapshots int64        `json:"snapshots"`           // of the outermost subvolume
 	LastCopy  bool         `json:"last_copy,omitempty"` // it may have files that exist nowhere else
 
+	// LeftOutElsewhere names patterns of the remaining copies, if each of those may lack files that this one has.
+	LeftOutElsewhere string `json:"left_out_elsewhere,omitempty"`
+
 	Reason string   `json:"reason,omitempty"` // why it is kept
 	Hints  []string `json:"hints,omitempty"`
 }

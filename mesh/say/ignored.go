@@ -52,6 +52,8 @@ func Omissions(shares []control.Protection, place func(string) string) (sentence
 }
 
 // OnlyBackupOfIgnored warns that the deletion of a replica leaves only filtered copies, or returns "".
-func OnlyBackupOfIgnored(r control.DeletedReplica) string {
-	return Prefixed("some files may have no other backup, because the other copies leave out ", r.LeftOutElsewhere)
+func OnlyBackupOfIgnored(r control.DeletedReplica) string { return onlyBackupOf(r.LeftOutElsewhere) }
+
+func onlyBackupOf(rules string) string {
+	return Prefixed("some files may have no other backup, because the other copies leave out ", rules)
 }

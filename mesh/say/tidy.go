@@ -19,6 +19,8 @@ func Tidying(t control.Tidied) (facts []control.Fact) {
 		text := Leftover(item)
 		if item.LastCopy {
 			text += "; it may have files that exist nowhere else"
+		} else {
+			text += Prefixed("; ", onlyBackupOf(item.LeftOutElsewhere))
 		}
 		facts = append(facts, control.Fact{Name: "delete", Text: text})
 	}

@@ -180,3 +180,23 @@ func TestTidy_DeletesLeftoversOfAnIdleShare(t *testing.T) {
 		b.WantFile(b.NewestPath("photos/raw@nas-a"), "later", "work")
 	})
 }
+
+func TestTidy_FilteredCopyDoesNotReplaceAWholeOne(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		moveAndReturn(a, b)
+		a.MustAddVault("usb")
+		filtered := meshtest.HourlyTo("usb")
+		filtered.Set.Ignore = new("*.iso")
+		a.MustProtect(filtered)
+		a.WantSynced()
+		_, err := a.RemovePolicy(a.Ctx(), control.RemovePolicy{Policy: "everything"})
+		a.Check(err)
+		_, err = b.Forget(b.Ctx(), control.Forget{Share: "docs@nas-a"})
+		b.Check(err)
+		for _, m := range []*meshtest.Member{b, a} {
+			if done := tidyUp(m, "docs"); len(done.Deleted) == 0 || !done.Deleted[0].LastCopy {
+				t.Errorf("%s does not warn: %+v", m.Name, done)
+			}
+		}
+	})
+}

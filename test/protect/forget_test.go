@@ -1,6 +1,7 @@
 package protect
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -89,5 +90,26 @@ func TestForgetShare_SaysThatADeletedShareHasNoOtherCopy(t *testing.T) {
 		}
 		time.Sleep(10 * time.Minute)
 		a.WantQuiet()
+	})
+}
+
+func TestForgetShare_WarnsOfTheLastWholeCopy(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.MustAddVault("usb")
+		filtered := meshtest.HourlyTo("usb")
+		filtered.Set.Ignore = new("*.iso")
+		a.MustProtect(filtered)
+		a.WantSynced()
+		if facts := fmt.Sprint(forget(a, "docs", true).Plan.Facts); strings.Contains(facts, "leave out") {
+			t.Errorf("nas-b keeps a whole copy, but the plan is %s", facts)
+		}
+		_, err := a.RemovePolicy(a.Ctx(), control.RemovePolicy{Policy: "everything"})
+		a.Check(err)
+		if facts := fmt.Sprint(forget(b, "docs@nas-a", true).Plan.Facts); !strings.Contains(facts, "the other copies leave out *.iso") {
+			t.Errorf("the plan is %s", facts)
+		}
+		if done := forget(b, "docs@nas-a", false); len(done.Deleted) != 1 || done.Deleted[0].LeftOutElsewhere != "*.iso" {
+			t.Errorf("the result is %+v", done)
+		}
 	})
 }

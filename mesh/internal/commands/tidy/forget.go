@@ -1,6 +1,7 @@
 package tidy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/facts/shares"
@@ -80,7 +82,25 @@ func (svc *Service) forgetCopies(ctx context.Context, tree *sharetree.Tree, sets
 		}
 		result.Items = append(result.Items, item)
 	}
+	markLastWholeCopies(tree, result.Items)
 	return result, nil
+}
+
+// markLastWholeCopies sets LeftOutElsewhere. Copies that are deleted together do not stand in for each other.
+func markLastWholeCopies(tree *sharetree.Tree, items []Item) {
+	var doomed []inventory.ReplicaID
+	for _, item := range seq.Filter(items, func(item Item) bool { return item.Kept == nil }) {
+		for _, r := range item.replicas {
+			doomed = append(doomed, r.ID)
+		}
+	}
+	for i, item := range items {
+		for _, r := range item.replicas {
+			if c, found := tree.Copy(r.Route()); found {
+				items[i].LeftOutElsewhere = cmp.Or(items[i].LeftOutElsewhere, health.LeftOutElsewhere(tree.Inventory, c, doomed...))
+			}
+		}
+	}
 }
 
 // checkUnused fails if the source of a replica still sends to it, or has handed its share over to it.
@@ -145,6 +165,7 @@ func (svc *Service) forgetOwn(ctx context.Context, whole *sharetree.Share, sets 
 	for i := range result.Items {
 		result.Items[i].LastCopy = whole.IsGone()
 	}
+	markLastWholeCopies(whole.Tree(), result.Items)
 	return result, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/recovery"
@@ -68,6 +69,10 @@ type Item struct {
 	Snapshots int   // of the outermost subvolume
 	LastCopy  bool  // it may have files that exist nowhere else
 	Kept      error // why it stays, or nil
+
+	LeftOutElsewhere ignore.Filter // see health.LeftOutElsewhere
+
+	replicas copySet // of a Copy that is within reach
 }
 
 // Result is the work of a call, or in a dry run the work that it would do.
@@ -185,7 +190,7 @@ func (svc *Service) deleteCopy(ctx context.Context, set copySet, dry bool) (Item
 
 func itemOf(set copySet) Item {
 	root := set[0]
-	return Item{Kind: Copy, Name: root.ShareName() + "@" + root.From, Pool: root.Pool.Name, Snapshots: len(root.Snapshots)}
+	return Item{Kind: Copy, Name: root.ShareName() + "@" + root.From, Pool: root.Pool.Name, Snapshots: len(root.Snapshots), replicas: set}
 }
 
 // isRefusal reports whether err says that something must stay.
