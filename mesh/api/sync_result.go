@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/health"
@@ -21,30 +22,30 @@ import (
 // adviseOnMissing gives the copies of missing shares the hints of status. A run cannot tell why its share is gone.
 func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Protection) {
 	missing := seq.Filter(assessed, func(p health.Protection) bool { return p.Status == health.Deleted })
-	hints := map[string][]string{} // by task
-	isVacant := map[string]bool{}  // no files have taken the place of its share
 	outline := sharetree.Arrange(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name })
+	failed := map[string]*control.SyncCopy{} // by task
+	for i, c := range copies {
+		if c.Error != nil && slices.Contains(missingShareCodes, c.Error.Code) {
+			failed[c.Task] = &copies[i]
+		}
+	}
 	for i, p := range missing {
 		whole := append(outline.Of(i).Around(), p)[0] // its parts come back with it
 		for _, t := range p.Tasks {
-			hints[t.Name] = a.svc.View.ShareCondition(whole).Hints
-			isVacant[t.Name] = t.AbsorbedBy == "" && t.Absence.RestoreAs == ""
-		}
-	}
-	for i, c := range copies {
-		if c.Error == nil || len(hints[c.Task]) == 0 {
-			continue
-		}
-		isReplaced := c.Error.Code == control.CodeNoCommonSnapshot || c.Error.Code == control.CodeNotASubvolume
-		if isReplaced || c.Error.Code == control.CodeShareNotFound {
-			copies[i].Error = copyOfError(c.Error)
-			copies[i].Error.Hints = hints[c.Task]
-		}
-		if c.Error.Code == control.CodeNotASubvolume && isVacant[c.Task] { // an empty directory is no reason to give the share up
-			copies[i].Error.Hints = hints[c.Task][:1]
+			c := failed[t.Name]
+			if c == nil {
+				continue
+			}
+			if steps := a.svc.View.Adviser.ForRunOfGone(whole, t, c.Error.Code == control.CodeNotASubvolume); len(steps) > 0 {
+				c.Error = copyOfError(c.Error)
+				c.Error.Hints = step.Hints(steps...)
+			}
 		}
 	}
 }
+
+// missingShareCodes are the failures of a run whose share is deleted or replaced.
+var missingShareCodes = []string{control.CodeShareNotFound, control.CodeNoCommonSnapshot, control.CodeNotASubvolume}
 
 // omittedParts returns the nested subvolumes that no task copies.
 func omittedParts(assessed []health.Protection) (copies []control.SyncCopy) {

@@ -55,6 +55,20 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 	}
 }
 
+// ForRunOfGone returns the steps after a run of t has missed its subvolume. whole is the outermost share that is gone with
+// it. foundDirectory means that a plain directory has its name.
+func (a Adviser) ForRunOfGone(whole health.Protection, t inventory.Task, foundDirectory bool) []step.Step {
+	if whole.Severity == health.OK {
+		return nil
+	}
+	steps := a.Next(whole)
+	isVacant := t.AbsorbedBy == "" && t.Absence.RestoreAs == ""
+	if foundDirectory && isVacant { // an empty directory is no reason to give the share up
+		return steps[:min(len(steps), 1)]
+	}
+	return steps
+}
+
 func hasRemnant(p health.Protection) bool {
 	return slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
 }
