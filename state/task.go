@@ -145,6 +145,11 @@ type Task struct {
 	// failover in place has ended; see wire.Promotion.
 	TookOverShare    btrfs.UUID `cbor:"75,keyasint,omitzero"`
 	TookOverSnapshot btrfs.UUID `cbor:"76,keyasint,omitzero"`
+
+	// AddedInside is the subvolume around the share when the task was added, if that had a task. AddedGeneration is the
+	// generation of the share then. Together they place a part in the history of that subvolume.
+	AddedInside     btrfs.UUID `cbor:"275,keyasint,omitzero"`
+	AddedGeneration uint64     `cbor:"276,keyasint,omitzero"`
 }
 
 // Received returns the original share name of the replica that t relays.

@@ -71,14 +71,19 @@ func (f *Finder) LastBeforePart(t state.Task) string {
 	if outer == nil {
 		return ""
 	}
-	history := f.HistoryOf(outer.Items[0].ShareUUID, outer.Items)
+	return lastBeforePart(f.HistoryOf(outer.Items[0].ShareUUID, outer.Items), t)
+}
+
+func lastBeforePart(history []model.Snapshot, t state.Task) string {
 	listsPart := func(s model.Snapshot) bool {
 		return slices.ContainsFunc(s.Provenance.Parts, func(p model.Part) bool { return p.Share == t.ShareUUID })
 	}
 	if first := slices.IndexFunc(history, listsPart); first >= 0 { // those after a recovery have an empty directory
 		history = history[:first+1]
 	} else { // retention may have left only snapshots from after the deletion of the part
-		history = seq.Filter(history, func(s model.Snapshot) bool { return s.Taken.Before(t.Created) })
+		history = seq.Filter(history, func(s model.Snapshot) bool {
+			return s.Share == t.AddedInside && s.Provenance.Sequence < t.AddedGeneration
+		})
 	}
 	if last := model.LastBeforeMissing(history, model.Part{Share: t.ShareUUID}, hasNoPart); last >= 0 {
 		return history[last].Name

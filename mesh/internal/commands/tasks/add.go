@@ -22,6 +22,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/pools"
@@ -191,6 +192,7 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 		if err := nt.attach(tx, all, of.Home); err != nil {
 			return err
 		}
+		nt.noteEnclosing(all)
 		if err := tx.PutTask(nt.Task); err != nil {
 			return err
 		}
@@ -200,6 +202,17 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 		return newTask{}, err
 	}
 	return nt, nil
+}
+
+// noteEnclosing sets AddedInside and AddedGeneration for a part. all are the stored tasks.
+func (nt *newTask) noteEnclosing(all []state.Task) {
+	for _, name := range sharetree.NamesAround(nt.Task.Share) { // the innermost comes last
+		isOuter := func(t state.Task) bool { return t.Pool == nt.Task.Pool && t.Share == name && t.Phase != task.Archived }
+		if i := slices.IndexFunc(all, isOuter); i >= 0 {
+			nt.Task.AddedInside = all[i].ShareUUID
+			nt.Task.AddedGeneration = nt.share.Generation
+		}
+	}
 }
 
 // attach gives a named task the record of its share. all are the stored tasks.
