@@ -85,6 +85,7 @@ const (
 	shareForgotten    trouble = "share-forgotten"
 	serverReinstalled trouble = "server-reinstalled"
 	lostWhileCopying  trouble = "lost-while-copying"
+	historyShort      trouble = "history-short"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -101,6 +102,7 @@ var (
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
+		historyShort,
 	}
 )
 
@@ -149,7 +151,7 @@ var impossibilities = []impossibility{
 	},
 	{
 		setups:   []setup{quickStart, btrfsDisk, relay, rockstor, mutual, namesakes},
-		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited, serverReinstalled, lostWhileCopying},
+		troubles: []trouble{vaultFilesLost, vaultMoved, vaultSwapped, vaultEdited, serverReinstalled, lostWhileCopying, historyShort},
 		reason:   "there is no vault",
 	},
 	{
@@ -210,6 +212,7 @@ var (
 		{quickStart, plain, diskCloned},
 		{vaultDisk, plain, machineImaged},
 		{vaultDisk, plain, vaultEdited},
+		{vaultDisk, plain, historyShort},
 		{threeTwoOne, flattened, sourceDiskDead},
 		{threeTwoOne, converted, sourceDiskDead},
 		{threeTwoOne, filesIgnored, sourceDiskDead},

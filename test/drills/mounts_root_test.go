@@ -7,11 +7,33 @@ import (
 	"slices"
 )
 
-// useMounts lets clients see other files than those of a share: first in a folder, and then through an export.
+// useMounts lets clients see other files than those of a share: in a folder, in another mount, and through an export.
 func (d *drill) useMounts() {
 	d.bringBack()
 	d.mountOverFolder()
+	d.nestMounts()
 	d.swapExportedShare()
+}
+
+// nestMounts mounts one share inside a mount of another, like @home in @, and restores a file by that path.
+func (d *drill) nestMounts() {
+	const inner = "homes"
+	d.createSubvolumes(inner)
+	d.sync()
+	outer := d.live.config.Dir + "/system-mount" // Rockstor sees no other directory of the lab
+	d.must(os.Mkdir(outer, 0o755))
+	d.system("mount", "--bind", d.live.path(d.shares()[0]), outer)
+	defer d.system("umount", outer)
+	home := outer + "/home"
+	d.must(os.Mkdir(home, 0o755))
+	d.system("mount", "--bind", d.live.path(inner), home)
+	defer d.system("umount", home)
+
+	file := d.subvolume(inner).files[0]
+	d.must(os.Remove(home + "/" + file))
+	if r := d.live.run("restore", home+"/"+file); d.readTree(home)[file] != contentOf(file) {
+		d.fail(nothingVanishes, "a file in a nested mount does not come back: %s", r)
+	}
 }
 
 // mountOverFolder moves a folder to another disk, and mounts that in its place.

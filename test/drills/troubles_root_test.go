@@ -54,6 +54,7 @@ var troubleScripts = map[trouble]func(*drill){
 	shareForgotten:    (*drill).forgetShare,
 	serverReinstalled: (*drill).reinstallServer,
 	lostWhileCopying:  (*drill).loseSourceWhileCopying,
+	historyShort:      (*drill).shortenHistory,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
@@ -149,6 +150,7 @@ func (d *drill) loseBackupDisk() {
 			d.bringBack()
 		}
 		if p.kind == usbPool && p.isAvailable() {
+			d.plugInNamesake(p)
 			d.turnReadOnly(p)
 		}
 		d.replaceDisk(p.host, p.disk)
@@ -158,6 +160,24 @@ func (d *drill) loseBackupDisk() {
 		}
 	}
 	d.sync()
+}
+
+// plugInNamesake lets a second disk with the same label take one turn. Status must then say how to tell them apart.
+func (d *drill) plugInNamesake(p *place) {
+	namesake := d.newDisk(p.disk.label)
+	for _, k := range []*disk{namesake, p.disk} {
+		p.disk.unplug()
+		namesake.unplug()
+		k.plug(p.host.usbPort())
+		d.do(p.host, "pool", "adopt", k.label)
+		d.work()
+		d.sync()
+	}
+	isReported := func() bool { return strings.Contains(p.host.execute("status", "--json").stdout, "disk.same_name") }
+	if !eventually(*patience, isReported) {
+		d.fail(hintsLeadHome, "status does not say that two disks are called %s", p.disk.label)
+	}
+	namesake.destroy()
 }
 
 // turnReadOnly mounts a backup disk read-only, which status must report once a copy waits for it.
