@@ -100,7 +100,7 @@ func describeNotice(n restore.Notice) string {
 	case restore.NewerMayExist:
 		return about(n.Appliance + say.Prefixed(":", n.Pool) + " was not searched, and may have a newer snapshot: " + n.Problem)
 	case restore.PartOfOtherTime:
-		return subject + " is from snapshot " + n.Snapshot + ", which was not taken together with the share around it"
+		return describeOtherTime(subject, n)
 	case restore.PartLeftEmpty:
 		return "the nested subvolume " + subject + " is left empty, because no copy of it was found for this snapshot"
 	case restore.PartWasFolder:
@@ -125,6 +125,8 @@ func describeNotice(n restore.Notice) string {
 			fate = " was never copied as a subvolume. If it was a folder before, snapshot " + n.Snapshot + " has its files"
 		}
 		return subject + fate + ". To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
+	case restore.StaysFolder:
+		return describeFolderInstead(n)
 	case restore.Postponed:
 		return "this leaves " + btrfs.Some(n.Names) + " for later. To recover the rest: " + step.Recover().String()
 	case restore.NoRoom:
@@ -195,12 +197,38 @@ func describeNotice(n restore.Notice) string {
 	return about(fmt.Sprintf("notice %d", n.Kind))
 }
 
+func restoreEarlier(files restore.EarlierFiles) string {
+	command := shell.Command("sudo btrmesh restore %s --at %s", files.From, files.Snapshot)
+	if files.To != "" {
+		command += " --to " + shell.Quote(files.To)
+	}
+	return command
+}
+
+// describeOtherTime says that a part and its share are from different times, and how to get the files that neither has.
+func describeOtherTime(subject string, n restore.Notice) string {
+	text := subject + " is from snapshot " + n.Snapshot + ", which was not taken together with the share around it"
+	if n.Moved.Snapshot == "" {
+		return text
+	}
+	return text + ". Files that moved between them may be in neither. To get those, and any deleted since: " + restoreEarlier(n.Moved)
+}
+
+// describeFolderInstead says that a recovery leaves a folder in the place of a part.
+func describeFolderInstead(n restore.Notice) string {
+	text := n.Share + " is a folder of the share around it, and does not return as a subvolume. "
+	if n.Last.Task == "" {
+		return text + shell.Command("Afterwards, end its tasks: sudo btrmesh task archive %s", n.Pool+":"+n.Share)
+	}
+	return text + "The subvolume may have newer work. To get its last copy while that place is available: " + restoreLastCopy(n.Last)
+}
+
 // describeFormerFolder says how to get the files that a part without a copy had as a folder.
 func describeFormerFolder(subject string, folder restore.FormerFolder) string {
-	command := shell.Command("sudo btrmesh restore %s --at %s", folder.From, folder.Snapshot)
-	if folder.To != "" {
-		command += " --to " + shell.Quote(folder.To)
+	if folder.IsRestored {
+		return subject + " has no copy as a subvolume, so it returns as the folder that it was in snapshot " + folder.Snapshot
 	}
+	command := restoreEarlier(folder.EarlierFiles)
 	if folder.IsCertain {
 		return subject + " was converted from a folder after snapshot " + folder.Snapshot + ". To get its files of that time: " + command
 	}

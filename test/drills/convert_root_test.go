@@ -41,8 +41,10 @@ func (d *drill) convertFolders() {
 	}
 	d.must(os.Remove(image))
 	d.syncEverywhere()
-	if r := d.live.run("rollback", "photos", "--to", before, "--dry-run"); !r.ok() {
-		d.fail(hintsLeadHome, "no rollback leads to the time before the conversion: %s", r)
+	for _, share := range []string{"photos", "photos/scans"} {
+		if r := d.live.run("rollback", share, "--to", before, "--dry-run"); !r.ok() {
+			d.fail(hintsLeadHome, "no rollback leads to the time before the conversion: %s", r)
+		}
 	}
 	d.work()
 	d.syncEverywhere() // a place reviews each snapshot before it accepts the next
@@ -51,6 +53,59 @@ func (d *drill) convertFolders() {
 			d.fail(hintsLeadHome, "the conversions have left a warning on %s:\n%s", a.name, a.execute("status").output())
 		}
 	}
+}
+
+// createFolder adds a folder with one file to a share.
+func (d *drill) createFolder(name string) {
+	s := &subvolume{names: []string{name}, isDirectory: true}
+	d.subvolumes = append(d.subvolumes, s)
+	d.must(os.Mkdir(d.live.path(name), 0o755))
+	d.must(d.save(s))
+}
+
+// loseDiskWithPartsBehind loses the source's disk after files have moved into an old and a new part, and only the share
+// around them was copied again.
+func (d *drill) loseDiskWithPartsBehind() {
+	p := d.places[0]
+	d.attach(p)
+	d.createSubvolumes("work", "work/done")
+	d.createFolder("work/scans")
+	d.sync()
+	d.takePlaceAway()
+	moved := d.subvolume("work").files[0]
+	d.must(os.Rename(d.live.path("work/"+moved), d.live.path("work/done/"+moved)))
+	d.do(d.source, "share", "convert", d.live.path("work/scans"))
+	d.do(d.source, "task", "disable", "work/done")
+	d.do(d.source, "task", "disable", "work/scans")
+	d.attach(p)
+	d.sync()
+
+	d.replaceDisk(d.source, d.source.tank)
+	plan := d.try(d.source, "recover", "--dry-run")
+	d.do(d.source, "recover")
+	for _, h := range parseHints(d.source.name, strings.Split(plan.output(), "\n")) {
+		if h.is("restore work") {
+			d.do(d.source, h.args...)
+		}
+	}
+	wanted := []string{moved, d.subvolume("work/scans").files[0]}
+	if missing := without(wanted, d.readTree(d.live.path("work")).goodFiles()); len(missing) > 0 {
+		d.fail(nothingVanishes, "neither the recovery nor its hint brings back %v: %s", missing, plan)
+	}
+	d.do(d.source, "task", "enable", "work/done")
+}
+
+// recoverFromOlderDisk starts a recovery with disks that know neither of a conversion nor of the last disk of the rotation.
+func (d *drill) recoverFromOlderDisk() {
+	folder := d.shares()[0] + "/letters"
+	d.createFolder(folder)
+	d.syncEverywhere()
+	d.addVault("green")
+	d.do(d.source, "policy", "edit", firstVault, "--to", firstVault, "--to", "blue", "--to", "green")
+	d.do(d.source, "share", "convert", d.live.path(folder))
+	d.must(d.save(d.subvolume(folder)))
+	d.sync()
+	d.loseSource()
 }
 
 // watchSwapIn returns a file that becomes readable when an entry is moved into a directory of the tank.

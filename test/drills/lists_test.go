@@ -86,6 +86,8 @@ const (
 	serverReinstalled trouble = "server-reinstalled"
 	lostWhileCopying  trouble = "lost-while-copying"
 	historyShort      trouble = "history-short"
+	partsBehind       trouble = "parts-behind"
+	olderDiskFirst    trouble = "older-disk-first"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -103,6 +105,7 @@ var (
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 		historyShort,
+		partsBehind, olderDiskFirst,
 	}
 )
 
@@ -168,6 +171,16 @@ var impossibilities = []impossibility{
 		setups:   []setup{threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes},
 		troubles: []trouble{targetSleeps},
 		reason:   "the script changes the policy of the quick start, whose target sends nothing",
+	},
+	{
+		setups:   []setup{quickStart, threeTwoOne, rotatingDisks, relay, rockstor, mutual, namesakes},
+		troubles: []trouble{partsBehind},
+		reason:   "the script unplugs the only place, so that a new part gets no copy",
+	},
+	{
+		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, relay, rockstor, mutual, namesakes},
+		troubles: []trouble{olderDiskFirst},
+		reason:   "no disks take turns",
 	},
 }
 

@@ -55,6 +55,8 @@ var troubleScripts = map[trouble]func(*drill){
 	serverReinstalled: (*drill).reinstallServer,
 	lostWhileCopying:  (*drill).loseSourceWhileCopying,
 	historyShort:      (*drill).shortenHistory,
+	partsBehind:       (*drill).loseDiskWithPartsBehind,
+	olderDiskFirst:    (*drill).recoverFromOlderDisk,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

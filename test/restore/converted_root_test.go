@@ -76,7 +76,13 @@ func TestRollback_ReturnsToBeforeAConversion(t *testing.T) {
 	wantOutput(t, a, "modified\traw", "snapshot", "diff", "photos", before, "latest")
 	wantOutput(t, a, "added\tnew", "snapshot", "diff", "photos/raw", before)
 	wantOutput(t, a, "nas-b:tank", "file", "versions", "photos/raw/1")
-	wantOutput(t, a, "restore photos/raw --at "+before, "rollback", "photos/raw", "--to", before, "--dry-run")
+	wantOutput(t, a, "restore photos/raw/sub --at "+before, "rollback", "photos/raw/sub", "--to", before, "--dry-run")
+	for _, part := range []string{"raw", "raw/2026"} {
+		a.Must("rollback", "photos/"+part, "--to", before, "--yes")
+		a.InPool(`diff -r {good,photos}/` + part + `; test ! -e photos/2`)
+		a.Must("rollback", "photos/"+part, "--undo", "--yes")
+		a.InPool(`diff -r later photos`)
+	}
 	if stdout, stderr, code := a.Run("rollback", "photos", "--to", before, "--dry-run"); !strings.Contains(stdout+stderr, "gets the files") {
 		t.Errorf("the preview exits with %d, and says:\n%s%s", code, stdout, stderr)
 	}
@@ -88,4 +94,41 @@ func TestRollback_ReturnsToBeforeAConversion(t *testing.T) {
 	b.InPool(`cmp there/2 there/raw/2026/2; test ! -e there/raw/new`)
 	a.Must("rollback", "photos", "--undo", "--yes")
 	a.InPool(`diff -r later photos`)
+}
+
+func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
+	t.Parallel()
+	a, b, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+	a.Must("share", "convert", "photos/raw")
+	a.InPool(`echo new >photos/later`)
+	a.Run("sync") // it reports the part
+	a.ReplaceDisk()
+	a.Must("recover", "--yes")
+	const isWhole = `; for i in {1..30}; do cmp $i raw/2026/$i; done; grep -q new later; test $(stat -c %a raw) = $(stat -c %a raw/2026)`
+	a.InPool(`cd photos` + isWhole)
+	a.Must("sync")
+	b.InPool(`cd .btrmesh/replicas/nas-a/photos/latest` + isWhole)
+}
+
+func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
+	t.Parallel()
+	for copied, move := range map[string]string{"photos-nas-b": "outer raw", "photos-raw-nas-b": "raw/inner ."} {
+		t.Run(copied, func(t *testing.T) {
+			t.Parallel()
+			a := lab.NewMesh(t, 2).Nodes[0]
+			a.InPool(`btrfs subvolume create photos; cd photos; btrfs subvolume create raw; echo kept | tee outer >raw/inner`)
+			a.Must("protect", "--to", "nas-b", "--every", "1h", "--yes")
+			a.Must("sync")
+			a.InPool(`cd photos; mv ` + move)
+			if copied == "photos-nas-b" {
+				a.Must("task", "disable", "photos-raw-nas-b")
+			} else {
+				a.Must("task", "disable", "photos-nas-b")
+			}
+			a.Must("task", "run", copied, "--wait")
+			a.ReplaceDisk()
+			pasteFolderRestore(t, a, "recover", "--yes")
+			a.InPool(`grep -q kept photos/outer; cmp photos/outer photos/raw/inner`)
+		})
+	}
 }

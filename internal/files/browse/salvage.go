@@ -4,19 +4,38 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/text/fail"
 )
 
-// Salvage copies the readable files of a snapshot into an empty directory, each from the first location
+// Directory is a directory of one snapshot.
+type Directory struct {
+	Share     string // names the share in errors
+	Locations []Location
+	Snapshot  btrfs.UUID // its origin
+	Path      string     // "." for the whole snapshot
+}
+
+func (d Directory) find(ctx context.Context) (*history, []sighting) {
+	share := Share{Name: d.Share, Addresses: []string{d.Share}, Locations: func(context.Context) []Location { return d.Locations }}
+	h := newHistory(newLibrary(ctx, &Browser{}), share, d.Path)
+	h.order(h.include(h.library.shelfOf(share), d.Path))
+	return h, h.stat(ctx, StatQuery{Path: d.Path}, copiesOf(h.byOrigin[d.Snapshot]))
+}
+
+// Exists reports whether a location that can be read has the directory.
+func (d Directory) Exists(ctx context.Context) bool {
+	_, copies := d.find(ctx)
+	return len(copies) > 0 && copies[0].Entry.IsDir()
+}
+
+// Salvage copies the readable files of d into an empty directory, each from the first location
 // that has it intact. Nested subvolumes become empty directories. If into is nil, Salvage only reads.
-func Salvage(ctx context.Context, name string, locations []Location, origin btrfs.UUID, into *os.File) (_ Skipped, err error) {
-	share := Share{Name: name, Addresses: []string{name}, Locations: func(context.Context) []Location { return locations }}
-	h := newHistory(newLibrary(ctx, &Browser{}), share, ".")
-	h.order(h.include(h.library.shelfOf(share), "."))
-	copies := h.stat(ctx, StatQuery{Path: "."}, copiesOf(h.byOrigin[origin]))
+func (d Directory) Salvage(ctx context.Context, into *os.File) (_ Skipped, err error) {
+	h, copies := d.find(ctx)
 	if len(copies) == 0 {
 		return Skipped{}, fail.NoReadableCopy(h.subject(), h.gaps())
 	}
@@ -47,7 +66,7 @@ func Salvage(ctx context.Context, name string, locations []Location, origin btrf
 		return Skipped{}, err
 	}
 	for stub := range result.stubs {
-		if err := makeDirBelow(into, stub); err != nil {
+		if err := makeDirBelow(into, strings.TrimPrefix(stub, d.Path+"/")); err != nil {
 			return Skipped{}, err
 		}
 	}

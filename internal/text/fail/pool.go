@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -63,6 +64,13 @@ func SamePool(share, pool string, pools []string) *control.Error {
 // and free an unused name for the new one.
 func ShareExists(pool, share, path, aside, free string) *control.Error {
 	return control.Fail(control.CodeShareExists, "pool", pool, "share", share, "path", path, "aside", aside, "free", free)
+}
+
+// FolderHasName is like ShareExists for a name that an ordinary folder has.
+func FolderHasName(pool, folder, path, aside, free string) *control.Error {
+	return control.Errorf(control.CodeShareExists, "pool %s already has a folder %q.", pool, folder).
+		Fact("to use that name, rename the folder first: %s", shell.Command("sudo mv -T %s %s", path, aside)).
+		Hint(shell.Command("--as %s", free))
 }
 
 // ShareGone reports that a share no longer exists.

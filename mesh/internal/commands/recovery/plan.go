@@ -106,6 +106,7 @@ type lostShare struct {
 	problem error
 
 	elsewhere bool // the subvolume with its name is outside the pool's path, like @/home on a system disk
+	isFolder  bool // see staysFolder
 	salvaged  bool // its files were copied, so it descends from no snapshot
 }
 
@@ -152,7 +153,7 @@ func (svc *Service) describeShare(s *lostShare) PlannedShare {
 		one.From = rows[i].From
 		one.Taken = rows[i].Taken
 		one.Bytes = rows[i].Bytes
-	} else if s.present.IsZero() && s.task == nil {
+	} else if s.present.IsZero() && s.task == nil && !s.isFolder {
 		one.From = svc.Restores.PlaceOf(s.shelves[0].Copy)
 		one.Bytes = s.shelves[0].Bytes
 	}
@@ -255,7 +256,12 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 			p.note(restore.Notice{Kind: restore.LeftOutNameTaken, Share: s.name})
 			continue
 		}
-		if s.problem == nil {
+		if s.problem == nil && len(s.tasks) > 0 {
+			s.isFolder, s.problem = svc.staysFolder(ctx, p, s)
+		}
+		if s.isFolder {
+			s.notices = append(s.notices, s.folderNotice(s.tasks[0].Name))
+		} else if s.problem == nil {
 			s.problem = svc.chooseFor(ctx, p, s)
 		}
 		if err := svc.checkConsent(s); err != nil {
@@ -326,16 +332,23 @@ func (svc *Service) orderOf(
 	ctx context.Context, p *recoveryPlan, s *lostShare, pool *pools.Pool, pr restore.Progress,
 ) (*restore.Order, error) {
 	req := restore.Request{As: s.localName(), Accept: p.options.Accept}
-	f := p.finder
-	if s.task != nil {
-		f = p.ofTasks[s.task.Pool]
-	}
+	f := p.finderOf(s)
 	if err := svc.Restores.ReadOwn(ctx, f, pool); err != nil { // an interrupted recovery may have fetched parts
 		return nil, err
 	}
 	x := svc.Restores.NewFetcher(f, pool, pr)
+	o := &restore.Order{Fetcher: x, Request: req, Purpose: restore.ForRecovery, Subject: s.name, Shelves: s.shelves}
 	if s.task != nil {
-		return x.OrderOfTask(*s.task, req), nil
+		o = x.OrderOfTask(*s.task, req)
 	}
-	return &restore.Order{Fetcher: x, Request: req, Purpose: restore.ForRecovery, Subject: s.name, Shelves: s.shelves}, nil
+	o.RestoresFolders = !s.vacant // a reversion applies only whole snapshots
+	return o, nil
+}
+
+// finderOf returns the finder that knows the copies of s.
+func (p *recoveryPlan) finderOf(s *lostShare) *restore.Finder {
+	if s.task != nil {
+		return p.ofTasks[s.task.Pool]
+	}
+	return p.finder
 }

@@ -40,6 +40,9 @@ func (r *recovering) recoverShare(ctx context.Context, s *lostShare) error {
 			return err
 		}
 	}
+	if s.isFolder {
+		return nil
+	}
 	if s.present.IsZero() {
 		if err := r.restore(ctx, pool, members); err != nil {
 			return err

@@ -86,6 +86,9 @@ func (svc *Service) planVanishedIn(ctx context.Context, p *recoveryPlan, v pools
 		}
 		s.pool = v
 		s.outer = p.restorerOf(s)
+		if s.isFolder, err = svc.staysFolder(ctx, p, s); err != nil {
+			return err
+		}
 		if s.outer == nil && !svc.isWantedBack(p, s, table.Of(t)) {
 			continue
 		}
@@ -140,6 +143,7 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 		isEnabled:    t.Enabled,
 		isDeselected: t.Phase == task.Archived && t.Policy != "",
 		isBlocked:    s.problem != nil,
+		isFolder:     s.isFolder,
 		hasCopy:      len(f.HistoryOf(t.ShareUUID, siblings)) > 0,
 		wasSent:      slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() }),
 		wasDeleted:   len(f.TakenOf(t.ShareUUID)) > 0,
@@ -151,6 +155,10 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 	}
 	switch {
 	case kind == 0:
+	case kind == restore.StaysFolder && (gone.hasCopy || gone.wasSent):
+		p.note(s.folderNotice(t.Name))
+	case kind == restore.StaysFolder:
+		p.note(s.folderNotice(""))
 	case returns:
 		s.notices = append(s.notices, notice)
 	default:
@@ -166,6 +174,7 @@ type vanished struct {
 	isEnabled    bool // one of its tasks is
 	isDeselected bool // its policy has archived its tasks
 	isBlocked    bool // a share with files has its name
+	isFolder     bool // see staysFolder
 	hasCopy      bool // in a place that was searched
 	wasSent      bool
 	wasDeleted   bool // its local snapshots remain, so it was not lost with its disk
@@ -178,6 +187,8 @@ func (v vanished) fate() (returns bool, notice restore.NoticeKind) {
 		return false, 0
 	case v.isNamed:
 		return true, 0
+	case v.isEnabled && v.isFolder:
+		return false, restore.StaysFolder
 	case v.isEnabled && !v.hasCopy && !v.wasSent:
 		return false, restore.LeftOutUncopied
 	case v.isEnabled && v.wasDeleted:
@@ -186,7 +197,7 @@ func (v vanished) fate() (returns bool, notice restore.NoticeKind) {
 		return true, 0
 	case !v.hasCopy, v.role == shares.Deleted:
 		return false, 0
-	case v.wasDeleted, v.isDeselected, v.isBlocked:
+	case v.wasDeleted, v.isDeselected, v.isBlocked, v.isFolder:
 		return false, restore.NoLongerCopied
 	default:
 		return true, restore.StaysDisabled

@@ -111,6 +111,7 @@ func (a *Assembling) addAll(ctx context.Context) error {
 		certain = append(certain, p)
 	}
 	a.Parts = certain
+	a.addFormerFolders(ctx)
 	used := map[string]StoredCopy{}
 	for _, one := range a.Placed {
 		used[one.Path] = one.copy
@@ -145,7 +146,7 @@ func (a *Assembling) addPart(ctx context.Context, p nesting.Part) error {
 		return WithGaps(fail.PartsMissing(a.Subject, a.Root.Name, []string{p.Path}), a.Finder.AllGaps())
 	case !p.HasExactPath(): // its stub has become an ordinary directory
 		return nil
-	case p.State == nesting.Excluded:
+	case p.State == nesting.Excluded && !a.RestoresFolder(p.Path):
 		_, err := a.assembly.AddEmpty(p.Path)
 		return ignoreNoPlace(err)
 	default:

@@ -49,6 +49,7 @@ func (f *Finder) lacks(p nesting.Part, accept Tolerance) bool {
 // Choice is a snapshot with its parts.
 type Choice struct {
 	Root   model.Snapshot
+	Dir    string // of a rollback, unless it is empty: Root is of an enclosing subvolume, which had the share as this folder
 	passed string // a newer snapshot that is damaged
 	empty  string // a newer snapshot whose patterns leave out every file
 	Parts  []nesting.Part
@@ -136,6 +137,10 @@ func (f *Finder) Check(c Choice, subject string, accept Tolerance) error {
 	if len(missing) > 0 {
 		e := fail.PartsMissing(subject, c.Root.Name, missing)
 		for _, folder := range c.FormerFolders {
+			if folder.IsRestored {
+				e = e.Fact("with --allow-missing, %s returns as the folder that it was in snapshot %s", folder.Part, folder.Snapshot)
+				continue
+			}
 			e = e.Fact("snapshot %s is from before %s was a subvolume, and may have its files", folder.Snapshot, folder.Part)
 		}
 		return WithGaps(e, f.AllGaps())

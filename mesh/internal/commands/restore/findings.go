@@ -22,7 +22,7 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 	// The parts of a handover end with their own last snapshots.
 	isHandedOver := from.Shelf != nil && from.Shelf.Task.HasSentLast()
 	if !part.Exact && !isHandedOver {
-		notices = append(notices, Notice{Kind: PartOfOtherTime, Snapshot: part.Snapshot.Name})
+		notices = append(notices, Notice{Kind: PartOfOtherTime, Snapshot: part.Snapshot.Name, Moved: o.movedFiles(c, part)})
 	}
 	if part.Snapshot.Provenance.Edited {
 		notices = append(notices, Notice{Kind: Edited, Snapshot: part.Snapshot.Name})
@@ -58,7 +58,8 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 // findingsOfEmpty returns what the owner should know about a part that gets no snapshot.
 func (f *Finder) findingsOfEmpty(c Choice, part nesting.Part) []Notice {
 	var notices []Notice
-	if part.State == nesting.Missing || part.Elsewhere {
+	lacksCopy := part.State == nesting.Missing || part.Elsewhere
+	if lacksCopy && !c.RestoresFolder(part.Path) {
 		notices = append(notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
 	}
 	for _, folder := range c.FormerFolders {

@@ -1,25 +1,32 @@
 package restore
 
 import (
+	"context"
 	"path"
 	"slices"
+	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/state"
 )
 
 // FormerFolder locates the files that a part without a copy had before it became a subvolume.
 type FormerFolder struct {
-	Part      string // relative to the restored share
-	Snapshot  string // the last one without the part
-	IsCertain bool   // "share convert" made the part; any other may have started empty
+	EarlierFiles
+	Part       string // relative to the restored share
+	IsCertain  bool   // "share convert" made the part; any other may have started empty
+	IsRestored bool   // the order puts the folder in the place of the part
 
-	// The operands of "btrmesh restore". To is empty for the original place.
-	From, To string
+	outer     string         // the path of the subvolume that had the folder
+	last      model.Snapshot // of that subvolume, without the part
+	dir       string         // the path of the folder in last
+	wasCopied bool           // the part has a copy, which the order cannot use
 }
 
 // formerFolders returns an entry for each part of c that stays empty, and that an earlier snapshot may have as a folder.
@@ -31,38 +38,84 @@ func (o *Order) formerFolders(c Choice) (folders []FormerFolder) {
 			if !part.IsWanted() || !slices.ContainsFunc(c.Parts, staysEmpty) {
 				continue
 			}
-			last, found := o.lastWithout(outer, part)
+			last, found := o.lastWithout(outer, part, hasNoPart)
 			if !found {
 				continue
 			}
-			folder := FormerFolder{
-				Part: at, Snapshot: last.Name, From: path.Join(o.Subject, at),
-				IsCertain: slices.Contains(outer.Snapshot.Provenance.Converted, part.Path),
-			}
-			switch {
-			case o.Purpose == ForRecovery:
-				folder.From = path.Join(o.As, at)
-			case o.As != o.Subject && o.Purpose != ForTest:
-				folder.To = path.Join(o.Pool.Path, o.As, at)
-			}
-			folders = append(folders, folder)
+			folders = append(folders, FormerFolder{
+				EarlierFiles: o.earlierFiles(at, last), Part: at, IsCertain: slices.Contains(outer.Snapshot.Provenance.Converted, part.Path),
+				outer: outer.Path, last: last, dir: part.Path, wasCopied: o.Finder.wasCopied(part.Share),
+			})
 		}
 	}
 	return folders
 }
 
-// lastWithout returns the last snapshot of outer from before it had a part.
-func (o *Order) lastWithout(outer nesting.Part, part model.Part) (model.Snapshot, bool) {
-	history := o.history()
-	if outer.Path != "." {
-		history = o.Finder.HistoryOf(outer.Snapshot.Share, o.Finder.TasksOf(outer.Snapshot))
+// wasCopied reports whether a task or a report knows of a copy of a subvolume.
+func (f *Finder) wasCopied(share btrfs.UUID) bool {
+	hasSent := func(t state.Task) bool { return t.ShareUUID == share && !t.LocalOnly && !t.Base.IsZero() }
+	hasSnapshot := func(c inventory.Copy) bool { return !c.Snapshot.IsZero() }
+	return slices.ContainsFunc(f.tasks, hasSent) || slices.ContainsFunc(f.Reported().CopiesOf(share), hasSnapshot)
+}
+
+// withFolders decides which former folders o restores. The place of a part with a copy stays free for that.
+func (o *Order) withFolders(ctx context.Context, c Choice) Choice {
+	for i, folder := range c.FormerFolders {
+		c.FormerFolders[i].IsRestored = o.RestoresFolders && !folder.wasCopied && o.hasDirectory(ctx, folder.last, folder.dir)
 	}
-	chosen := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == outer.Snapshot.Origin })
-	last := model.LastBeforeMissing(history[:chosen+1], part, hasNoPart)
-	if last < 0 {
-		return model.Snapshot{}, false
+	return c
+}
+
+// RestoresFolder reports whether a former folder takes the place of the part at a path.
+func (c Choice) RestoresFolder(at string) bool {
+	return slices.ContainsFunc(c.FormerFolders, func(folder FormerFolder) bool { return folder.Part == at && folder.IsRestored })
+}
+
+// HasFolder reports whether the result of c has an ordinary folder at a path. The placeholder of a part is none.
+func (x Fetcher) HasFolder(ctx context.Context, c Choice, at string) bool {
+	around := seq.Filter(c.subvolumes(), func(p nesting.Part) bool { return nesting.Contains(p.Path, at) })
+	inner := around[len(around)-1]
+	if inner.Path == at {
+		return c.RestoresFolder(at)
 	}
-	return history[last], true
+	return inner.Snapshot.Provenance.ListsParts && x.hasDirectory(ctx, inner.Snapshot, strings.TrimPrefix(at, inner.Path+"/"))
+}
+
+func (x Fetcher) hasDirectory(ctx context.Context, s model.Snapshot, dir string) bool {
+	d, release := x.openDirectory(ctx, x.Finder.copiesOf(s.Origin), x.Finder.nameOf(s), dir)
+	defer release()
+	return d.Exists(ctx)
+}
+
+// addFormerFolders fills the places of the parts that return as folders. The rest of the share matters more, so after a
+// failure the result only names the command for those files.
+func (a *Assembling) addFormerFolders(ctx context.Context) {
+	for i, folder := range a.FormerFolders {
+		if !folder.IsRestored {
+			continue
+		}
+		if err := a.addFormerFolder(ctx, folder); err != nil {
+			a.Log.Warn("former folder not restored", "share", a.Subject, "folder", folder.Part, "err", err)
+			a.FormerFolders[i].IsRestored = false
+		}
+	}
+}
+
+func (a *Assembling) addFormerFolder(ctx context.Context, folder FormerFolder) error {
+	a.Progress.Step("%s", path.Join(a.Subject, folder.Part))
+	into, err := a.assembly.Open(folder.Part)
+	if err != nil {
+		return err
+	}
+	defer into.Close() //nolint:errcheck // opened for reading
+	d, release := a.openDirectory(ctx, a.Finder.copiesOf(folder.last.Origin), path.Join(a.Subject, folder.outer), folder.dir)
+	defer release()
+	skipped, err := d.Salvage(ctx, into)
+	if err != nil {
+		return err
+	}
+	a.Skipped.Add(skipped.Below(folder.outer))
+	return nil
 }
 
 // LastBeforePart names the last snapshot of the share around that of t from before it had that part, or returns "".
@@ -91,22 +144,35 @@ func lastBeforePart(history []model.Snapshot, t state.Task) string {
 	return ""
 }
 
-// checkNotBeforePart fails if a rollback asks a part for a snapshot from before it was a subvolume.
-func (o *Order) checkNotBeforePart() error {
-	outer := o.Finder.outline().At(o.Task.Share).Parent()
-	if outer == nil || o.Purpose != ForRollback {
-		return nil
+// chooseBeforePart answers a rollback that asks a part for a time before it was a subvolume. It chooses the folder in the
+// snapshot of the share around it. For any other order, it returns notFound.
+func (o *Order) chooseBeforePart(notFound error) (Choice, error) {
+	part := o.Finder.outline().At(o.Task.Share)
+	outer := part.Parent()
+	if outer == nil || o.Purpose != ForRollback || o.Snapshot.IsNewest() {
+		return Choice{}, notFound
 	}
-	s, found := o.Snapshot.Find(o.Finder.HistoryOf(outer.Items[0].ShareUUID, outer.Items))
-	isIt := func(p model.Part) bool {
-		return p.Share == o.Task.ShareUUID || path.Join(outer.Name, p.Path) == o.Task.Share
+	around := o.OrderOfTask(outer.Items[0], o.Request)
+	around.Purpose = ForRollback
+	c, err := around.chooseAmongKnown()
+	dir := outer.PathTo(part)
+	isIt := func(p nesting.Part) bool { return p.Share == o.Task.ShareUUID || nesting.Contains(p.Path, dir) }
+	if err != nil || !c.Root.Provenance.ListsParts || slices.ContainsFunc(c.Parts, isIt) {
+		return Choice{}, notFound
 	}
-	if !found || !s.Provenance.ListsParts || slices.ContainsFunc(s.Provenance.Parts, isIt) {
-		return nil
+	if o.Folder != "" {
+		return Choice{}, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", c.Root.Name, part.Name).
+			Fact("a restore brings back the files of a folder in it and keeps new ones; a rollback of %s also removes those", part.Name).
+			Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", path.Join(part.Name, o.Folder), c.Root.Name))
 	}
-	return control.Errorf(control.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", s.Name, o.Task.Share).
-		Fact("if it was a folder, a restore brings back its files and keeps new ones; a rollback of %s also removes those", outer.Name).
-		Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", path.Join(o.Task.Share, o.Folder), s.Name))
+	folder := Choice{Root: c.Root, Dir: path.Join(c.Dir, dir), Named: true}
+	for _, p := range c.Parts {
+		if rel, isInside := strings.CutPrefix(p.Path, dir+"/"); isInside {
+			p.Path = rel
+			folder.Parts = append(folder.Parts, p)
+		}
+	}
+	return folder, nil
 }
 
 func hasNoPart(model.Part) bool { return false }

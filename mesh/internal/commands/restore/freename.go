@@ -24,7 +24,11 @@ func (svc *Service) shareExists(ctx context.Context, pool *pools.Pool, name stri
 		return err
 	}
 	aside := FreeName(ctx, pool, names, name+".old")
-	return fail.ShareExists(pool.Name, name, pool.Path+"/"+name, pool.Path+"/"+aside, FreeName(ctx, pool, names, name))
+	exists := fail.ShareExists
+	if IsFolder(ctx, pool, name) {
+		exists = fail.FolderHasName
+	}
+	return exists(pool.Name, name, pool.Path+"/"+name, pool.Path+"/"+aside, FreeName(ctx, pool, names, name))
 }
 
 // WithoutOtherName adapts an error about the name of a new share to a command that has no --as. The hint moves to the command
@@ -67,14 +71,22 @@ func IsUnused(ctx context.Context, pool *pools.Pool, name string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
+// IsFolder reports whether a path of a pool is an ordinary directory with entries. A share may replace an empty one.
+func IsFolder(ctx context.Context, pool *pools.Pool, name string) bool {
+	if _, err := pool.Share(ctx, name); !errors.Is(err, btrfs.ErrNotSubvolume) {
+		return false
+	}
+	entries, _ := os.ReadDir(path.Join(pool.Path, name)) // it may be a file
+	return len(entries) > 0
+}
+
 // makeShare calls do to create a share if its name is free. It converts errors about the name
 // to user errors.
 func (svc *Service) makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error) error {
 	_, err := pool.Share(ctx, as)
-	entries, _ := os.ReadDir(path.Join(pool.Path, as)) // an empty directory may be replaced
 	isDirectory := errors.Is(err, btrfs.ErrNotSubvolume)
 	switch {
-	case err == nil, isDirectory && len(entries) > 0:
+	case err == nil, isDirectory && IsFolder(ctx, pool, as):
 		err = fs.ErrExist
 	case isDirectory, errors.Is(err, fs.ErrNotExist):
 		err = do()

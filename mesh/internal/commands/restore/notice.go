@@ -26,7 +26,7 @@ const (
 	PromotedElsewhere                       // Appliance
 	WorkElsewhere                           // Snapshot, if known, in the place Appliance is in that Order; Task, if set, restores it
 	NewerMayExist                           // Pool of Appliance was not searched, because of Problem
-	PartOfOtherTime                         // Snapshot
+	PartOfOtherTime                         // Snapshot, Moved
 	PartLeftEmpty
 	PartWasFolder  // Folder
 	PartNotPlaced  // other data is at its path
@@ -40,6 +40,7 @@ const (
 	LeftOutNameCopied
 	LeftOutDeleted
 	LeftOutUncopied        // Task has never sent it; Snapshot, if set, may have its files as a folder
+	StaysFolder            // in Pool; Last, if set, is its copy as a subvolume
 	Postponed              // the shares Names
 	NoRoom                 // for the shares Names
 	DiskOnlyRead           // the disk at Names[0] cannot become the pool Pool
@@ -124,6 +125,7 @@ type Notice struct {
 	Ignored                    ignore.Filter
 	Last                       LastCopy
 	Folder                     FormerFolder
+	Moved                      EarlierFiles
 }
 
 // LastCopy locates the copy of a share or part that no task continues.

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 
 	"btrmesh/btrfs"
@@ -51,6 +50,7 @@ type Order struct {
 	Keepers    map[btrfs.UUID]string // with shelves: by origin, the task that holds a fetched snapshot as its parent
 
 	IsInPlannedShare bool // in a dry run, the share around it would exist by then
+	RestoresFolders  bool // a part that was never copied returns as the folder that it was before
 }
 
 // OrderOfTask orders the share of a task.
@@ -95,7 +95,7 @@ func (o *Order) Choose(ctx context.Context) (Choice, error) {
 	if ctx.Err() != nil {
 		return Choice{}, context.Cause(ctx)
 	}
-	return c, err
+	return o.withFolders(ctx, c), err
 }
 
 func (o *Order) chooseAmongKnown() (Choice, error) {
@@ -106,7 +106,7 @@ func (o *Order) chooseAmongKnown() (Choice, error) {
 	case o.Task != nil:
 		err = o.checkSearch(history, c.Root, found)
 		if !found {
-			err = cmp.Or(o.checkNotBeforePart(), err)
+			return o.chooseBeforePart(err)
 		}
 	case found:
 	case o.Replica != nil:

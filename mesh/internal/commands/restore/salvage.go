@@ -78,25 +78,38 @@ func (a *Assembling) copyReadable(ctx context.Context, copies []StoredCopy, at s
 	return skipped, nil
 }
 
-// readFiles calls browse.Salvage for the copies of one snapshot.
+// readFiles salvages all files of the copies of one snapshot.
 func (a *Assembling) readFiles(ctx context.Context, copies []StoredCopy, at string, into *os.File) (browse.Skipped, error) {
-	var locations []browse.Location
+	top, release := a.openDirectory(ctx, copies, path.Join(a.Subject, at), ".")
+	defer release()
+	return top.Salvage(ctx, into)
+}
+
+// openDirectory gives access to a directory in the copies of one snapshot of a share, until release is called.
+func (x Fetcher) openDirectory(ctx context.Context, copies []StoredCopy, share, dir string) (_ browse.Directory, release func()) {
+	d := browse.Directory{Share: share, Path: dir}
+	var releases []func()
 	for _, c := range copies {
+		d.Snapshot = c.Origin
 		if c.IsAtHand() {
-			store := &browse.Local{Open: a.Pool.OpenUUID, Acquire: a.Catalog.InUse.Acquire}
+			store := &browse.Local{Open: x.Pool.OpenUUID, Acquire: x.Catalog.InUse.Acquire}
 			store.Add(browse.SnapshotOf(c.Snapshot), c.Local)
-			locations = append(locations, browse.Location{Appliance: a.Name(), Pool: a.Pool.Name, Store: store})
+			d.Locations = append(d.Locations, browse.Location{Appliance: x.Name(), Pool: x.Pool.Name, Store: store})
 			continue
 		}
 		if visit, isVisited := c.Shelf.Holder.(*places.Visit); isVisited {
-			locations = append(locations, visit.Files(c.Shelf.Copy))
+			d.Locations = append(d.Locations, visit.Files(c.Shelf.Copy))
 			continue
 		}
-		location, release := a.Files(ctx, c.Shelf.Copy)
-		defer release()
-		locations = append(locations, location)
+		location, leave := x.Files(ctx, c.Shelf.Copy)
+		releases = append(releases, leave)
+		d.Locations = append(d.Locations, location)
 	}
-	return browse.Salvage(ctx, path.Join(a.Subject, at), locations, copies[0].Origin, into)
+	return d, func() {
+		for _, leave := range releases {
+			leave()
+		}
+	}
 }
 
 // PartName returns the value of Notice.Part for a path of a share.

@@ -1,6 +1,7 @@
 package revert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path"
@@ -40,7 +41,7 @@ func CheckIdle(ctx context.Context, pool *pools.Pool, share btrfs.Share, folder 
 func (p *Plan) explainFolder(err error) error {
 	root := p.Root()
 	name := path.Join(root.Live.Name, p.Folder)
-	pattern := root.Snapshot.Provenance.Ignored.PatternFor(p.Folder)
+	pattern := root.Snapshot.Provenance.Ignored.PatternFor(cmp.Or(p.Folder, root.dir))
 	switch {
 	case errors.Is(err, btrfs.ErrNoFolder) && pattern != "":
 		return control.Errorf(control.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",

@@ -56,7 +56,7 @@ type Step struct {
 	from  string     // the place that it comes from, unless it was local
 	Files btrfs.Reversion
 	dir   string // see model.RevertedPart.From
-	outer *Step  // with dir: the step that stages the snapshot; nil if an unfinished reversion has done so
+	outer *Step  // with dir: the step that stages the snapshot; nil for the root, or if an unfinished reversion has done so
 }
 
 // HasSnapshot reports whether the subvolume gets another state, or stays as it is.
@@ -117,7 +117,7 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 			accounted[oldPath] = true
 		}
 	}
-	p.Steps = []*Step{{Path: ".", Live: root, Snapshot: c.Root}}
+	p.Steps = []*Step{{Path: ".", Live: root, Snapshot: c.Root, dir: c.Dir}}
 	for _, rel := range slices.Sorted(maps.Keys(steps)) {
 		p.Steps = append(p.Steps, steps[rel])
 		if !steps[rel].IsLive() {
@@ -202,7 +202,7 @@ func resumeHint(pool *pools.Pool, share string) string {
 // holders returns the names of the tasks that keep the snapshot of a step.
 func (p *Plan) holders(step *Step) []string {
 	tasks := step.Live.Tasks
-	if !step.IsLive() {
+	if !step.IsLive() || step.dir != "" {
 		tasks = p.Finder.TasksOf(step.Snapshot)
 	}
 	names := slices.Clone(step.keepers)
@@ -314,7 +314,7 @@ func (p *Plan) inPlace() restore.Plan {
 			space.Need += row.Bytes
 		}
 	}
-	for _, step := range seq.Filter(p.Steps, func(s *Step) bool { return s.dir != "" }) {
+	for _, step := range seq.Filter(p.Steps[1:], func(s *Step) bool { return s.dir != "" }) {
 		plan.Parts = append(plan.Parts, restore.PlannedPart{
 			Name: step.Live.Name, Pool: p.Pool.Name, Action: restore.Revert,
 			Snapshot: step.Snapshot.Name, Taken: step.Snapshot.Taken, From: plan.Parts[0].From,
@@ -324,6 +324,9 @@ func (p *Plan) inPlace() restore.Plan {
 	if p.Folder != "" {
 		plan.Parts[0].Name = path.Join(plan.Parts[0].Name, p.Folder)
 		plan.Parts[0].Bytes = 0 // only the whole subvolume was measured
+	}
+	if p.Root().dir != "" {
+		plan.Parts[0].Bytes = 0 // the enclosing subvolume was measured
 	}
 	plan.Space = []restore.Space{space}
 	return plan

@@ -142,7 +142,7 @@ func checkSpace(pool *pools.Pool, need int64) error {
 // StageStep brings the snapshot of a step into the pool, and counts the changes.
 func (s *Staging) StageStep(ctx context.Context, p *Plan, step *Step) error {
 	name := path.Join(p.Root().Live.Name, step.Path)
-	if step.dir != "" {
+	if step.dir != "" && step != p.Root() {
 		return s.stageFolder(ctx, p, step)
 	}
 	copies := p.Finder.SourcesOf(step.Snapshot)

@@ -1,0 +1,74 @@
+package restore
+
+import (
+	"path"
+	"slices"
+
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/seq"
+)
+
+// EarlierFiles has the operands of a "btrmesh restore" that adds files which the chosen snapshots lack.
+type EarlierFiles struct {
+	From, Snapshot string
+	To             string // empty for the original place
+}
+
+// earlierFiles returns the restore of a path of the share from s.
+func (o *Order) earlierFiles(at string, s model.Snapshot) EarlierFiles {
+	files := EarlierFiles{From: path.Join(o.Subject, at), Snapshot: s.Name}
+	switch {
+	case o.Purpose == ForRecovery:
+		files.From = path.Join(o.As, at)
+	case o.As != o.Subject && o.Purpose != ForTest:
+		files.To = path.Join(o.Pool.Path, o.As, at)
+	}
+	return files
+}
+
+// lastWithout returns the last snapshot of outer from before a part went missing.
+func (o *Order) lastWithout(outer nesting.Part, part model.Part, has model.HasPart) (model.Snapshot, bool) {
+	history := o.history()
+	if outer.Path != "." {
+		history = o.Finder.HistoryOf(outer.Snapshot.Share, o.Finder.TasksOf(outer.Snapshot))
+	}
+	chosen := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == outer.Snapshot.Origin })
+	last := model.LastBeforeMissing(history[:chosen+1], part, has)
+	if last < 0 {
+		return model.Snapshot{}, false
+	}
+	return history[last], true
+}
+
+// movedFiles locates the files that moved between a part and the subvolume around it, if c has them from different times.
+// They have left the newer one, and have not reached the older one. They look like deleted files, so the owner decides.
+// The result is zero if no earlier snapshot has them.
+func (o *Order) movedFiles(c Choice, part nesting.Part) EarlierFiles {
+	if c.Named || o.Purpose == ForTest {
+		return EarlierFiles{}
+	}
+	for _, outer := range c.subvolumes() {
+		for _, recorded := range outer.Snapshot.Provenance.Parts {
+			if path.Join(outer.Path, recorded.Path) == part.Path {
+				return o.beforeDrift(outer, recorded)
+			}
+		}
+	}
+	return EarlierFiles{}
+}
+
+// beforeDrift returns the newer of outer and its part, as it was when both were last copied together.
+func (o *Order) beforeDrift(outer nesting.Part, recorded model.Part) EarlierFiles {
+	history := seq.Filter(o.Finder.History(outer.Snapshot, recorded), model.Snapshot.IsIntact)
+	indexOf := func(p model.Part) int {
+		return slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == p.Snapshot })
+	}
+	if i := indexOf(recorded); i >= 0 {
+		return o.earlierFiles(path.Join(outer.Path, recorded.Path), history[i])
+	}
+	if last, found := o.lastWithout(outer, recorded, func(p model.Part) bool { return indexOf(p) >= 0 }); found {
+		return o.earlierFiles(outer.Path, last)
+	}
+	return EarlierFiles{}
+}
