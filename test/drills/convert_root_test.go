@@ -71,18 +71,22 @@ func (d *drill) loseDiskWithPartsBehind() {
 	d.createSubvolumes("work", "work/done")
 	d.createFolder("work/scans")
 	d.sync()
-	d.takePlaceAway()
-	moved := d.subvolume("work").files[0]
-	d.must(os.Rename(d.live.path("work/"+moved), d.live.path("work/done/"+moved)))
-	d.do(d.source, "share", "convert", d.live.path("work/scans"))
 	d.do(d.source, "task", "disable", "work/done")
+	d.do(d.source, "vault", "limit", p.disk.label, "100K") // the new part does not arrive before its task is disabled
+	d.system("dd", "if=/dev/urandom", "of="+d.source.path("work/scans/large"), "bs=1M", "count=16")
+	moved := d.subvolume("work").files[0]
+	d.system("mv", d.live.path("work/"+moved), d.live.path("work/done"))
+	d.do(d.source, "share", "convert", d.live.path("work/scans"))
 	d.do(d.source, "task", "disable", "work/scans")
-	d.attach(p)
+	d.observe(d.source, "task", "cancel", "work-scans-"+p.disk.label)
+	d.do(d.source, "vault", "limit", p.disk.label, "off")
 	d.sync()
 
 	d.replaceDisk(d.source, d.source.tank)
 	plan := d.try(d.source, "recover", "--dry-run")
 	d.do(d.source, "recover")
+	d.do(d.source, "task", "enable", "work/done")
+	d.sync()
 	for _, h := range parseHints(d.source.name, strings.Split(plan.output(), "\n")) {
 		if h.is("restore work") {
 			d.do(d.source, h.args...)
@@ -92,7 +96,6 @@ func (d *drill) loseDiskWithPartsBehind() {
 	if missing := without(wanted, d.readTree(d.live.path("work")).goodFiles()); len(missing) > 0 {
 		d.fail(nothingVanishes, "neither the recovery nor its hint brings back %v: %s", missing, plan)
 	}
-	d.do(d.source, "task", "enable", "work/done")
 }
 
 // recoverFromOlderDisk starts a recovery with disks that know neither of a conversion nor of the last disk of the rotation.
@@ -106,6 +109,7 @@ func (d *drill) recoverFromOlderDisk() {
 	d.must(d.save(d.subvolume(folder)))
 	d.sync()
 	d.loseSource()
+	d.followHints() // while the disk with the newer work is plugged in
 }
 
 // watchSwapIn returns a file that becomes readable when an entry is moved into a directory of the tank.

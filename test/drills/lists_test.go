@@ -173,9 +173,9 @@ var impossibilities = []impossibility{
 		reason:   "the script changes the policy of the quick start, whose target sends nothing",
 	},
 	{
-		setups:   []setup{quickStart, threeTwoOne, rotatingDisks, relay, rockstor, mutual, namesakes},
+		setups:   []setup{quickStart, threeTwoOne, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes},
 		troubles: []trouble{partsBehind},
-		reason:   "the script unplugs the only place, so that a new part gets no copy",
+		reason:   "the script slows down the only place, a vault, so that a new part gets no copy",
 	},
 	{
 		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, relay, rockstor, mutual, namesakes},
