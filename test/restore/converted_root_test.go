@@ -132,3 +132,15 @@ func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 		})
 	}
 }
+
+func TestRestore_ReturnsADeletedPartAsItsFormerFolder(t *testing.T) {
+	t.Parallel()
+	a, b, before := newFolderLab(t, "protect", "--to", "nas-b", "--every", "1h", "--yes")
+	a.Must("share", "convert", "photos/raw")
+	a.Must("sync")
+	a.InPool(`btrfs subvolume delete photos/raw`)
+	a.Must("restore", "photos", "--at", before, "--yes")
+	a.InPool(`diff -r good photos`)
+	a.Must("task", "run", "photos-nas-b", "--wait")
+	b.InPool(`cd .btrmesh/replicas/nas-a/photos/latest; cmp 7 raw/2026/7`)
+}

@@ -49,7 +49,8 @@ func (r *restoring) canRecreate() bool {
 	isAtOwnPath := slices.Contains(share.Addresses, control.UnescapePath(r.dest.name))
 	isFree := !r.dest.Exists && r.dest.MissingParents == 0
 	mixesTimes := slices.ContainsFunc(r.parts, func(p *part) bool { return p.State == nesting.Found && !p.Exact })
-	return isAtOwnPath && isFree && !mixesTimes
+	wasFolder := slices.ContainsFunc(r.root.snapshot.holders, func(at *holder) bool { return at.shift.there != "." })
+	return !wasFolder && isAtOwnPath && isFree && !mixesTimes
 }
 
 func (r *restoring) recreate(ctx context.Context) error {
