@@ -101,6 +101,11 @@ func describeNotice(n restore.Notice) string {
 		return about(n.Appliance + say.Prefixed(":", n.Pool) + " was not searched, and may have a newer snapshot: " + n.Problem)
 	case restore.PartOfOtherTime:
 		return describeOtherTime(subject, n)
+	case restore.MovedFilesPinned:
+		return fmt.Sprintf("snapshot %s of %s is pinned for that restore until %s",
+			n.Moved.Snapshot, n.Moved.From, n.Until.Format(time.DateOnly))
+	case restore.MovedFilesNotPinned:
+		return fmt.Sprintf("restore from snapshot %s of %s now, because it could not be pinned: %s", n.Moved.Snapshot, n.Moved.From, n.Problem)
 	case restore.PartLeftEmpty:
 		return "the nested subvolume " + subject + " is left empty, because no copy of it was found for this snapshot"
 	case restore.PartWasFolder:

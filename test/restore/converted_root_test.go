@@ -27,12 +27,18 @@ func newFolderLab(t *testing.T, protect ...string) (a, b *lab.Appliance, snapsho
 // pasteFolderRestore runs a command, and then the restore of files that it names.
 func pasteFolderRestore(t *testing.T, a *lab.Appliance, args ...string) {
 	t.Helper()
+	a.Must(namedRestore(t, a, args...)...)
+}
+
+// namedRestore runs a command, and returns the arguments of the restore of files that it names.
+func namedRestore(t *testing.T, a *lab.Appliance, args ...string) []string {
+	t.Helper()
 	stdout, stderr, code := a.Run(args...)
 	hint := regexp.MustCompile(`btrmesh (restore \S+ --at [\dT.]+Z( --to [^\s;]+)?)`).FindStringSubmatch(stdout + stderr)
 	if code != 0 || hint == nil {
 		t.Fatalf("%v exits with %d, and must name a restore:\n%s%s", args, code, stdout, stderr)
 	}
-	a.Must(strings.Fields(hint[1])...)
+	return strings.Fields(hint[1])
 }
 
 func TestRestore_NamesTheFolderOfAPartWithoutCopy(t *testing.T) {
@@ -112,25 +118,57 @@ func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
 
 func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 	t.Parallel()
-	for copied, move := range map[string]string{"photos-nas-b": "outer raw", "photos-raw-nas-b": "raw/inner ."} {
-		t.Run(copied, func(t *testing.T) {
+	for name, c := range map[string]struct{ place, copied, paused, move, keep, prepare string }{
+		"newer share":      {"nas-b", "photos", "photos-raw", "outer raw", "last=2", "true"},
+		"newer part":       {"nas-b", "photos-raw", "photos", "raw/inner .", "last=1", "true"},
+		"from a vault":     {"usb", "photos-raw", "photos", "raw/inner .", "last=1", "true"},
+		"into empty share": {"nas-b", "photos", "photos-raw", "outer raw", "last=2", "btrfs subvolume create photos"},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := lab.NewMesh(t, 2).Nodes[0]
 			a.InPool(`btrfs subvolume create photos; cd photos; btrfs subvolume create raw; echo kept | tee outer >raw/inner`)
-			a.Must("protect", "--to", "nas-b", "--every", "1h", "--yes")
-			a.Must("sync")
-			a.InPool(`cd photos; mv ` + move)
-			if copied == "photos-nas-b" {
-				a.Must("task", "disable", "photos-raw-nas-b")
-			} else {
-				a.Must("task", "disable", "photos-nas-b")
+			if c.place == "usb" {
+				a.Must("vault", "add", c.place, t.TempDir()+"/vault", "--key-file", t.TempDir()+"/key", "--yes")
 			}
-			a.Must("task", "run", copied, "--wait")
+			a.Must("protect", "--to", c.place, "--every", "1h", "--keep-target", c.keep, "--keep-source", "last=1", "--yes")
+			a.Must("sync")
+			a.InPool(`cd photos; mv ` + c.move)
+			a.Must("task", "disable", c.paused+"-"+c.place)
+			a.Must("task", "run", c.copied+"-"+c.place, "--wait")
 			a.ReplaceDisk()
-			pasteFolderRestore(t, a, "recover", "--yes")
+			a.InPool(c.prepare)
+			hint := namedRestore(t, a, "recover", "--yes")
+			a.Must("task", "enable", c.paused+"-"+c.place)
+			for range 3 { // retention moves on before the owner acts
+				a.InPool(`echo more | tee -a photos/log >>photos/raw/log`)
+				a.Must("sync")
+			}
+			a.Must(hint...)
 			a.InPool(`grep -q kept photos/outer; cmp photos/outer photos/raw/inner`)
 		})
 	}
+}
+
+func TestRestore_UndoIncludesARecoveredPartWithDisabledTasks(t *testing.T) {
+	t.Parallel()
+	a := lab.NewMesh(t, 2).Nodes[0]
+	a.InPool(`btrfs subvolume create photos; cd photos; btrfs subvolume create raw; echo kept | tee outer raw/other >raw/inner`)
+	a.Must("protect", "--to", "nas-b", "--every", "1h", "--yes")
+	a.Must("sync")
+	snapshot := regexp.MustCompile(`\d{8}T[\d.]+Z`).FindString(a.Must("snapshot", "list", "photos"))
+	a.Must("task", "disable", "photos-raw-nas-b")
+	a.ReplaceDisk()
+	a.Must("recover", "--yes")
+	a.InPool(`rm photos/outer photos/raw/inner; cp -a photos before`)
+	stdout, stderr, _ := a.Run("restore", "photos", "--at", snapshot, "--yes")
+	undo := regexp.MustCompile(`rollback photos --to \S+`).FindString(stdout + stderr)
+	if undo == "" {
+		t.Fatalf("the restore names no undo:\n%s%s", stdout, stderr)
+	}
+	a.InPool(`cmp photos/outer photos/raw/inner`)
+	a.Must(strings.Fields(undo + " --yes")...)
+	a.InPool(`diff -r before photos`)
 }
 
 func TestRestore_ReturnsADeletedPartAsItsFormerFolder(t *testing.T) {

@@ -66,6 +66,7 @@ func (o *Order) Assemble(ctx context.Context, p Planned, finish func(*Assembling
 		err = a.addAll(ctx)
 		if err == nil {
 			a.Built.Plan.Space = p.Plan.Space // as it was before the transfers
+			a.Notices = append(a.Notices, o.PinMovedFiles(ctx, a.Notices)...)
 			err = finish(a)
 		}
 		err = errors.Join(err, assembly.Close())

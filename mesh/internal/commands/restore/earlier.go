@@ -13,11 +13,13 @@ import (
 type EarlierFiles struct {
 	From, Snapshot string
 	To             string // empty for the original place
+
+	source model.Snapshot
 }
 
 // earlierFiles returns the restore of a path of the share from s.
 func (o *Order) earlierFiles(at string, s model.Snapshot) EarlierFiles {
-	files := EarlierFiles{From: path.Join(o.Subject, at), Snapshot: s.Name}
+	files := EarlierFiles{From: path.Join(o.Subject, at), Snapshot: s.Name, source: s}
 	switch {
 	case o.Purpose == ForRecovery:
 		files.From = path.Join(o.As, at)

@@ -23,10 +23,9 @@ type FormerFolder struct {
 	IsCertain  bool   // "share convert" made the part; any other may have started empty
 	IsRestored bool   // the order puts the folder in the place of the part
 
-	outer     string         // the path of the subvolume that had the folder
-	last      model.Snapshot // of that subvolume, without the part
-	dir       string         // the path of the folder in last
-	wasCopied bool           // the part has a copy, which the order cannot use
+	outer     string // the path of the subvolume that had the folder
+	dir       string // the path of the folder in source, a snapshot of that subvolume
+	wasCopied bool   // the part has a copy, which the order cannot use
 }
 
 // formerFolders returns an entry for each part of c that stays empty, and that an earlier snapshot may have as a folder.
@@ -44,7 +43,7 @@ func (o *Order) formerFolders(c Choice) (folders []FormerFolder) {
 			}
 			folders = append(folders, FormerFolder{
 				EarlierFiles: o.earlierFiles(at, last), Part: at, IsCertain: slices.Contains(outer.Snapshot.Provenance.Converted, part.Path),
-				outer: outer.Path, last: last, dir: part.Path, wasCopied: o.Finder.wasCopied(part.Share),
+				outer: outer.Path, dir: part.Path, wasCopied: o.Finder.wasCopied(part.Share),
 			})
 		}
 	}
@@ -61,7 +60,7 @@ func (f *Finder) wasCopied(share btrfs.UUID) bool {
 // withFolders decides which former folders o restores. The place of a part with a copy stays free for that.
 func (o *Order) withFolders(ctx context.Context, c Choice) Choice {
 	for i, folder := range c.FormerFolders {
-		c.FormerFolders[i].IsRestored = o.RestoresFolders && !folder.wasCopied && o.hasDirectory(ctx, folder.last, folder.dir)
+		c.FormerFolders[i].IsRestored = o.RestoresFolders && !folder.wasCopied && o.hasDirectory(ctx, folder.source, folder.dir)
 	}
 	return c
 }
@@ -108,7 +107,7 @@ func (a *Assembling) addFormerFolder(ctx context.Context, folder FormerFolder) e
 		return err
 	}
 	defer into.Close() //nolint:errcheck // opened for reading
-	d, release := a.openDirectory(ctx, a.Finder.copiesOf(folder.last.Origin), path.Join(a.Subject, folder.outer), folder.dir)
+	d, release := a.openDirectory(ctx, a.Finder.copiesOf(folder.source.Origin), path.Join(a.Subject, folder.outer), folder.dir)
 	defer release()
 	skipped, err := d.Salvage(ctx, into)
 	if err != nil {

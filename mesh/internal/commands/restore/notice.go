@@ -3,6 +3,7 @@ package restore
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/ignore"
@@ -17,16 +18,18 @@ type NoticeKind uint8
 
 // The kinds of Notice.
 const (
-	Modified          NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
-	PassedOver                              // Snapshot is newer than the restored one, but damaged, or modified as in Problem
-	InDoubt                                 // the copy may share damage that reading it did not show
-	AfterMassChange                         // Snapshot precedes a mass change
-	FlagsLost                               // Flags
-	Omitted                                 // Names are nested subvolumes without a task
-	PromotedElsewhere                       // Appliance
-	WorkElsewhere                           // Snapshot, if known, in the place Appliance is in that Order; Task, if set, restores it
-	NewerMayExist                           // Pool of Appliance was not searched, because of Problem
-	PartOfOtherTime                         // Snapshot, Moved
+	Modified            NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
+	PassedOver                                // Snapshot is newer than the restored one, but damaged, or modified as in Problem
+	InDoubt                                   // the copy may share damage that reading it did not show
+	AfterMassChange                           // Snapshot precedes a mass change
+	FlagsLost                                 // Flags
+	Omitted                                   // Names are nested subvolumes without a task
+	PromotedElsewhere                         // Appliance
+	WorkElsewhere                             // Snapshot, if known, in the place Appliance is in that Order; Task, if set, restores it
+	NewerMayExist                             // Pool of Appliance was not searched, because of Problem
+	PartOfOtherTime                           // Snapshot, Moved
+	MovedFilesPinned                          // the snapshot of Moved is kept Until
+	MovedFilesNotPinned                       // Moved, Problem
 	PartLeftEmpty
 	PartWasFolder  // Folder
 	PartNotPlaced  // other data is at its path
@@ -126,6 +129,7 @@ type Notice struct {
 	Last                       LastCopy
 	Folder                     FormerFolder
 	Moved                      EarlierFiles
+	Until                      time.Time
 }
 
 // LastCopy locates the copy of a share or part that no task continues.

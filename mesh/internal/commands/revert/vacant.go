@@ -47,6 +47,7 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		filled = append(filled, restore.Placed{Path: step.Path, Snapshot: step.Snapshot, MadeFrom: step.To})
 	}
 	p.Notices = append(p.Notices, o.ContinueReplicas(ctx, filled)...)
+	p.Notices = append(p.Notices, o.PinMovedFiles(ctx, chosen.Notices)...)
 	if err := p.checkStillVacant(ctx); err != nil {
 		return restore.Built{}, err
 	}
