@@ -85,8 +85,6 @@ func (d *drill) loseDiskWithPartsBehind() {
 	d.replaceDisk(d.source, d.source.tank)
 	plan := d.try(d.source, "recover", "--dry-run")
 	d.do(d.source, "recover")
-	d.do(d.source, "task", "enable", "work/done")
-	d.sync()
 	for _, h := range parseHints(d.source.name, strings.Split(plan.output(), "\n")) {
 		if h.is("restore work") {
 			d.do(d.source, h.args...)
@@ -96,6 +94,7 @@ func (d *drill) loseDiskWithPartsBehind() {
 	if missing := without(wanted, d.readTree(d.live.path("work")).goodFiles()); len(missing) > 0 {
 		d.fail(nothingVanishes, "neither the recovery nor its hint brings back %v: %s", missing, plan)
 	}
+	d.do(d.source, "task", "enable", "work/done")
 }
 
 // recoverFromOlderDisk starts a recovery with disks that know neither of a conversion nor of the last disk of the rotation.
@@ -109,7 +108,6 @@ func (d *drill) recoverFromOlderDisk() {
 	d.must(d.save(d.subvolume(folder)))
 	d.sync()
 	d.loseSource()
-	d.followHints() // while the disk with the newer work is plugged in
 }
 
 // watchSwapIn returns a file that becomes readable when an entry is moved into a directory of the tank.

@@ -5,6 +5,7 @@ package drills
 import (
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -43,7 +44,8 @@ func (d *drill) returnToImage(paths ...string) {
 	d.syncEverywhere()
 	for _, w := range d.source.status().Warnings {
 		if w.Code == "snapshot.abandoned" {
-			d.outputs = append(d.outputs, result{appliance: d.source, args: []string{"status"}, stdout: w.Hints[0]})
+			commands := slices.DeleteFunc(w.Hints, func(hint string) bool { return strings.HasPrefix(hint, "first plug in ") })
+			d.outputs = append(d.outputs, result{appliance: d.source, args: []string{"status"}, stdout: commands[0]})
 		}
 	}
 	for _, p := range d.places {

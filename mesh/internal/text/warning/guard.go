@@ -158,6 +158,14 @@ func (at alarmPlace) locate() (pool, name string) {
 	return at.source.String() + ":" + at.pool, at.share
 }
 
+// withDisk prepends the step that hints need while the disk of at is away.
+func (at alarmPlace) withDisk(hints []string) []string {
+	if at.unplugged == "" {
+		return hints
+	}
+	return append([]string{"first plug in " + at.unplugged}, hints...)
+}
+
 // alarmConditions returns one condition for each alarm.
 func (svc *Service) alarmConditions(inv *inventory.Inventory, at alarmPlace, alarms []model.Alarm) (list []control.Condition) {
 	seen := map[model.AlarmKind]bool{}
@@ -186,10 +194,7 @@ func (svc *Service) alarmConditions(inv *inventory.Inventory, at alarmPlace, ala
 			c.Scope.CommonHints = []string{step.RollBackAlarm().String(), at.acknowledge(a.Snapshot)}
 		}
 		if a.Kind == model.AbandonedBranch && at.acknowledgeNewer != "" {
-			c.Scope.CommonHints = at.newerWorkHints()
-			if at.unplugged != "" {
-				c.Scope.CommonHints = slices.Insert(c.Scope.CommonHints, 0, "first plug in "+at.unplugged)
-			}
+			c.Scope.CommonHints = at.withDisk(at.newerWorkHints())
 		}
 		if a.Reversed && at.acknowledgeAll != "" && !at.awaitsRollback() {
 			c.Scope.CommonHints = []string{at.acknowledgeAll}
@@ -247,6 +252,11 @@ func (svc *Service) alarmScope(inv *inventory.Inventory, code string, source cer
 
 func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmPlace {
 	writer, hasWriter := tree.Writer(c.Route())
+	isAway := isOnUnpluggedDisk(tree, c)
+	address := c.Address
+	if isAway { // the short address now selects the replica on another disk
+		address = strings.TrimSuffix(address, ":"+c.PoolName) + ":" + c.PoolName
+	}
 	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
@@ -256,17 +266,19 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
 				return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", writer.Name, snapshot, as)
 			}
-			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", c.Address, snapshot, as))
+			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", address, snapshot, as))
 		},
 		acknowledge: func(snapshot string) string {
 			if all := slices.Concat(c.Alarms, c.Accepted); len(all) == 1 && all[0].Kind == model.MassChange { // the holder may run an earlier release
-				return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", c.Address))
+				return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", address))
 			}
-			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", c.Address, snapshot))
+			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", address, snapshot))
 		},
 	}
-	if c.Offline {
+	if isAway {
 		at.unplugged = at.place
+	}
+	if c.Offline {
 		at.place += " (offline)"
 	}
 	if c.ID.Holder == svc.Me || len(c.Epochs) > 0 { // each release that reports epochs has the command
@@ -278,9 +290,16 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	}
 	if isBetweenNewReleases && writer.Kind.OfShare() {
 		at.rollBack, at.rollBackAll = svc.rollBackHints(tree.Host(c))
-		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", c.Address))
+		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", address))
 	}
 	return at
+}
+
+// isOnUnpluggedDisk is narrower than c.Offline, which also covers a vault that lacks a recent check.
+func isOnUnpluggedDisk(tree *sharetree.Tree, c inventory.Copy) bool {
+	holder, _ := tree.Member(c.ID.Holder)
+	pool, isListed := holder.Pool(c.PoolName)
+	return c.Offline && (!isListed || !pool.Complete)
 }
 
 func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPlace {

@@ -20,7 +20,7 @@ func newerWorkCondition(inv *inventory.Inventory, at alarmPlace, subject string,
 	if name, isDone := at.restoredAs(a); isDone {
 		hints = []string{at.acknowledge(a.Snapshot) + shell.Command("  # once you have taken what you need from %s", name)}
 	}
-	return apiview.Condition(codeAbandoned, subject, control.Degraded, slices.Concat(at.addIgnored, hints),
+	return apiview.Condition(codeAbandoned, subject, control.Degraded, at.withDisk(slices.Concat(at.addIgnored, hints)),
 		"snapshot %s of %s has %s that a restore left out. It is kept on %s until you acknowledge this.",
 		a.Snapshot, at.name, lackedBy(inv, at.source), at.place)
 }
