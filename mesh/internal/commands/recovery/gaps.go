@@ -66,9 +66,16 @@ func (svc *Service) isAwayAndContinued(gap model.Gap, known []state.Task) bool {
 	isUnfinished := slices.ContainsFunc(there, func(t state.Task) bool { return t.Recovering })
 	isAway := func(t state.Task) bool {
 		_, isUnlisted := svc.Inventory.UnlistedDisk(t)
-		return isUnlisted || (t.LastCommitted != "" && svc.Inventory.IsAway(t))
+		return isUnlisted || (t.LastCommitted != "" && svc.isAwayNow(t))
 	}
 	return !isUnfinished && slices.ContainsFunc(there, isAway)
+}
+
+// isAwayNow is like inventory.Service.IsAway, but also covers a local disk that has left since the last report.
+func (svc *Service) isAwayNow(t state.Task) bool {
+	rotatesHere := t.Target == svc.Me && t.Enabled && t.MayBeAway()
+	isUnplugged := func(v pools.View) bool { return v.Name == t.TargetPool && v.IsUnplugged() }
+	return svc.Inventory.IsAway(t) || (rotatesHere && slices.ContainsFunc(svc.Pools.Places(), isUnplugged))
 }
 
 // dependsOn reports whether a gap may hide a snapshot that a planned share lacks, or a newer one than it gets.

@@ -1,0 +1,68 @@
+package restore
+
+import (
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+func TestRecover_OnlyNamesAVaultThatHasJustLeft(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
+		a := f.Nodes[0]
+		a.NewTree()
+		red := a.MustAddVault("red")
+		a.MustAddVault("blue")
+		a.MustProtect(control.SetPolicy{To: []string{"red", "blue"}, Set: task.Patch{AwaySeconds: new(int64(86400))}})
+		a.WantSynced()
+		a.Overview()
+		a.Halt()
+		a.Check(os.Rename(red.Dir, red.Dir+".away"))
+		a.Start()
+		plan := previewOf(a, everything)
+		if len(plan.Gaps) > 0 || !strings.Contains(strings.Join(plan.Warnings, "\n"), "nas-a:vault/red is unplugged") {
+			a.T.Errorf("the plan has the gaps %+v and the warnings %q", plan.Gaps, plan.Warnings)
+		}
+		a.MustRecover(everything)
+	})
+}
+
+func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
+	meshtest.WithDisks(t, meshtest.DiskSetup{}, func(r *meshtest.Rotation) {
+		a := r.A
+		swap := func(out, in *meshtest.Volume) {
+			out.Unmount(fs.ErrNotExist)
+			r.PlugIn(in)
+			time.Sleep(time.Minute)
+		}
+		swap(r.Usb1, r.Usb2)
+		a.Write("photos", map[string]string{"newest": "only on usb2"})
+		a.WantSynced()
+		a.SwapDisk()
+		swap(r.Usb2, r.Usb1)
+		meshtest.WantError(a.T, recoverOntoNewDisk(a), control.CodeRestoreIncomplete, "usb2")
+		swap(r.Usb1, r.Usb2)
+		a.WantSynced()
+		a.WantCondition(codeNewerWork, true)
+		swap(r.Usb2, r.Usb1)
+
+		hints := a.ConditionsOf(codeNewerWork)[0].Hints
+		if !slices.Contains(hints, "first plug in nas-a:usb2") {
+			a.T.Errorf("the hints are %q", hints)
+		}
+		words := strings.Fields(hints[len(hints)-1])
+		request := control.AcknowledgeReplica{Replica: words[4], Snapshot: words[5]}
+		_, err := a.AcknowledgeReplica(a.Ctx(), request)
+		meshtest.WantError(a.T, err, control.CodePoolAbsent, "usb2")
+		swap(r.Usb1, r.Usb2)
+		_, err = a.AcknowledgeReplica(a.Ctx(), request)
+		a.Check(err)
+		a.WantCondition(codeNewerWork, false)
+	})
+}
