@@ -22,6 +22,7 @@ type thinnedPlace struct {
 	videoBytes     int
 	version        int
 	check          func() // of the storage
+	dir            string // of a vault
 }
 
 func newThinnedPool(t *testing.T) *thinnedPlace {
@@ -40,7 +41,7 @@ func newThinnedVault(t *testing.T) *thinnedPlace {
 	dir := filepath.Join(lab.MountExt4(t, "256M"), "vault")
 	a := lab.New(t, "nas-a").Nodes[0]
 	key := filepath.Join(a.Dir, "key")
-	p := &thinnedPlace{source: a, holder: a, videoBytes: 24 << 20}
+	p := &thinnedPlace{source: a, holder: a, videoBytes: 24 << 20, dir: dir}
 	p.check = func() { lab.Restic(t, dir, key, nil, "check", "--read-data", "--no-lock") }
 	a.Start()
 	a.Must("vault", "add", "usb", dir, "--key-file", key)
@@ -233,5 +234,32 @@ func TestThin_IgnoredFilesNeedNoRoom(t *testing.T) {
 	if left := p.snapshots(); !p.hasLost(before) || len(left) < len(before)-2 {
 		t.Errorf("a video of twice the size has turned %v into %v", before, left)
 	}
+	p.check()
+}
+
+//test:full
+func TestThin_PausesAfterFreeingNothingEvenAcrossARestart(t *testing.T) {
+	t.Parallel()
+	p := newThinnedVault(t)
+	a := p.source
+	p.fill()
+	held := p.dir + ".held"
+	lab.MustRun(t, "cp", "--archive", "--link", p.dir+"/data", held) // like a snapshot of the vault's disk
+	before := p.snapshots()
+	p.videoBytes *= 2
+	p.replaceVideo()
+	if _, diag, code := a.Run("sync"); code == 0 || !p.hasLost(before) {
+		t.Fatalf("sync exits with %d, and %v became %v:\n%s", code, before, p.snapshots(), diag)
+	}
+
+	before = p.snapshots()
+	a.Kill(syscall.SIGKILL)
+	a.Start()
+	if _, diag, _ := a.Run("sync"); !strings.Contains(diag, "too little room") || p.hasLost(before) {
+		t.Fatalf("after a restart, %v became %v:\n%s", before, p.snapshots(), diag)
+	}
+
+	lab.MustRun(t, "rm", "-r", held)
+	a.Must("sync")
 	p.check()
 }

@@ -16,7 +16,7 @@ var unthinned = map[model.Unthinned]string{
 	model.ThinTooLittle:   "because the run would still not fit: the rest is protected, or kept by --keep-at-least",
 	model.ThinUnknownSize: "because the size of the run is unknown",
 	model.ThinFreesLater:  "because its storage keeps deleted files",
-	model.ThinInVain:      "again, because that has recently made too little room",
+	model.ThinInVain:      "further, because the last thinning made too little room; a snapshot of its disk may hold the space",
 	model.ThinFailed:      "enough, because of an error that the log of its appliance has",
 }
 

@@ -45,14 +45,20 @@ func (s *Session) thinAndStore(ctx context.Context, u vaultpool.Upload, permit w
 	got, err := s.vault.Store(ctx, u)
 	if errors.Is(err, backend.ErrFull) {
 		s.unthinned = model.ThinInVain
-		s.svc.changeCare(s.vault, func(c *care) { c.thinnedInVainAt = s.svc.Now() })
+		if err := s.pauseThinning(); err != nil {
+			return got, true, err
+		}
 	}
 	return got, true, err
 }
 
+func (s *Session) pauseThinning() error {
+	return s.vault.Update(func(state *vaultpool.State) { state.ThinnedInVainAt = s.svc.Now() })
+}
+
 // thin deletes as many old snapshots as the upload needs, which may be none, and prunes the vault.
 func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thinning) (model.Unthinned, error) {
-	if s.svc.Now().Sub(s.svc.careOf(s.vault).thinnedInVainAt).Abs() < thinningPause {
+	if s.svc.Now().Sub(s.vault.State().ThinnedInVainAt).Abs() < thinningPause {
 		return model.ThinInVain, nil
 	}
 	if u.Parent.IsZero() && len(s.entries) > 0 { // the vault has an unknown part of the data already
@@ -82,6 +88,9 @@ func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thin
 		return "", err
 	}
 	result, err := s.vault.PruneAll(ctx)
+	if errors.Is(err, backend.ErrFull) {
+		return model.ThinInVain, s.pauseThinning()
+	}
 	if err != nil {
 		return "", err
 	}

@@ -39,9 +39,8 @@ type care struct {
 	checkErr error
 	pruneErr error
 
-	thinnedInVainAt time.Time // when a run last did not fit after thinning
-	reclaimedAt     time.Time // when a run last pruned leftovers
-	hasTriedCheck   bool      // the last check failed, and the owner has requested no run since
+	reclaimedAt   time.Time // when a run last pruned leftovers
+	hasTriedCheck bool      // the last check failed, and the owner has requested no run since
 
 	probedDisk btrfs.FileSystem // that was at its location during the last scheduled probe; see localDiskUnder
 }

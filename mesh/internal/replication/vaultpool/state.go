@@ -52,6 +52,8 @@ type State struct {
 	ReadBegunAt    time.Time `json:"read_begun_at,omitzero"`
 	PruneRefusedAt time.Time `json:"prune_refused_at,omitzero"` // because of damage; zero once a snapshot has been deleted since
 
+	ThinnedInVainAt time.Time `json:"thinned_in_vain_at,omitzero"` // when it was last still full after thinning
+
 	NeedsCheck bool `json:"needs_check,omitempty"` // before its usual time
 	IsSuspect  bool `json:"is_suspect,omitempty"`  // there is a sign of damage
 	NeedsPrune bool `json:"needs_prune,omitempty"` // it has been written since the last prune
