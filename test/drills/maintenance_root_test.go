@@ -12,6 +12,9 @@ import (
 // moveToBiggerDisk copies the shares with cp, and follows docs/maintenance.md. The history must continue without an alarm.
 func (d *drill) moveToBiggerDisk() {
 	d.bringBack()
+	part := d.shares()[0] + "/skipped" // too small for the guard
+	d.source.createSubvolume(part)
+	d.must(os.WriteFile(d.source.path(part+"/page"), []byte(contentOf("page")), 0o644))
 	draft := d.leaveOnlyInHistory()
 	tank := d.source.tank
 	d.whileSourceIsOff(func() {
@@ -20,9 +23,17 @@ func (d *drill) moveToBiggerDisk() {
 		tank.plug(d.source.path(""))
 		old.read(func(dir string) { d.copyShares(dir, tank.dir) })
 		old.destroy()
+		d.source.deleteSubvolume(part)
+		d.must(os.Mkdir(d.source.path(part), 0o755)) // as rsync -x leaves it
 	})
 	d.writeOffLosses()
+	d.pasteFirst(d.source, strings.Split(d.try(d.source, "pool", "adopt", "tank", "--copied").output(), "\n"))
 	d.do(d.source, "pool", "adopt", "tank", "--copied")
+	if d.readTree(d.source.path(part))["page"] != contentOf("page") {
+		d.fail(nothingVanishes, "the hints of the move have left %s empty", part)
+	}
+	d.must(os.RemoveAll(d.source.path(part + "/page"))) // the final checks know only the files of the clients
+	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{part}})
 	d.work()
 	d.syncEverywhere()
 	d.wantRestored(d.source, draft, contentOf("draft"))

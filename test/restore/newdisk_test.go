@@ -126,6 +126,23 @@ func TestAdoptCopied_LeavesTheOtherSharesToRecover(t *testing.T) {
 	})
 }
 
+func TestAdoptCopied_AcceptsNoEmptyPart(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		a.Write("photos/raw", map[string]string{"negative": "good"})
+		a.WantSynced()
+		a.CopyToNewDisk("docs", "photos")
+		a.NewShare("photos/raw", nil)
+		a.AdoptCopies(false)
+		time.Sleep(20 * time.Minute)
+		a.WantFirstHint("recover")
+		a.MustRecover(everything)
+		a.WantFile("photos/raw", "negative", "good")
+		a.WantSynced()
+		time.Sleep(2 * time.Minute)
+		a.WantQuiet()
+	})
+}
+
 func TestAdoptCopied_WaitsForAPlaceToCompareWith(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		b.Halt()

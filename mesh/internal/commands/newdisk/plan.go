@@ -30,7 +30,7 @@ const (
 	Missing    Obstacle = iota + 1 // the disk has nothing under its name
 	Folder                         // it has an ordinary directory or file
 	ReadOnly                       // it has a read-only subvolume, such as a received one
-	Empty                          // it has a subvolume without the files
+	Empty                          // it has a subvolume or directory without the files
 	Uncompared                     // no place with its history can be read
 )
 
@@ -145,7 +145,7 @@ func (s survey) examine(ctx context.Context, tasks []state.Task) (c Copy, isPend
 	if isPending, err = s.isPending(ctx, tasks[0], c.Newest); err != nil || !isPending {
 		return Copy{}, false, err
 	}
-	if c.subvolume, c.Obstacle, err = s.find(ctx, c.Name); err != nil || c.Obstacle != 0 {
+	if c.subvolume, c.Obstacle, err = s.find(ctx, c); err != nil || c.Obstacle != 0 {
 		return c, true, err
 	}
 	if c.Lacks, c.Obstacle, err = s.compare(ctx, c, tasks); err != nil || c.Obstacle != 0 {
@@ -177,13 +177,20 @@ func (s survey) isPending(ctx context.Context, t state.Task, newest model.Snapsh
 	return hasLostLineage && !isRestored, err
 }
 
-// find returns the subvolume that has the name of a share.
-func (s survey) find(ctx context.Context, name string) (btrfs.Share, Obstacle, error) {
-	named, err := s.disk.Share(ctx, name)
+// find returns the subvolume that has the name of c.
+func (s survey) find(ctx context.Context, c Copy) (btrfs.Share, Obstacle, error) {
+	named, err := s.disk.Share(ctx, c.Name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return btrfs.Share{}, Missing, nil
 	case shares.IsGone(err):
+		hasFiles, err := shares.IsFolderWithFiles(ctx, s.disk, c.Name)
+		if err != nil {
+			return btrfs.Share{}, 0, err
+		}
+		if !hasFiles && !c.Newest.Origin.IsZero() { // rsync -x leaves such a directory for each part
+			return btrfs.Share{}, Empty, nil
+		}
 		return btrfs.Share{}, Folder, nil
 	case err != nil:
 		return btrfs.Share{}, 0, err

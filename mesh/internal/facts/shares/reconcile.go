@@ -106,7 +106,7 @@ func (r reconciler) match(k known) match {
 		return match{own, Same}
 	case !isTaken:
 		return match{Relation: Gone}
-	case r.isInsideKeptShare(named.Name):
+	case r.isInsideKeptShare(named.Name) && !k.OnFormerDisk: // the owner has not deleted a part that stayed on that disk
 		return match{named, Rebuilt}
 	}
 	return match{named, Unrelated}
