@@ -75,14 +75,19 @@ func (a Adviser) forEmptyCopy(t inventory.Task) []step.Step {
 	if !t.Settings.IgnoresFiles() {
 		return []step.Step{run}
 	}
-	edit := shell.Command("sudo btrmesh task edit %s --ignore off", t.Name)
-	if t.Policy != "" {
-		edit = shell.Command("sudo btrmesh policy edit %s --ignore off", t.Policy)
-	}
+	edit := RemovePatterns(t.Name, t.Policy)
 	if t.Settings.IgnoreCaches {
 		edit += " --ignore-caches=false"
 	}
 	return []step.Step{a.run(t.Share.Appliance, edit), run.Remark("if you have corrected the patterns instead")}
+}
+
+// RemovePatterns returns the command that removes the patterns of a task, or of its policy if it has one.
+func RemovePatterns(taskName, policy string) string {
+	if policy != "" {
+		return shell.Command("sudo btrmesh policy edit %s --ignore off", policy)
+	}
+	return shell.Command("sudo btrmesh task edit %s --ignore off", taskName)
 }
 
 // ForUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.

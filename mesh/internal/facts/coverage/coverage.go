@@ -40,6 +40,8 @@ type Share struct {
 
 	IsCopied  bool // a task copies it
 	IsLeftOut bool // the owner has decided that it needs no copy
+
+	Filters []Filter // one for each task that copies it
 }
 
 // Address returns the name of s with that of its pool.
@@ -53,6 +55,8 @@ type Finding struct {
 	Folder string       // for MountInside, the path of the mount point in Share
 	Other  Share        // that has the files in use; zero if they are in no writable share
 	Files  uint64       // for ReplacedChanged; see Machine.Changed
+
+	Ignored Omission // for MountInside, if Other is copied without the mounted folder
 
 	Snapshots []string // the mount points of the snapshots on display in Mount, which keep it busy
 

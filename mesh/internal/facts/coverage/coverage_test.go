@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/snapshot/ignore"
 )
 
 func TestCompare(t *testing.T) {
@@ -86,6 +87,33 @@ func TestCompare(t *testing.T) {
 		}
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: found %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestCompare_MountOfIgnoredFolder(t *testing.T) {
+	tank := mounts.Location{Minor: 30, Path: "/"}
+	for name, c := range map[string]struct {
+		tasks []ignore.Patterns
+		want  string
+	}{
+		"folder around it":    {[]ignore.Patterns{"/downloads"}, "/downloads"},
+		"all of its entries":  {[]ignore.Patterns{"/downloads/scans/*"}, "/downloads/scans/*"},
+		"by every task":       {[]ignore.Patterns{"downloads", "/downloads"}, "/downloads"},
+		"by one task of two":  {[]ignore.Patterns{"", "/downloads"}, ""},
+		"some of its files":   {[]ignore.Patterns{"*.iso"}, ""},
+		"the mount point too": {[]ignore.Patterns{"scans"}, ""},
+	} {
+		var filters []Filter
+		for _, patterns := range c.tasks {
+			filters = append(filters, Filter{Filter: ignore.Filter{Patterns: patterns}})
+		}
+		found := Compare(Machine{
+			Shares: []Share{{At: tank.Join("p"), IsCopied: true, Filters: filters}, {At: tank.Join("q"), IsCopied: true, Filters: filters}},
+			Mounts: mounts.Table{{Path: "/tank/p/scans", On: tank.Join("p/scans"), Shows: tank.Join("q/downloads/scans")}},
+		})
+		if warns := len(found) > 0; warns != (c.want != "") || (warns && found[0].Ignored.Pattern != c.want) {
+			t.Errorf("%s: found %+v, want the pattern %q", name, found, c.want)
 		}
 	}
 }

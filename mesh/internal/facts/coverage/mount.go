@@ -54,11 +54,14 @@ func (m Machine) mountInside(mount mounts.Mount) (Finding, bool) {
 		return Finding{}, false
 	}
 	other := m.shareAt(mount.Shows)
-	if other.IsCopied || other.IsLeftOut {
+	omission, isIgnoredThere := other.ignores(mount.Shows)
+	_, isIgnoredHere := share.ignores(mount.On)
+	lacksWantedFiles := isIgnoredThere && !isIgnoredHere
+	if other.IsLeftOut || (other.IsCopied && !lacksWantedFiles) {
 		return Finding{}, false
 	}
 	folder, _ := share.At.Rel(mount.On)
-	return Finding{Kind: MountInside, Share: share, Mount: mount, Folder: folder, Other: other}, true
+	return Finding{Kind: MountInside, Share: share, Mount: mount, Folder: folder, Other: other, Ignored: omission}, true
 }
 
 // MountsInside returns the mounts that put files without a copy into a copied share.

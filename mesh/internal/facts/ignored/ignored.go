@@ -7,45 +7,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/foldersize"
-	"btrmesh/internal/machine/rockstor"
-	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/mesh/internal/facts/shares"
-	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
-
-// FilterOf returns the filter for a new copy of the subvolume of t. Patterns start at the top of its share, whether or not
-// a task copies that, so no change of a policy's selection can move them.
-func FilterOf(ctx context.Context, pool *pools.Pool, t state.Task, subvolume btrfs.Share) (ignore.Filter, error) {
-	if !t.IgnoresFiles() {
-		return ignore.Filter{}, nil
-	}
-	top, err := outermost(ctx, pool, subvolume)
-	if err != nil {
-		return ignore.Filter{}, fmt.Errorf("find the share around %s: %w", subvolume.Name, err)
-	}
-	filter := t.Filter().Within(top.Path, rockstor.MountPoint(top.Name))
-	if part := sharetree.OfNames([]string{top.Name, subvolume.Name}).At(subvolume.Name); part.Parent() != nil {
-		filter.Part = part.Parent().PathTo(part)
-	}
-	return filter, nil
-}
-
-// outermost returns the top of the share that a subvolume belongs to. Pool.Shares would omit one that a handover has frozen.
-func outermost(ctx context.Context, pool *pools.Pool, subvolume btrfs.Share) (btrfs.Share, error) {
-	for _, name := range sharetree.NamesAround(subvolume.Name) {
-		outer, err := pool.Share(ctx, name)
-		switch {
-		case shares.IsGone(err): // a plain directory
-		case err != nil:
-			return btrfs.Share{}, err
-		case outer.Elsewhere == subvolume.Elsewhere && outer.Path != "":
-			return outer, nil
-		}
-	}
-	return subvolume, nil
-}
 
 // Count walks the subvolume of t. If ctx ends first, it returns the sums so far with the error.
 func Count(ctx context.Context, pool *pools.Pool, t state.Task) (foldersize.Ignored, error) {
@@ -53,7 +18,7 @@ func Count(ctx context.Context, pool *pools.Pool, t state.Task) (foldersize.Igno
 	if err != nil {
 		return foldersize.Ignored{}, fmt.Errorf("find %s: %w", t.Share, err)
 	}
-	filter, err := FilterOf(ctx, pool, t, subvolume)
+	filter, err := shares.FilterOf(ctx, pool, t.Settings, subvolume)
 	if err != nil {
 		return foldersize.Ignored{}, err
 	}

@@ -95,7 +95,10 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 	if err != nil && len(listed) == 0 { // the task of a single unreadable share reports it
 		return err
 	}
-	inPool := coverage.Machine{Shares: describeShares(listed, pool.Name, at, report)}
+	var inPool coverage.Machine
+	if inPool.Shares, err = report.describeShares(ctx, pool, at, listed); err != nil {
+		return err
+	}
 	m.Shares = append(m.Shares, inPool.Shares...)
 	for _, old := range inPool.Shares {
 		successor, isReplaced := inPool.Successor(old)
@@ -110,24 +113,33 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 	return nil
 }
 
-// describeShares adds the facts from the tasks and policies in report to the shares of the pool at a location.
-func describeShares(listed []btrfs.Share, poolName string, at mounts.Location, report Report) (all []coverage.Share) {
-	copying := map[btrfs.UUID]Task{}
-	for _, t := range report.Tasks {
+// describeShares adds the facts from the tasks and policies in r to the shares of the pool at a location.
+func (r Report) describeShares(ctx context.Context, pool *pools.Pool, at mounts.Location, listed []btrfs.Share) ([]coverage.Share, error) {
+	copying := map[btrfs.UUID][]Task{}
+	for _, t := range r.Tasks {
 		if t.Kind == lifecycle.Replicate && t.Phase.Runs() {
-			copying[t.Share.Subvolume] = t
+			copying[t.Share.Subvolume] = append(copying[t.Share.Subvolume], t)
 		}
 	}
+	var all []coverage.Share
 	for _, share := range listed {
-		t, isCopied := copying[share.UUID]
-		s := coverage.Share{Share: share, PoolName: poolName, At: at.Join(share.Name), Former: t.Former, IsCopied: isCopied}
+		tasks, isCopied := copying[share.UUID]
+		s := coverage.Share{Share: share, PoolName: pool.Name, At: at.Join(share.Name), IsCopied: isCopied}
+		for _, t := range tasks {
+			filter, err := shares.FilterOf(ctx, pool, t.Settings, share)
+			if err != nil {
+				return nil, err
+			}
+			s.Filters = append(s.Filters, coverage.Filter{Filter: filter, Task: t.Name, Policy: t.Policy})
+			s.Former = t.Former
+		}
 		if share.Elsewhere {
 			s.At = at.Top().Join(share.Name)
 		}
-		s.IsLeftOut = !isCopied && report.isLeftOut(s)
+		s.IsLeftOut = !isCopied && r.isLeftOut(s)
 		all = append(all, s)
 	}
-	return all
+	return all, nil
 }
 
 // isLeftOut reports whether the owner has disabled the task of a subvolume or has excluded it. Policies also skip

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/mesh/internal/facts/ignored"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/contact"
@@ -24,7 +25,7 @@ type toVault struct {
 }
 
 func (v *toVault) ask(ctx context.Context, _ []state.Run) (have wire.Have, err error) {
-	if v.filter, err = ignored.FilterOf(ctx, v.pool, v.task, v.share); err != nil {
+	if v.filter, err = shares.FilterOf(ctx, v.pool, v.task.Settings, v.share); err != nil {
 		return wire.Have{}, err
 	}
 	if v.session, err = v.svc.VaultJobs.Begin(ctx, v.task); err != nil {

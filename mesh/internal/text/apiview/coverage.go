@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/internal/facts/inventory"
 )
@@ -27,6 +28,10 @@ func FindingText(f coverage.Finding) string {
 	at := control.Plain(f.Path())
 	switch f.Kind {
 	case coverage.MountInside:
+		if f.Ignored.Pattern != "" {
+			return fmt.Sprintf("%s is a mount inside %s: its files have no copy, because the pattern %s leaves them out of %s",
+				at, share, control.Plain(f.Ignored.Pattern), control.Plain(f.Other.Name))
+		}
 		return fmt.Sprintf("%s is a mount inside %s: its files are in no snapshot, so they are neither copied nor restored", at, share)
 	case coverage.ReplacedMounted:
 		old := cmp.Or(control.Plain(f.Other.Name), "the subvolume")
@@ -45,6 +50,8 @@ func FindingText(f coverage.Finding) string {
 func findingHints(f coverage.Finding) []string {
 	protect := shell.Command("sudo btrmesh protect %s  # copies it as a share of its own", f.Other.Address())
 	switch {
+	case f.Ignored.Pattern != "":
+		return []string{advice.RemovePatterns(f.Ignored.Task, f.Ignored.Policy) + "  # or narrow that pattern"}
 	case f.Kind == coverage.ReplacedChanged && f.Other.Path != "" && f.Share.Path != "":
 		return []string{shell.Command("to see the differences: sudo diff -rq %s %s", f.Other.Path, f.Share.Path), protect}
 	case f.Kind == coverage.ReplacedChanged, f.Kind == coverage.MountInside && f.Other.Name != "":

@@ -1,0 +1,34 @@
+package coverage
+
+import (
+	"path"
+
+	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/snapshot/ignore"
+)
+
+// anyName stands for every entry of a directory, because only a wildcard matches it.
+const anyName = "\x00"
+
+// Filter selects the files that a task leaves out of a share.
+type Filter struct {
+	ignore.Filter
+	Task, Policy string
+}
+
+// Omission is a pattern that leaves out a folder, with the task that has it. Policy is empty if the task has none.
+type Omission struct {
+	Pattern, Task, Policy string
+}
+
+// ignores reports whether every task of s leaves out the entries of one of its directories, and returns one of the reasons.
+func (s Share) ignores(dir mounts.Location) (omission Omission, isIgnored bool) {
+	folder, _ := s.At.Rel(dir)
+	for _, f := range s.Filters {
+		omission = Omission{Pattern: f.PatternFor(path.Join(folder, anyName)), Task: f.Task, Policy: f.Policy}
+		if omission.Pattern == "" {
+			return Omission{}, false
+		}
+	}
+	return omission, len(s.Filters) > 0
+}

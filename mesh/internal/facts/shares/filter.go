@@ -1,0 +1,46 @@
+package shares
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/mesh/pools"
+	"btrmesh/state/task"
+)
+
+// FilterOf returns the filter for a new copy of a subvolume. Patterns start at the top of its share, whether or not
+// a task copies that, so no change of a policy's selection can move them.
+func FilterOf(ctx context.Context, pool *pools.Pool, settings task.Settings, subvolume btrfs.Share) (ignore.Filter, error) {
+	if !settings.IgnoresFiles() {
+		return ignore.Filter{}, nil
+	}
+	top, err := outermost(ctx, pool, subvolume)
+	if err != nil {
+		return ignore.Filter{}, fmt.Errorf("find the share around %s: %w", subvolume.Name, err)
+	}
+	filter := settings.Filter().Within(top.Path, rockstor.MountPoint(top.Name))
+	if part, isPart := strings.CutPrefix(subvolume.Name, top.Name+"/"); isPart {
+		filter.Part = part
+	}
+	return filter, nil
+}
+
+// outermost returns the top of the share that a subvolume belongs to. Pool.Shares would omit one that a handover has frozen.
+func outermost(ctx context.Context, pool *pools.Pool, subvolume btrfs.Share) (btrfs.Share, error) {
+	for _, name := range nesting.Parents(subvolume.Name) {
+		outer, err := pool.Share(ctx, name)
+		switch {
+		case IsGone(err): // a plain directory
+		case err != nil:
+			return btrfs.Share{}, err
+		case outer.Elsewhere == subvolume.Elsewhere && outer.Path != "":
+			return outer, nil
+		}
+	}
+	return subvolume, nil
+}
