@@ -127,12 +127,14 @@ func (svc *Service) noteConnection(connected bool, now time.Time) time.Duration 
 }
 
 func (svc *Service) observeTask(t state.Task, role state.Role, inv *inventory.Inventory) placement.Task {
-	held, _ := inv.Copy(svc.Inventory.Task(t).Route())
+	entry := svc.Inventory.Task(t)
+	held, _ := inv.Copy(entry.Route())
+	counts := held.State == inventory.Intact && !held.IsInVaultBeside(entry)
 	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
 	observed := placement.Task{
 		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,
 		Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "",
-		Confirmed: held.State == inventory.Intact && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
+		Confirmed: counts && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
 	}
 	if role == shares.Copy && observed.Phase == task.Disabled { // the next takeover resumes it
 		observed.Phase = task.Retired

@@ -42,6 +42,8 @@ type Copy struct {
 	Ignored      ignore.Filter    `json:"ignored,omitzero"`
 	Remainder    ignore.Remainder `json:"remainder,omitempty"`
 
+	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // as in pools.View; earlier releases omit it
+
 	SentBy string `json:"-"` // the name that its source had at the time; known only on the holder
 
 	TakenAt    time.Time `json:"taken_at,omitzero"`
@@ -74,6 +76,11 @@ type Copy struct {
 
 // AwaitsRecovery reports whether a recovery by the successor of its source would continue c.
 func (c Copy) AwaitsRecovery() bool { return c.Inherited && !c.Archived && c.State == Intact }
+
+// IsInVaultBeside reports whether c is in a vault on the file system that t copies from, so that both would be lost together.
+func (c Copy) IsInVaultBeside(t Task) bool {
+	return !c.StoredOn.IsZero() && c.StoredOn == t.Pool && c.ID.Holder == t.Share.Appliance
+}
 
 // setNewest describes the newest snapshot of c.
 func (c *Copy) setNewest(s model.Snapshot) {

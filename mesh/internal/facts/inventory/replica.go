@@ -235,7 +235,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, ShareID: newest.ShareID(), SentBy: r.SourceName,
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
-		Alarms: r.Alarms, MassChange: r.MassChange, Repairable: r.Record.Repairable,
+		Alarms: r.Alarms, MassChange: r.MassChange, Repairable: r.Record.Repairable, StoredOn: r.Pool.StoredOn,
 	}
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setNewest(newest.Snapshot)

@@ -52,6 +52,8 @@ func (svc *Service) obstacle(list []control.Condition, t inventory.Task, isFull 
 		switch {
 		case c.Code == codeReadOnly && c.Level == control.Note: // it holds up no copy
 			return false
+		case c.Code == codeVaultOnSource:
+			return c.Subject == t.TargetPool && svc.copiesToOwnDisk(t)
 		case slices.Contains(applianceFaults, c.Code):
 			return c.Subject == target
 		case slices.Contains(poolFaults, c.Code), c.Code == codeLowSpace && isFull:

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
@@ -22,6 +23,7 @@ const (
 	codeVaultUnconfirmed = "vault.unconfirmed"
 	codeVaultUnchecked   = "vault.unchecked"
 	codeVaultInMemory    = "vault.in_memory"
+	codeVaultOnSource    = "vault.on_source"
 )
 
 // CodeVaultSlow is the code of the notice that a vault is late with an answer.
@@ -65,6 +67,7 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
 			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
 	}
+	list = append(list, svc.vaultOnSource(v)...)
 	switch state := v.State(); {
 	case state.KeyRevoked:
 		revoked := fail.VaultKeyRevoked(v.Name())
@@ -103,6 +106,34 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		}
 	}
 	return append(list, svc.bucketConditions(v)...)
+}
+
+// vaultOnSource reports an available vault that is on the disk of a share that it should protect.
+func (svc *Service) vaultOnSource(v *vaultpool.Vault) []control.Condition {
+	pool := v.View()
+	tasks := svc.View.Inventory.ReportOf(svc.Me).Tasks
+	i := slices.IndexFunc(tasks, func(t inventory.Task) bool { return t.TargetPool == pool.Name && svc.copiesToOwnDisk(t) })
+	if i < 0 || !pool.IsOpen() {
+		return nil
+	}
+	hints := []string{
+		"once its own disk is mounted there: " + syncHint,
+		shell.Command("once its files are on another disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+	}
+	return []control.Condition{apiview.Condition(codeVaultOnSource, pool.Name, control.Degraded, hints,
+		"vault %s does not count as a copy of the shares in pool %s, because %s is in that pool too.",
+		v.Name(), tasks[i].PoolName, control.Plain(pool.Path))}
+}
+
+// copiesToOwnDisk reports whether t is a running local task whose vault is on the file system of its share.
+func (svc *Service) copiesToOwnDisk(t inventory.Task) bool {
+	if t.Target != svc.Me || !t.Phase.Runs() {
+		return false
+	}
+	return slices.ContainsFunc(svc.VaultJobs.Vaults.All(), func(v *vaultpool.Vault) bool {
+		storedOn := v.State().StoredOn
+		return v.PoolName() == t.TargetPool && !storedOn.IsZero() && storedOn == t.Pool
+	})
 }
 
 // bucketConditions lets the owner accept the weaknesses that some providers cannot avoid. A bucket that never had
