@@ -234,6 +234,7 @@ var (
 		{rockstor, converted, filesDeleted},
 		{quickStart, excluded, standInAttacked},
 		{rockstor, plain, mountsDiffer},
+		{vaultDisk, plain, mountsDiffer},
 		{rotatingDisks, plain, placeFull},
 		{btrfsDisk, plain, placeThinned},
 		{btrfsDisk, plain, shareReplaced},

@@ -3,8 +3,10 @@
 package drills
 
 import (
+	"cmp"
 	"os"
 	"slices"
+	"strings"
 )
 
 // useMounts lets clients see other files than those of a share: in a folder, in another mount, and through an export.
@@ -13,6 +15,64 @@ func (d *drill) useMounts() {
 	d.mountOverFolder()
 	d.nestMounts()
 	d.swapExportedShare()
+	if only := d.places[0]; len(d.places) == 1 && only.kind == usbVault {
+		d.mountIgnoredFolder()
+		d.putVaultOnSource(only)
+	}
+}
+
+// mountIgnoredFolder shows a folder that the only place leaves out at a path that no pattern matches.
+func (d *drill) mountIgnoredFolder() {
+	share := d.shares()[0]
+	downloads := d.live.path(d.shares()[1] + "/downloads")
+	scans := d.live.path(share + "/scans")
+	d.must(os.MkdirAll(downloads+"/scans", 0o755))
+	d.must(os.Mkdir(scans, 0o755))
+	d.system("mount", "--bind", downloads+"/scans", scans)
+	d.do(d.live, "policy", "edit", firstVault, "--ignore", "/downloads", "--ignore", cmp.Or(d.ignored, "*.tmp"))
+	d.sync()
+	d.followWarning(share, "share.mount_inside", func() {})
+	d.system("umount", scans)
+	d.must(os.Remove(scans))
+	d.must(os.RemoveAll(downloads))
+	d.do(d.live, "policy", "edit", firstVault, "--ignore", cmp.Or(d.ignored, "off"))
+	d.sync()
+}
+
+// putVaultOnSource leaves a copy of a vault beneath its mount point, on the disk of the shares, and starts without the backup disk.
+func (d *drill) putVaultOnSource(p *place) {
+	port := p.disk.dir
+	beneath := d.source.path(".usb")
+	d.must(os.Mkdir(beneath, 0o755))
+	d.source.shutDown()
+	d.copyVault(p, vaultIn(beneath))
+	p.disk.unplug()
+	d.system("mount", "--bind", beneath, port)
+	d.switchOn(d.source)
+	d.followWarning(d.shares()[0], "vault.on_source", func() {
+		d.system("umount", "--lazy", port)
+		d.attach(p)
+	})
+	d.must(os.RemoveAll(beneath))
+}
+
+// followWarning awaits a warning about a share, does the manual work, and pastes the first hint. The share must become safe.
+func (d *drill) followWarning(share, code string, prepare func()) {
+	warning, found := d.awaitUnsafe(share, code)
+	prepare()
+	if !found {
+		return
+	}
+	command, _, _ := strings.Cut(warning.Hints[0], "  #")
+	_, args, _ := strings.Cut(command, "btrmesh ")
+	d.do(d.live, strings.Fields(args)...)
+	if !eventually(*patience, func() bool { return d.isCalledSafe(share) }) {
+		d.fail(hintsLeadHome, "%s is not safe after %s", share, command)
+	}
+}
+
+func (d *drill) isCalledSafe(share string) bool {
+	return slices.Contains(d.live.status().Protection, protection{d.live.name, "tank", share, "safe"})
 }
 
 // nestMounts mounts one share inside a mount of another, like @home in @, and restores a file by that path.
