@@ -101,7 +101,9 @@ func (b *Browser) resolve(given, cwd string) ([]place, error) {
 		case len(shares) == 1 && !filetree.ValidPath(rel):
 			return nil, control.Usage("%q is not a valid path.", given)
 		case len(shares) == 1:
-			return b.placesOf(shares[0], rel), nil
+			// The address of a replica selects nothing around it. The plain name of its share does, as on the source.
+			isPlainName := candidate == path.Join(shares[0].Nickname, rel)
+			return b.placesOf(shares[0], rel, isPlainName || !shares[0].isReplica()), nil
 		}
 	}
 	if len(b.Unavailable) > 0 {
@@ -118,15 +120,15 @@ func (b *Browser) resolve(given, cwd string) ([]place, error) {
 	return nil, fail.PathOutsideShares(given, known)
 }
 
-// placesOf returns the shares that contain a path of the named share, innermost first. The address of a
-// replica selects nothing around it.
-func (b *Browser) placesOf(named Share, rel string) []place {
+func (s Share) isReplica() bool { return s.Nickname != "" }
+
+// placesOf returns the shares that contain a path of the named share, innermost first. withOuter includes those around it.
+func (b *Browser) placesOf(named Share, rel string, withOuter bool) []place {
 	places := []place{{named, rel}}
-	isReplica := named.Nickname != ""
 	for _, s := range b.Shares {
 		rest, contains := filetree.Rel(s.Path, path.Join(named.Path, rel))
 		isInner := len(s.Path) > len(named.Path)
-		isOuter := len(s.Path) < len(named.Path) && !isReplica
+		isOuter := len(s.Path) < len(named.Path) && withOuter
 		if contains && s.Path != "" && s.Family == named.Family && (isInner || isOuter) {
 			places = append(places, place{s, rest})
 		}
