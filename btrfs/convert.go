@@ -263,6 +263,10 @@ func (c *converter) retireFolder(ctx context.Context, aside *os.File) error {
 	if _, err := statEntry(aside, evacuatedName); errors.Is(err, unix.ENOENT) {
 		return nil
 	}
+	c.Swapped = true
+	if err := c.declare(); err != nil {
+		return err
+	}
 	if err := c.recent.awaitWriters(ctx, c.outer); err != nil {
 		return err
 	}

@@ -39,7 +39,12 @@ func (c *converter) createShare(holder *os.File) (fileTree, error) {
 	if err != nil {
 		return fileTree{}, err
 	}
+	info, err := Info(share.root)
+	if err != nil {
+		return fileTree{}, errors.Join(err, share.root.Close())
+	}
 	c.ShareID = share.id
+	c.ShareUUID = info.UUID
 	if err := c.write(c.work, conversionRecordName); err != nil {
 		return fileTree{}, errors.Join(err, share.root.Close())
 	}

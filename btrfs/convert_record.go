@@ -57,6 +57,9 @@ type conversionRecord struct {
 	OuterID uint64 `json:"outer_id"` // of the subvolume that had the folder
 	Folder  []byte `json:"folder"`   // the path in that subvolume, which need not be UTF-8
 	ShareID uint64 `json:"share_id"` // of the new subvolume
+
+	ShareUUID UUID `json:"share_uuid"`
+	Swapped   bool `json:"swapped,omitempty"` // the conversion can no longer be undone
 }
 
 func (r conversionRecord) write(dir *os.File, name string) error {
@@ -132,7 +135,7 @@ func (p *Pool) PendingConversions() (list []PendingConversion, err error) {
 	return list, nil
 }
 
-// declare stores the record for [Pool.ConvertedPaths].
+// declare stores the record for [Pool.ConvertedFolders].
 func (c *converter) declare() error {
 	dir, err := c.pool.Dir(convertedName, strconv.FormatUint(c.OuterID, 10))
 	if err != nil {
@@ -142,9 +145,16 @@ func (c *converter) declare() error {
 	return c.write(dir, string(c.id))
 }
 
-// ConvertedPaths returns the directories of a share whose files [Pool.Convert] has moved into a nested subvolume that
-// is still in that place. They include the hidden directory through which the files left.
-func (p *Pool) ConvertedPaths(share Share) (paths []string, err error) {
+// ConvertedFolder is a directory whose files [Pool.Convert] has moved into a new subvolume.
+type ConvertedFolder struct {
+	Path    string // relative to the share, at that time
+	Aside   string // the hidden directory through which the files left
+	Share   UUID   // the new subvolume
+	InPlace bool   // the subvolume is still at Path
+}
+
+// ConvertedFolders returns all folders of a share that were converted, even if their subvolumes have been moved or deleted.
+func (p *Pool) ConvertedFolders(share Share) (folders []ConvertedFolder, err error) {
 	defer wrapError("list converted folders of", share.Name, &err)
 	dir := []string{convertedName, strconv.FormatUint(share.ID, 10)}
 	ids, err := p.conversionsIn(dir...)
@@ -161,11 +171,13 @@ func (p *Pool) ConvertedPaths(share Share) (paths []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if there, err := infoBeneath(root, string(record.Folder)); err == nil && there.ID == record.ShareID {
-			paths = append(paths, string(record.Folder), id.aside())
+		there, err := infoBeneath(root, string(record.Folder))
+		inPlace := err == nil && there.ID == record.ShareID
+		if inPlace || record.Swapped {
+			folders = append(folders, ConvertedFolder{Path: string(record.Folder), Aside: id.aside(), Share: record.ShareUUID, InPlace: inPlace})
 		}
 	}
-	return paths, nil
+	return folders, nil
 }
 
 // deleteSubvolume deletes a subvolume of the work directory, if it exists.

@@ -387,8 +387,11 @@ func TestCountChanges_PassesOverConvertedFolders(t *testing.T) {
 	c.sh("rm ../other")
 	share, err := c.pool.Share(t.Context(), "share")
 	must(t, err)
-	paths, err := c.pool.ConvertedPaths(share)
-	must(t, err)
+	folders, err := c.pool.ConvertedFolders(share)
+	if err != nil || len(folders) != 1 || !folders[0].InPlace {
+		t.Fatalf("the converted folders are %+v, %v; want one in its place", folders, err)
+	}
+	paths := []string{folders[0].Path, folders[0].Aside}
 	take()
 	for _, before := range snapshots[:3] {
 		request := btrfs.CountRequest{Before: before, After: snapshots[3], Moved: &btrfs.Directories{Paths: paths}}
@@ -397,7 +400,8 @@ func TestCountChanges_PassesOverConvertedFolders(t *testing.T) {
 		}
 	}
 	c.sh("cd ..; mv music renamed; subvolumes music")
-	if paths, err := c.pool.ConvertedPaths(share); err != nil || len(paths) > 0 {
-		t.Errorf("another subvolume counts as converted: %q, %v", paths, err)
+	want := btrfs.ConvertedFolder{Path: paths[0], Aside: paths[1], Share: uuidAt(t, filepath.Join(outer, paths[0], "../renamed"))}
+	if folders, err := c.pool.ConvertedFolders(share); err != nil || len(folders) != 1 || folders[0] != want {
+		t.Errorf("after a rename, the converted folders are %+v, %v; want %+v", folders, err, want)
 	}
 }

@@ -13,7 +13,7 @@ type Converter interface {
 	Convert(ctx context.Context, folder btrfs.Folder, report func(btrfs.ConvertStep)) (btrfs.Conversion, error)
 	PendingConversions() ([]btrfs.PendingConversion, error)
 	SettleConversion(ctx context.Context, pending btrfs.PendingConversion, report func(btrfs.ConvertStep)) (btrfs.Conversion, error)
-	ConvertedPaths(share btrfs.Share) ([]string, error)
+	ConvertedFolders(share btrfs.Share) ([]btrfs.ConvertedFolder, error)
 }
 
 var _ Converter = (*btrfs.Pool)(nil)
@@ -24,13 +24,13 @@ func (p *Pool) Converter() (Converter, bool) {
 	return c, ok
 }
 
-// ConvertedPaths calls [btrfs.Pool.ConvertedPaths].
-func (p *Pool) ConvertedPaths(share btrfs.Share) ([]string, error) {
+// ConvertedFolders calls [btrfs.Pool.ConvertedFolders].
+func (p *Pool) ConvertedFolders(share btrfs.Share) ([]btrfs.ConvertedFolder, error) {
 	c, ok := p.Converter()
 	if !ok {
 		return nil, nil
 	}
-	return Read(p, func() ([]string, error) { return c.ConvertedPaths(share) })
+	return Read(p, func() ([]btrfs.ConvertedFolder, error) { return c.ConvertedFolders(share) })
 }
 
 // PendingConversions calls [btrfs.Pool.PendingConversions].

@@ -18,7 +18,7 @@ func (d *drill) shortenHistory() {
 	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{share}})
 	d.do(d.live, "policy", "edit", firstVault, "--keep-target", "last=1")
 	d.ignoreEverything(p, share)
-	d.deleteUncopiedPart(p, share)
+	d.loseUncopiedParts(p, share)
 }
 
 // ignoreEverything saves the pattern * by mistake, and corrects it after some runs.
@@ -32,21 +32,47 @@ func (d *drill) ignoreEverything(p *place, share string) {
 	d.must(os.Remove(d.live.path(draft))) // the final checks know only the files of the clients
 }
 
-// deleteUncopiedPart converts a folder while no policy gives the part a task, and then deletes it by mistake.
-func (d *drill) deleteUncopiedPart(p *place, share string) {
-	folder := d.live.path(share + "/notes")
-	page := share + "/notes/page"
-	d.must(os.Mkdir(folder, 0o755))
-	d.must(os.WriteFile(d.live.path(page), []byte(contentOf(page)), 0o644))
-	d.sync()
+// loseUncopiedParts converts folders while no policy gives the parts tasks, and then deletes them by mistake. Each folder is
+// newer than the snapshots that stay for the others.
+func (d *drill) loseUncopiedParts(p *place, share string) {
 	settings := d.newDir("export") + "/settings"
 	d.must(os.WriteFile(settings, []byte(d.live.mustRun("export").stdout), 0o600))
 	d.do(d.live, "policy", "remove", firstVault, "--keep-tasks")
+	d.deleteRenamedPart(p, share+"/notes")
+	d.deleteInnerPart(p, share+"/figures")
+	d.do(d.live, "apply", settings)
+}
+
+func (d *drill) deleteRenamedPart(p *place, part string) {
+	page := d.backUpPage(part)
+	folder := d.live.path(part)
 	d.do(d.live, "share", "convert", folder)
 	d.wantKeptIn(p, page)
-	d.system("btrfs", "subvolume", "delete", folder)
+	d.must(os.Rename(folder, folder+"-old"))
+	d.sync()
+	d.system("btrfs", "subvolume", "delete", folder+"-old")
 	d.wantKeptIn(p, page)
-	d.do(d.live, "apply", settings)
+}
+
+// deleteInnerPart copies a new part, but deletes the one inside it before any snapshot lists that.
+func (d *drill) deleteInnerPart(p *place, part string) {
+	page := d.backUpPage(part + "/raw")
+	folder := d.live.path(part)
+	d.do(d.live, "share", "convert", folder)
+	d.do(d.live, "share", "convert", folder+"/raw")
+	d.system("btrfs", "subvolume", "delete", folder+"/raw")
+	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{part}})
+	d.do(d.live, "task", "add", part, "--to", p.disk.label, "--every", "1h", "--keep-target", "last=1")
+	d.wantKeptIn(p, page)
+}
+
+// backUpPage creates a folder with one file, syncs, and returns the name of the file.
+func (d *drill) backUpPage(folder string) string {
+	page := folder + "/page"
+	d.must(os.MkdirAll(d.live.path(folder), 0o755))
+	d.must(os.WriteFile(d.live.path(page), []byte(contentOf(page)), 0o644))
+	d.sync()
+	return page
 }
 
 // wantKeptIn lets retention work, and then restores a file from the disk of a vault alone.

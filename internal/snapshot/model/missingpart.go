@@ -8,7 +8,7 @@ import (
 
 // Files move from a share into its parts, as when a folder becomes a subvolume. A snapshot whose part has no copy
 // therefore does not replace the snapshots before it. The rule needs only the lists of parts, so it also covers a
-// conversion by hand.
+// conversion by hand. It ends with the last retained snapshot that lists the part, which may be a scratch subvolume.
 
 // HasPart reports whether a copy of a part is available.
 type HasPart func(Part) bool
@@ -31,17 +31,15 @@ func LastBeforeMissing(history []Snapshot, missing Part, has HasPart) int {
 }
 
 // KeptForMissingParts returns the indexes of the snapshots that may have the last copy of the files of a part which a
-// retained snapshot lacks. It includes a snapshot that was restored without that part, and the last one with a converted
-// part that was deleted before its first copy, because no later one shows the loss. history is as for AbandonedTips.
+// retained snapshot lacks. It includes a snapshot that was restored without that part, because no later one shows the
+// loss. history is as for AbandonedTips.
 func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, has HasPart) (kept []int) {
 	isSettled := map[btrfs.UUID]bool{} // by a later snapshot
 	for i, s := range slices.Backward(history) {
 		hasNext := i < len(history)-1
 		wasRestored := hasNext && history[i+1].takesOverFrom(s)
 		for _, part := range s.Provenance.Parts {
-			wasDeleted := hasNext && s.hasUncopiedFolder(part, has) && history[i+1].isWithout(part)
-			isLastTrace := wasRestored || wasDeleted
-			if !isLastTrace && !isRetained(i) {
+			if !wasRestored && !isRetained(i) {
 				continue
 			}
 			isOpen := wasRestored || part.Share.IsZero() || !isSettled[part.Share]
@@ -51,7 +49,7 @@ func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, ha
 			}
 			switch last := LastBeforeMissing(history[:i+1], part, has); {
 			case last < 0:
-			case isLastTrace:
+			case wasRestored:
 				kept = append(kept, last, i)
 			default:
 				kept = append(kept, last)
@@ -60,17 +58,6 @@ func KeptForMissingParts(history []Snapshot, isRetained func(index int) bool, ha
 	}
 	slices.Sort(kept)
 	return slices.Compact(kept)
-}
-
-// hasUncopiedFolder reports whether a part of s is known to have been a folder, and has no copy of any age. Other parts may
-// be scratch subvolumes, each of which would hold snapshots for ever.
-func (s Snapshot) hasUncopiedFolder(part Part, has HasPart) bool {
-	return slices.Contains(s.Provenance.Converted, part.Path) && !has(Part{Share: part.Share})
-}
-
-// isWithout reports whether the share is known to have lacked a part at the time of s.
-func (s Snapshot) isWithout(part Part) bool {
-	return s.Provenance.ListsParts && !slices.ContainsFunc(s.Provenance.Parts, func(p Part) bool { return p.Share == part.Share })
 }
 
 // takesOverFrom reports whether s is of another subvolume than previous, and knows no later state of that one.

@@ -49,7 +49,9 @@ type Provenance struct {
 	// Remainder says whether Ignored has left any file.
 	Remainder ignore.Remainder `json:"remainder,omitempty"`
 
-	// Converted lists the directories whose files "share convert" has moved into parts, at any time in the past.
+	// Conversions lists all that were ever made in the subvolume, whatever has become of their results.
+	Conversions []Conversion `json:"conversions,omitempty"`
+	// Converted lists the directories that those have emptied, for the parts that are still in their places.
 	Converted []string `json:"converted,omitempty"`
 
 	// Era changes when the source's clock jumps. Times of different eras are not comparable.
@@ -125,6 +127,7 @@ func (p Provenance) Encode() (string, error) {
 	withoutParts.ListsParts = false
 	withoutLists := withoutParts
 	withoutLists.Converted = nil
+	withoutLists.Conversions = nil
 	for _, candidate := range []Provenance{p, withoutExcluded, withoutParts, withoutLists} {
 		text, err := json.Marshal(candidate)
 		if err != nil {
@@ -161,7 +164,11 @@ func ParseProvenance(text string) (Provenance, error) {
 			return Provenance{}, fmt.Errorf("parse provenance: part %.80q is not inside its share", part.Path)
 		}
 	}
-	for _, folder := range p.Converted {
+	folders := slices.Clone(p.Converted)
+	for _, c := range p.Conversions {
+		folders = append(folders, c.Folder)
+	}
+	for _, folder := range folders {
 		if !isInsideShare(folder) {
 			return Provenance{}, fmt.Errorf("parse provenance: folder %.80q is not inside its share", folder)
 		}

@@ -29,18 +29,26 @@ func (o *Order) earlierFiles(at string, s model.Snapshot) EarlierFiles {
 	return files
 }
 
-// lastWithout returns the last snapshot of outer from before a part went missing.
-func (o *Order) lastWithout(outer nesting.Part, part model.Part, has model.HasPart) (model.Snapshot, bool) {
+// historyUpTo returns the history of a subvolume, ending with its chosen snapshot.
+func (o *Order) historyUpTo(outer nesting.Part) []model.Snapshot {
 	history := o.history()
 	if outer.Path != "." {
 		history = o.Finder.HistoryOf(outer.Snapshot.Share, o.Finder.TasksOf(outer.Snapshot))
 	}
 	chosen := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == outer.Snapshot.Origin })
-	last := model.LastBeforeMissing(history[:chosen+1], part, has)
-	if last < 0 {
-		return model.Snapshot{}, false
+	return history[:chosen+1]
+}
+
+// recordOf returns the subvolume whose snapshot lists the part at a path, and the entry in that list.
+func (c Choice) recordOf(at string) (outer nesting.Part, recorded model.Part, found bool) {
+	for _, outer := range c.subvolumes() {
+		for _, recorded := range outer.Snapshot.Provenance.Parts {
+			if path.Join(outer.Path, recorded.Path) == at {
+				return outer, recorded, true
+			}
+		}
 	}
-	return history[last], true
+	return nesting.Part{}, model.Part{}, false
 }
 
 // movedFiles locates the files that moved between a part and the subvolume around it, if c has them from different times.
@@ -50,12 +58,8 @@ func (o *Order) movedFiles(c Choice, part nesting.Part) EarlierFiles {
 	if c.Named || o.Purpose == ForTest {
 		return EarlierFiles{}
 	}
-	for _, outer := range c.subvolumes() {
-		for _, recorded := range outer.Snapshot.Provenance.Parts {
-			if path.Join(outer.Path, recorded.Path) == part.Path {
-				return o.beforeDrift(outer, recorded)
-			}
-		}
+	if outer, recorded, found := c.recordOf(part.Path); found {
+		return o.beforeDrift(outer, recorded)
 	}
 	return EarlierFiles{}
 }
@@ -69,8 +73,9 @@ func (o *Order) beforeDrift(outer nesting.Part, recorded model.Part) EarlierFile
 	if i := indexOf(recorded); i >= 0 {
 		return o.earlierFiles(path.Join(outer.Path, recorded.Path), history[i])
 	}
-	if last, found := o.lastWithout(outer, recorded, func(p model.Part) bool { return indexOf(p) >= 0 }); found {
-		return o.earlierFiles(outer.Path, last)
+	around := o.historyUpTo(outer)
+	if last := model.LastBeforeMissing(around, recorded, func(p model.Part) bool { return indexOf(p) >= 0 }); last >= 0 {
+		return o.earlierFiles(outer.Path, around[last])
 	}
 	return EarlierFiles{}
 }

@@ -37,17 +37,42 @@ func (o *Order) formerFolders(c Choice) (folders []FormerFolder) {
 			if !part.IsWanted() || !slices.ContainsFunc(c.Parts, staysEmpty) {
 				continue
 			}
-			last, found := o.lastWithout(outer, part, hasNoPart)
+			folder, found := o.findFolder(c, at)
 			if !found {
 				continue
 			}
-			folders = append(folders, FormerFolder{
-				EarlierFiles: o.earlierFiles(at, last), Part: at, IsCertain: slices.Contains(outer.Snapshot.Provenance.Converted, part.Path),
-				outer: outer.Path, dir: part.Path, wasCopied: o.Finder.wasCopied(part.Share),
-			})
+			folder.wasCopied = o.Finder.wasCopied(part.Share)
+			folders = append(folders, folder)
 		}
 	}
 	return folders
+}
+
+// findFolder follows the part at a path back to the last snapshot from before it was a subvolume. That snapshot is of a
+// share further out if the one around the part was a folder too.
+func (o *Order) findFolder(c Choice, at string) (FormerFolder, bool) {
+	folder := FormerFolder{Part: at, IsCertain: true, outer: at}
+	for {
+		outer, part, found := c.recordOf(folder.outer)
+		if !found {
+			return FormerFolder{}, false
+		}
+		history := o.historyUpTo(outer)
+		last, dir := model.LastAsFolder(history, part)
+		_, isRecorded := outer.Snapshot.Provenance.ConversionTo(part.Share)
+		folder.IsCertain = folder.IsCertain && isRecorded
+		folder.outer = outer.Path
+		folder.dir = path.Join(dir, folder.dir)
+		if last < 0 {
+			continue
+		}
+		formerPath := path.Join(folder.outer, folder.dir)
+		folder.EarlierFiles = o.earlierFiles(formerPath, history[last])
+		if formerPath != at && o.Purpose != ForTest {
+			folder.To = path.Join(o.Pool.Path, o.As, at)
+		}
+		return folder, true
+	}
 }
 
 // wasCopied reports whether a task or a report knows of a copy of a subvolume.
@@ -77,7 +102,16 @@ func (x Fetcher) HasFolder(ctx context.Context, c Choice, at string) bool {
 	if inner.Path == at {
 		return c.RestoresFolder(at)
 	}
-	return inner.Snapshot.Provenance.ListsParts && x.hasDirectory(ctx, inner.Snapshot, strings.TrimPrefix(at, inner.Path+"/"))
+	source := inner.Snapshot
+	dir := strings.TrimPrefix(at, inner.Path+"/")
+	for _, folder := range c.FormerFolders {
+		if folder.Part == inner.Path && folder.IsRestored {
+			source = folder.source
+			dir = path.Join(folder.dir, dir)
+		}
+	}
+	isPlaceholder := slices.ContainsFunc(source.Provenance.Parts, func(p model.Part) bool { return p.Path == dir })
+	return source.Provenance.ListsParts && !isPlaceholder && x.hasDirectory(ctx, source, dir)
 }
 
 func (x Fetcher) hasDirectory(ctx context.Context, s model.Snapshot, dir string) bool {
@@ -117,13 +151,16 @@ func (a *Assembling) addFormerFolder(ctx context.Context, folder FormerFolder) e
 	return nil
 }
 
-// LastBeforePart names the last snapshot of the share around that of t from before it had that part, or returns "".
+// LastBeforePart names the last snapshot of a share around that of t from before it had that part, or returns "".
 func (f *Finder) LastBeforePart(t state.Task) string {
 	outer := f.outline().At(t.Share).Parent()
 	if outer == nil {
 		return ""
 	}
-	return lastBeforePart(f.HistoryOf(outer.Items[0].ShareUUID, outer.Items), t)
+	if name := lastBeforePart(f.HistoryOf(outer.Items[0].ShareUUID, outer.Items), t); name != "" {
+		return name
+	}
+	return f.LastBeforePart(outer.Items[0])
 }
 
 func lastBeforePart(history []model.Snapshot, t state.Task) string {

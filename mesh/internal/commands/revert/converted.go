@@ -47,14 +47,15 @@ func (p *Plan) previewFolders(outer *Step) error {
 	if !outer.IsLive() || p.Kind.IsTakeover() {
 		return nil
 	}
-	converted, err := p.Pool.ConvertedPaths(outer.Live.Share)
+	converted, err := p.Pool.ConvertedFolders(outer.Live.Share)
 	if err != nil {
 		return err
 	}
 	for _, rel := range outer.Live.Nested {
 		at := path.Join(outer.Path, rel)
 		isNewer := p.replaceNewerNotice(at, restore.PartMayGetFolder)
-		if isNewer && slices.Contains(converted, rel) && p.stepAt(at) == nil {
+		isHere := func(folder btrfs.ConvertedFolder) bool { return folder.InPlace && folder.Path == rel }
+		if isNewer && slices.ContainsFunc(converted, isHere) && p.stepAt(at) == nil {
 			return errPartWithoutTask(control.CodeShareExists, path.Join(outer.Live.Name, rel))
 		}
 	}

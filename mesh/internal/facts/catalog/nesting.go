@@ -20,6 +20,7 @@ type nesting struct {
 	partOf   map[btrfs.UUID][]btrfs.UUID // the snapshots that list it as a part
 	together map[btrfs.UUID][]btrfs.UUID // the snapshots that make up one state of a share, including itself
 	received *arrivals                   // nil on a source, and if the replicas were not listed
+	holdings *model.Holdings             // nil if the snapshots were not listed
 }
 
 // nested is a snapshot with the facts that relate it to others.
@@ -43,13 +44,17 @@ func (r reading) sourceNesting(all []btrfs.Snapshot) (nesting, error) {
 		}
 	}
 	list := make([]nested, len(all))
+	holdings := model.NewHoldings()
 	for i, snap := range all {
 		list[i] = nested{local: snap.UUID, origin: snap.Origin, set: setOf[snap.ShareUUID], taken: snap.Time}
 		if stored := r.stored.of(snap.UUID); stored.Provenance != nil {
 			list[i].parts = stored.Provenance.Parts
+			holdings.Add(snap.ShareUUID, btrfs.UUID{}, *stored.Provenance)
 		}
 	}
-	return relate(list), nil
+	n := relate(list)
+	n.holdings = holdings
+	return n, nil
 }
 
 // enclosing returns the identities of the source snapshots that list one of some others as a part.
@@ -105,6 +110,7 @@ func (r reading) replicaNesting(ctx context.Context, source string) (nesting, er
 	isComplete := unreadable == nil
 	var list []nested
 	received := newArrivals()
+	holdings := model.NewHoldings()
 	for _, replica := range replicas {
 		hasProblem := slices.ContainsFunc(replica.Snapshots, func(got receive.Received) bool { return got.Problem != "" })
 		isComplete = isComplete && !hasProblem // it may be a failed read, which also hides the source
@@ -116,11 +122,13 @@ func (r reading) replicaNesting(ctx context.Context, source string) (nesting, er
 			list = append(list, nested{got.UUID, got.Snapshot, facts.provenance.Parts, got.Set, got.Taken})
 			if got.Problem == "" {
 				received.add(got, facts.provenance)
+				holdings.Add(got.ShareUUID, got.Lineage, facts.provenance)
 			}
 		}
 	}
 	n := relate(list)
 	n.received = received
+	n.holdings = holdings
 	if isVersioned && isComplete {
 		r.cache.nesting.Store(&knownNesting{n, version, source})
 	}

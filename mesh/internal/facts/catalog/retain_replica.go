@@ -174,7 +174,7 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 		rules[i] = append(rules[i], ruleIgnoredFiles)
 	}
 	if received := protections.nesting.received; received != nil {
-		for _, i := range model.KeptForMissingParts(history, retainedBy(rules), received.hasPart) {
+		for _, i := range protections.nesting.holdings.KeptForMovedFiles(history, retainedBy(rules), received.hasPart) {
 			rules[i] = append(rules[i], ruleMissingPart)
 		}
 		if i, rule := received.lastWithFiles(history); i >= 0 && !slices.Contains(rules[i], rule) {

@@ -72,7 +72,7 @@ func (p *Pool) PruneTask(ctx context.Context, s TaskState) ([]Entry, error) {
 	if len(held) == 0 || (len(held) == 1 && s.keepsAlone(held[0])) {
 		return nil, nil
 	}
-	r, err := p.readAround(ctx, held)
+	r, err := p.readAround(ctx, s.Task, held)
 	if err != nil {
 		return nil, err
 	}
@@ -121,13 +121,20 @@ func (p *Pool) readSource(ctx context.Context) (sourceReading, error) {
 	return r.withSource(all)
 }
 
-// readAround is like readSource, but may omit the snapshots that cannot protect the given ones.
-func (p *Pool) readAround(ctx context.Context, snapshots []btrfs.Snapshot) (sourceReading, error) {
+// readAround is like readSource, but may omit the snapshots that cannot affect the given ones of t.
+func (p *Pool) readAround(ctx context.Context, t state.Task, snapshots []btrfs.Snapshot) (sourceReading, error) {
 	r, err := p.read()
 	if err != nil {
 		return sourceReading{}, err
 	}
 	if len(r.pins) > 0 { // a pin also protects the snapshots that were taken with it
+		return p.readSource(ctx)
+	}
+	hasConversions := func(snap btrfs.Snapshot) bool {
+		recorded := r.stored.of(snap.UUID).Provenance
+		return recorded != nil && len(recorded.Conversions) > 0
+	}
+	if t.LocalOnly && slices.ContainsFunc(snapshots, hasConversions) { // the snapshots of the new subvolumes decide
 		return p.readSource(ctx)
 	}
 	enclosing, err := r.enclosing(snapshots)
@@ -246,7 +253,10 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 	}
 	if t.LocalOnly { // otherwise the target keeps the history
 		wasTaken := func(part model.Part) bool { return !part.Snapshot.IsZero() }
-		for _, i := range model.KeptForMissingParts(Snapshots(entries), retainedBy(rules), wasTaken) {
+		kept := model.KeptForMissingParts(history, retainedBy(rules), wasTaken)
+		kept = append(kept, model.KeptForConversions(history, protections.nesting.holdings)...)
+		slices.Sort(kept)
+		for _, i := range slices.Compact(kept) {
 			rules[i] = append(rules[i], ruleMissingPart)
 		}
 	}

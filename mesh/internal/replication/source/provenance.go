@@ -86,9 +86,16 @@ func (svc *Service) provenanceOf(
 	if err != nil {
 		return model.Provenance{}, err
 	}
-	provenance.Converted, err = pool.ConvertedPaths(share)
+	converted, err := pool.ConvertedFolders(share)
 	if err != nil {
 		return model.Provenance{}, err
+	}
+	for _, folder := range converted {
+		conversion := model.Conversion{Folder: strings.ToValidUTF8(folder.Path, "\uFFFD"), Share: folder.Share}
+		provenance.Conversions = append(provenance.Conversions, conversion)
+		if folder.InPlace {
+			provenance.Converted = append(provenance.Converted, folder.Path, folder.Aside)
+		}
 	}
 	taken := originsByShare(together)
 	for _, part := range parts {

@@ -1,0 +1,57 @@
+//go:build root
+
+package restore
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestRecover_FollowsAConvertedPartToItsFolder(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ copied, from, to string }{
+		"renamed part":         {from: "raw", to: "negatives"},
+		"inside a copied part": {copied: "photos/raw", from: "raw/2026", to: "raw/last-year"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+			a.Must("share", "convert", "photos/raw")
+			a.Must("share", "convert", "photos/raw/2026")
+			a.InPool(`for top in good photos; do mv $top/` + c.from + ` $top/` + c.to + `; done`)
+			if c.copied != "" {
+				a.Must("task", "add", c.copied, "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+			}
+			for range 2 {
+				a.InPool(`echo more | tee -a good/log >>photos/log`)
+				a.Run("sync") // it reports the part
+			}
+			pasteFolderRestore(t, a, "task", "restore", "photos-nas-b", "--as", "second")
+			a.InPool(`diff -r good second`)
+			good := t.TempDir() + "/good"
+			a.InPool(`cp -a good ` + good)
+			a.ReplaceDisk()
+			a.Must("recover", "--yes")
+			a.InPool(`diff -r photos ` + good)
+		})
+	}
+}
+
+func TestRecover_DoesNotCallAPartInARestoredFolderLost(t *testing.T) {
+	t.Parallel()
+	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	parts := []string{"photos/raw", "photos/raw/2026"}
+	for _, part := range parts {
+		a.Must("share", "convert", part)
+	}
+	a.Run("sync") // it reports the parts
+	for _, part := range parts {
+		a.Must("task", "add", part, "--local-only", "--every", "1h")
+	}
+	a.ReplaceDisk()
+	stdout, stderr, _ := a.Run("recover", "--yes")
+	a.InPool(`cmp photos/7 photos/raw/2026/7`)
+	if output := stdout + stderr; strings.Contains(output, "is lost") || strings.Contains(output, "never copied") {
+		t.Errorf("the recovery misses files that it has restored:\n%s", output)
+	}
+}
