@@ -72,6 +72,7 @@ type convertWorld struct {
 }
 
 func newConvertWorld(t *testing.T, seed uint64) *convertWorld {
+	t.Helper()
 	w := &convertWorld{
 		t: t, random: rand.New(rand.NewPCG(seed, 0)), byHand: seed%5 == 0,
 		content: map[btrfs.UUID][]int{}, backedUp: map[int]bool{}, uncopied: map[btrfs.UUID]bool{},
