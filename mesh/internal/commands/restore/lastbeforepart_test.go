@@ -22,7 +22,7 @@ func TestLastBeforePart_IgnoresTheClock(t *testing.T) {
 		"none since the conversion": {hourly(3, 4), 4},
 		"before and after the part": {hourly(3, 7), 3},
 		"only after its deletion":   {hourly(7), 0},
-		"a new disk counts anew":    {recovered, 4},
+		"a new disk starts over":    {recovered, 4},
 	} {
 		for _, clock := range []int{0, 5, 23} {
 			part.Created = hour(clock)
