@@ -55,3 +55,20 @@ func TestRecover_DoesNotCallAPartInARestoredFolderLost(t *testing.T) {
 		t.Errorf("the recovery misses files that it has restored:\n%s", output)
 	}
 }
+
+func TestConvert_RefusesMoreThanASnapshotCanRecord(t *testing.T) {
+	t.Parallel()
+	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	deep := "photos/" + strings.Repeat(strings.Repeat("&", 240)+"/", 4) // its record takes 7 bytes for each character
+	a.InPool(`for n in 1 2 3 4; do mkdir -p '` + deep + `'$n; done`)
+	for _, name := range []string{"1", "2", "3"} {
+		a.Must("share", "convert", deep+name)
+	}
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		if _, out, code := a.Run("share", "convert", deep+"4", flag); code == 0 || !strings.Contains(out, "they record 3 conversions") {
+			t.Errorf("%s: exit code %d: %s", flag, code, out)
+		}
+	}
+	a.InPool(`[ "$(stat -c %i '` + deep + `4')" != 256 ]`)
+	a.Must("task", "run", "photos-nas-b", "--wait")
+}

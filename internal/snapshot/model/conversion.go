@@ -1,6 +1,7 @@
 package model
 
 import (
+	"encoding/json"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -14,6 +15,19 @@ import (
 type Conversion struct {
 	Folder string     `json:"folder"` // relative to the share, at that time
 	Share  btrfs.UUID `json:"share"`  // the new subvolume
+}
+
+// MaxConversionBytes is the part of MaxProvenanceBytes that the conversions of a subvolume may take.
+const MaxConversionBytes = 24 << 10
+
+// ConversionsFit reports whether a snapshot can record the conversions of all the folders.
+func ConversionsFit(folders []string) bool {
+	var conversions []Conversion
+	for _, folder := range folders {
+		conversions = append(conversions, Conversion{Folder: folder, Share: btrfs.UUID{1}})
+	}
+	text, err := json.Marshal(conversions)
+	return err == nil && storedBytes(string(text)) <= MaxConversionBytes
 }
 
 // ConversionTo returns the conversion that made a subvolume.

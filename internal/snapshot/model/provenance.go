@@ -118,17 +118,16 @@ func (p Provenance) Moved() *btrfs.Directories {
 }
 
 // Encode returns p as JSON of at most MaxProvenanceBytes. If the parts do not fit, it omits the excluded
-// ones, and then the whole list.
+// ones, then the whole list, and then Converted, which at worst costs a false alarm. Conversions guard data, so they stay.
 func (p Provenance) Encode() (string, error) {
 	withoutExcluded := p
 	withoutExcluded.Parts = slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Excluded && !part.Elsewhere })
 	withoutParts := p
 	withoutParts.Parts = nil
 	withoutParts.ListsParts = false
-	withoutLists := withoutParts
-	withoutLists.Converted = nil
-	withoutLists.Conversions = nil
-	for _, candidate := range []Provenance{p, withoutExcluded, withoutParts, withoutLists} {
+	withoutConverted := withoutParts
+	withoutConverted.Converted = nil
+	for _, candidate := range []Provenance{p, withoutExcluded, withoutParts, withoutConverted} {
 		text, err := json.Marshal(candidate)
 		if err != nil {
 			return "", fmt.Errorf("encode provenance: %w", err)

@@ -32,6 +32,27 @@ func TestProvenance_OmitsPartsThatDoNotFit(t *testing.T) {
 	}
 }
 
+func TestProvenance_KeepsAllConversionsThatFit(t *testing.T) {
+	p := Provenance{Version: ProvenanceVersion, ListsParts: true}
+	for range maxForks {
+		p.Forks = append(p.Forks, Fork{Share: btrfs.UUID{1}})
+	}
+	const folder = "home/someone"
+	for folders := []string{folder}; ConversionsFit(folders); folders = append(folders, folder) {
+		p.Conversions = append(p.Conversions, Conversion{Folder: folder, Share: btrfs.UUID{1}})
+		p.Converted = append(p.Converted, folder, strings.Repeat("x", 43))
+		p.Parts = append(p.Parts, Part{Path: folder, Share: btrfs.UUID{1}})
+	}
+	text, err := p.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := ParseProvenance(text)
+	if err != nil || len(p.Conversions) < 300 || !slices.Equal(got.Conversions, p.Conversions) {
+		t.Errorf("%d of %d conversions remain: %v", len(got.Conversions), len(p.Conversions), err)
+	}
+}
+
 func TestParseProvenance_RefusesBadInput(t *testing.T) {
 	withPath := func(path string) string { return `{"version":1,"parts":[{"path":"` + path + `"}]}` }
 	for _, text := range []string{

@@ -101,7 +101,7 @@ func (svc *Service) plan(ctx context.Context, target Target) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if err := svc.checkName(ctx, pool, target); err != nil {
+	if err := svc.check(ctx, pool, target); err != nil {
 		return Result{}, err
 	}
 	result.Conversion, err = disk.PlanConversion(ctx, target.Folder)
@@ -183,7 +183,7 @@ func (svc *Service) convertOrResume(ctx context.Context, target Target, report f
 		result.Unchanged = !result.Resumed
 		return result, nil
 	}
-	if err := svc.checkName(ctx, pool, target); err != nil {
+	if err := svc.check(ctx, pool, target); err != nil {
 		return Result{}, err
 	}
 	result.Conversion, err = disk.Convert(ctx, target.Folder, report)

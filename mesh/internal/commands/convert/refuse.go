@@ -4,14 +4,48 @@ import (
 	"context"
 	"errors"
 	"path"
+	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/pools"
 )
+
+// check refuses a folder that btrfs could convert, but whose share would cause trouble.
+func (svc *Service) check(ctx context.Context, pool *pools.Pool, t Target) error {
+	if err := svc.checkName(ctx, pool, t); err != nil {
+		return err
+	}
+	return checkRecordFits(ctx, pool, t)
+}
+
+// checkRecordFits refuses a conversion that the snapshots of the enclosing share could not record.
+func checkRecordFits(ctx context.Context, pool *pools.Pool, t Target) error {
+	if t.Outer == "" {
+		return nil
+	}
+	outer, err := pool.Share(ctx, t.Outer)
+	if err != nil {
+		return err
+	}
+	earlier, err := pool.ConvertedFolders(outer)
+	if err != nil {
+		return err
+	}
+	folders := []string{strings.TrimPrefix(t.Name, t.Outer+"/")}
+	for _, folder := range earlier {
+		folders = append(folders, folder.Path)
+	}
+	if model.ConversionsFit(folders) {
+		return nil
+	}
+	return t.refusal("the snapshots of "+t.Outer+" cannot record another conversion").
+		Fact("they record %s, and the limit is %d KiB", control.Count(int64(len(earlier)), "conversion"), model.MaxConversionBytes>>10)
+}
 
 // checkName refuses a share that would confuse Rockstor.
 func (svc *Service) checkName(ctx context.Context, pool *pools.Pool, t Target) error {
