@@ -36,7 +36,8 @@ type Replica struct {
 	DamagedSource btrfs.UUID `cbor:"19,keyasint,omitzero"`
 	// DamagedUntil is the commit time of the newest snapshot that is known to be damaged.
 	DamagedUntil time.Time `cbor:"20,keyasint,omitzero"`
-	// FirstReceived is the commit time of the snapshot with which this record was first written.
+	// FirstReceived is the commit time of the snapshot with which this record was first written. It is zero if that snapshot
+	// continued the copy of another tool, whose data has an unknown age.
 	FirstReceived time.Time `cbor:"21,keyasint,omitzero"`
 	// Repairable means that the damage consists only of unreadable files.
 	Repairable bool `cbor:"70,keyasint,omitzero"`

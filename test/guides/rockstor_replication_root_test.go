@@ -4,11 +4,14 @@ package guides
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/distro"
 	"btrmesh/test/internal/lab"
@@ -105,6 +108,28 @@ func TestManual_FromRockstorReplication(t *testing.T) {
 	if slices.ContainsFunc(runs, func(run control.Run) bool { return run.StreamBytes > size/2 }) {
 		t.Errorf("a run sent the data again: %+v", runs)
 	}
+}
+
+//test:full
+func TestRockstor_InheritedDamageIsRepairedPromptly(t *testing.T) {
+	t.Parallel()
+	r := newRockstorTask(t)
+	photos := filepath.Join(r.A.Pool.Path(), "photos")
+	lab.Fill(t, photos, "video", 1<<20)
+	r.run()
+	btrfstest.CorruptAt(t, r.B.Pool, filepath.Join(r.B.Pool.Path(), replicationSnapshot(rockstorReplica, 1), "video"), 0)
+	r.A.Must("protect", "photos", "--to", "nas-b")
+	r.A.Must("sync")
+	r.Write(r.A, "second")
+	r.A.Must("sync")
+	if runs := r.A.Sends("photos-nas-b"); slices.ContainsFunc(runs, func(run control.Run) bool { return run.Kind == "full" }) {
+		t.Fatalf("the replica does not continue Rockstor's copy: %+v", runs)
+	}
+	want := lab.ReadText(t, filepath.Join(photos, "video"))
+	r.B.Eventually(4*time.Minute, "the copy is readable", func() bool {
+		got, err := os.ReadFile(filepath.Join(r.B.Newest("nas-a", "photos"), "video"))
+		return err == nil && string(got) == want
+	})
 }
 
 //test:full

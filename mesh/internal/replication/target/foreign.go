@@ -50,6 +50,11 @@ func (r *receiving) findForeign(ctx context.Context) error {
 	return nil
 }
 
+// buildsOnForeign reports whether another tool has received the parent of the run. The run does not read that data.
+func (r *receiving) buildsOnForeign() bool {
+	return slices.ContainsFunc(r.own, func(s btrfs.Snapshot) bool { return s.Foreign && s.Origin == r.begin.Parent })
+}
+
 // mayBuildOn reports whether the source may use a snapshot of another replica as a parent. That lets it
 // read the snapshot, so it must be the source's own, or of a share that its owner also sends to the source.
 func (r *receiving) mayBuildOn(replica receive.Replica, s receive.Received) bool {

@@ -361,9 +361,12 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 	if r.isExpected() { // the replica of a restore is temporary
 		return nil
 	}
-	known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+	known, isKnown, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
 	if err != nil {
 		return err
+	}
+	if !isKnown && !r.buildsOnForeign() {
+		known.FirstReceived = got.Received
 	}
 	damaged := false
 	for _, s := range r.replica.Snapshots { // the last match counts, because a repaired copy follows its original
@@ -382,7 +385,7 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
 		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
 		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt,
-		RestoredAt: known.RestoredAt, FirstReceived: cmp.Or(known.FirstReceived, got.Received),
+		RestoredAt: known.RestoredAt, FirstReceived: known.FirstReceived,
 		Damaged: damaged, Repairable: damaged && known.Repairable, DamagedUntil: known.DamagedUntil,
 		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
 	})
