@@ -19,8 +19,13 @@ var (
 
 func TestDrills(t *testing.T) { runDrills(t, defaultDrills) }
 
+// The full drills are two tests, because the runner limits the time of each.
+//
 //test:full
-func TestDrills_More(t *testing.T) { runDrills(t, fullDrills) }
+func TestDrills_FullFirstHalf(t *testing.T) { runDrills(t, fullDrills[:len(fullDrills)/2]) }
+
+//test:full
+func TestDrills_FullSecondHalf(t *testing.T) { runDrills(t, fullDrills[len(fullDrills)/2:]) }
 
 //test:long
 func TestDrills_Rest(t *testing.T) { runDrills(t, longDrills()) }
