@@ -28,6 +28,9 @@ type Fork struct {
 // end returns the last sequence that the history has left behind.
 func (f Fork) end() uint64 { return max(f.Sequence, f.FilteredSequence) }
 
+// IsByHand reports whether the owner has replaced the subvolume, by one that may have none of its files.
+func (f Fork) IsByHand() bool { return f.Sequence == math.MaxUint64 }
+
 // Forks lists the forks that led to a subvolume, oldest first, with one entry per subvolume.
 type Forks []Fork
 
@@ -78,7 +81,7 @@ func (f Forks) compare(p Position) Order {
 		return Unordered
 	}
 	switch fork := f[i]; {
-	case fork.Sequence == math.MaxUint64, fork.Origin == p.Origin && !p.Origin.IsZero():
+	case fork.IsByHand(), fork.Origin == p.Origin && !p.Origin.IsZero():
 		return Newer
 	case fork.end() == 0 || p.Sequence == 0:
 		return Unordered

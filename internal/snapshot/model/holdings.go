@@ -48,7 +48,9 @@ func (h *Holdings) Add(share, lineage btrfs.UUID, p Provenance) {
 		h.restored[lineage] = append(h.restored[lineage], list)
 	}
 	for _, fork := range p.Forks {
-		h.restored[fork.Share] = append(h.restored[fork.Share], list)
+		if !fork.IsByHand() { // only the lineage tells a rollback from an unrelated subvolume
+			h.restored[fork.Share] = append(h.restored[fork.Share], list)
+		}
 	}
 	for _, c := range p.Conversions {
 		h.wasFolder[c.Share] = true

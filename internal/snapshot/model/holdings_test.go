@@ -19,7 +19,7 @@ func TestKeptForMovedFiles_RandomHistories(t *testing.T) {
 		w := newConvertWorld(t, seed)
 		steps := []func(){w.write, w.convert, w.convert, w.rename, w.sendSome, w.sendSome}
 		if !w.byHand { // without a record, a deleted part is like a deleted folder
-			steps = append(steps, w.deletePart, w.recoverDisk)
+			steps = append(steps, w.deletePart, w.remakePart, w.recoverDisk)
 		}
 		w.sendAll()
 		for range 4 + w.random.IntN(20) {
@@ -50,6 +50,7 @@ type volume struct {
 	name           string
 	files          []int
 	conversions    []Conversion
+	forks          Forks
 }
 
 // convertWorld is a share with its parts, and one place that keeps last=1 of each.
@@ -155,6 +156,17 @@ func (w *convertWorld) deletePart() {
 	}
 }
 
+// remakePart puts an empty subvolume in the place of a part.
+func (w *convertWorld) remakePart() {
+	if old := w.pick(); old.outer != nil {
+		w.live = slices.DeleteFunc(w.live, func(v *volume) bool { return v.isIn(old) })
+		part := w.create(old.outer)
+		part.name = old.name
+		part.forks = old.forks.Leaving(old.share)
+		w.note("remake %s", part.name)
+	}
+}
+
 // recoverDisk replaces each subvolume with its newest copy. A part without a copy stays away.
 func (w *convertWorld) recoverDisk() {
 	w.note("recover")
@@ -192,7 +204,7 @@ func (w *convertWorld) send(n int) {
 	}
 	for _, i := range w.random.Perm(len(w.live))[:n] {
 		v := w.live[i]
-		p := Provenance{ID: v.lineage, ListsParts: true, Conversions: slices.Clone(v.conversions)}
+		p := Provenance{ID: v.lineage, Forks: v.forks, ListsParts: true, Conversions: slices.Clone(v.conversions)}
 		for _, part := range w.live {
 			if part.outer == v {
 				p.Parts = append(p.Parts, Part{Path: part.name, Share: part.share, Snapshot: origins[part]})

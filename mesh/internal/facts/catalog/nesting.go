@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/state"
 )
 
@@ -34,13 +35,19 @@ type nested struct {
 // sourceNesting relates source snapshots.
 func (r reading) sourceNesting(all []btrfs.Snapshot) (nesting, error) {
 	setOf := map[btrfs.UUID]btrfs.UUID{}
-	if len(r.pins) > 0 { // sets only extend pins
+	lineageOf := map[btrfs.UUID]btrfs.UUID{}
+	isOfReplacement := func(snap btrfs.Snapshot) bool {
+		p := r.stored.of(snap.UUID).Provenance
+		return p != nil && slices.ContainsFunc(p.Forks, model.Fork.IsByHand)
+	}
+	if len(r.pins) > 0 || slices.ContainsFunc(all, isOfReplacement) { // sets only extend pins, and other forks need no lineage
 		tasks, err := state.Read(r.catalog.Store, (*state.Tx).Tasks)
 		if err != nil {
 			return nesting{}, fmt.Errorf("read tasks: %w", err)
 		}
 		for _, t := range tasks {
 			setOf[t.ShareUUID] = cmp.Or(setOf[t.ShareUUID], t.Set)
+			lineageOf[t.ShareUUID] = shares.Lineage(t)
 		}
 	}
 	list := make([]nested, len(all))
@@ -49,7 +56,7 @@ func (r reading) sourceNesting(all []btrfs.Snapshot) (nesting, error) {
 		list[i] = nested{local: snap.UUID, origin: snap.Origin, set: setOf[snap.ShareUUID], taken: snap.Time}
 		if stored := r.stored.of(snap.UUID); stored.Provenance != nil {
 			list[i].parts = stored.Provenance.Parts
-			holdings.Add(snap.ShareUUID, btrfs.UUID{}, *stored.Provenance)
+			holdings.Add(snap.ShareUUID, lineageOf[snap.ShareUUID], *stored.Provenance)
 		}
 	}
 	n := relate(list)
