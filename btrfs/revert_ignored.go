@@ -36,8 +36,11 @@ func (p *revertPlanner) pinIgnored(ctx context.Context, live, to fullInode, at s
 	if err != nil {
 		return false, err
 	}
-	// A tag in either tree counts, because ransomware renames tags.
-	hasTag := stored[ignore.CacheTag] != 0 || slices.ContainsFunc(entries, func(e namedItem) bool { return e.name == ignore.CacheTag })
+	// The snapshot decides, because clients rename and add tags. Only a new directory goes by its live tag.
+	hasTag := stored[ignore.CacheTag] != 0
+	if !to.isDir() {
+		hasTag = slices.ContainsFunc(entries, func(e namedItem) bool { return e.name == ignore.CacheTag })
+	}
 	isCache := hasTag && p.ignored.HonoursTagIn(at)
 	for _, e := range entries {
 		name := path.Join(at, e.name)
@@ -46,7 +49,7 @@ func (p *revertPlanner) pinIgnored(ctx context.Context, live, to fullInode, at s
 		}
 		below := c.StepInCache(e.name, isCache)
 		entry := entryName{live.number, e.name}
-		// A new tag stays too, or the repetition of an interrupted revert would delete its cache.
+		// The tag of a new directory stays too, or the repetition of an interrupted revert would delete its cache.
 		if stored[e.name] == 0 && (below.IsIgnored() || isCache) {
 			p.pins.opaque[entry] = true
 			hasPinned = true

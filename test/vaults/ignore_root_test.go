@@ -82,6 +82,7 @@ func TestIgnore_RollbackLeavesIgnoredFilesAlone(t *testing.T) {
 	a.wantSays(a.output("restore", "photos", "--at", first, "--to", t.TempDir()+"/"), "leaves out *.iso")
 
 	a.InPool("cd photos; mv cache/CACHEDIR.TAG{,.locked}; mkdir later; echo new | tee later/{a.iso,junk} db-wal big.iso")
+	a.InPool("cd photos; cp cache/CACHEDIR.TAG.locked raw/tmp/CACHEDIR.TAG")
 	if diff := a.Must("snapshot", "diff", "photos", first); strings.Contains(diff, "big.iso") || !strings.Contains(diff, "db-wal") {
 		t.Errorf("the comparison is wrong about the new files:\n%s", diff)
 	}
@@ -92,7 +93,7 @@ func TestIgnore_RollbackLeavesIgnoredFilesAlone(t *testing.T) {
 	} {
 		a.WantInPool("photos/"+name, want)
 	}
-	a.InPool("test ! -e photos/db-wal -a ! -e photos/later/junk")
+	a.InPool("test ! -e photos/db-wal -a ! -e photos/later/junk -a ! -e photos/raw/tmp/CACHEDIR.TAG")
 	a.Must("sync")
 	lab.WantShares("safe safe", a.Appliance)
 	lab.Restic(t, a.vault, a.keyFile, nil, "check", "--read-data")
@@ -282,4 +283,19 @@ func TestIgnore_DeletingTheLastWholeCopyWarns(t *testing.T) {
 	a, b := besidePool(t, (*lab.Appliance).Start)
 	a.Must("task", "disable", "photos-nas-b")
 	a.wantSays(b.Must("replica", "delete", "photos@nas-a", "--dry-run"), "the other copies leave out *.iso")
+}
+
+func TestIgnore_ExceptionByFullPathSurvivesARename(t *testing.T) {
+	t.Parallel()
+	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
+	a.InPool("btrfs subvolume create docs; mkdir docs/raw; echo old | tee docs/kept {docs,photos}/raw/wedding.iso")
+	a.protect("--ignore", "!"+a.Pool.Path()+"/photos/raw/*.iso")
+	a.Must("sync")
+	a.wantSays(a.output("restore", "docs@nas-a:vault/box/raw/wedding.iso", "--at", "latest", "--to", t.TempDir()+"/"), "pattern *.iso")
+	a.InPool("mv photos family; echo new > family/raw/wedding.iso")
+	a.Must("sync")
+	a.ReplaceDisk()
+	a.Must("recover", "--yes")
+	a.WantInPool("family/raw/wedding.iso", "new")
+	a.InPool("test ! -e family/big.iso")
 }

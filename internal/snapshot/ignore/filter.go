@@ -45,6 +45,21 @@ func (f Filter) Within(sharePaths ...string) Filter {
 	return f
 }
 
+// WidenExceptions returns f with the exceptions for each missing share in a directory applied to every share. The share may
+// only have been renamed, and a copy with too many files is better than one without those that the owner asked for.
+func (f Filter) WidenExceptions(dir string, isMissing func(share string) bool) Filter {
+	list := f.Patterns.List()
+	for i, pattern := range list {
+		inDir, isInside := strings.CutPrefix(pattern, "!"+Literal(dir)+"/")
+		share, rest, _ := strings.Cut(inDir, "/")
+		if isInside && path.IsAbs(dir) && rest != "" && isMissing(share) {
+			list[i] = "!/" + rest
+		}
+	}
+	f.Patterns = Patterns(strings.Join(list, "\n"))
+	return f
+}
+
 // ID identifies a Filter. That of a whole copy is empty.
 type ID string
 

@@ -3,6 +3,9 @@ package shares
 import (
 	"context"
 	"fmt"
+	"io/fs"
+	"os"
+	"path"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -23,11 +26,26 @@ func FilterOf(ctx context.Context, pool *pools.Pool, settings task.Settings, sub
 	if err != nil {
 		return ignore.Filter{}, fmt.Errorf("find the share around %s: %w", subvolume.Name, err)
 	}
-	filter := settings.Filter().Within(top.Path, rockstor.MountPoint(top.Name))
+	paths := []string{top.Path, rockstor.MountPoint(top.Name)}
+	filter := settings.Filter().Within(paths...)
+	for _, at := range paths {
+		filter = filter.WidenExceptions(path.Dir(at), func(name string) bool { return isMissingSibling(ctx, pool, top, path.Dir(at), name) })
+	}
 	if part, isPart := strings.CutPrefix(subvolume.Name, top.Name+"/"); isPart {
 		filter.Part = part
 	}
 	return filter, nil
+}
+
+// isMissingSibling reports whether a pattern that starts with dir/name can only mean a share beside top that no longer exists.
+func isMissingSibling(ctx context.Context, pool *pools.Pool, top btrfs.Share, dir, name string) bool {
+	_, err := pool.Share(ctx, path.Join(path.Dir(top.Name), name))
+	if err == nil || name == pool.Name { // Rockstor mounts the pool beside its shares
+		return false
+	}
+	// A share in the pool /data may have a folder "data".
+	_, err = pools.Read(pool, func() (fs.FileInfo, error) { return os.Lstat(path.Join(top.Path, dir)) })
+	return err != nil
 }
 
 // outermost returns the top of the share that a subvolume belongs to. Pool.Shares would omit one that a handover has frozen.
