@@ -72,3 +72,15 @@ func TestConvert_RefusesMoreThanASnapshotCanRecord(t *testing.T) {
 	a.InPool(`[ "$(stat -c %i '` + deep + `4')" != 256 ]`)
 	a.Must("task", "run", "photos-nas-b", "--wait")
 }
+
+func TestRecover_HintFindsAFolderThatWasRenamedBeforeItsConversion(t *testing.T) {
+	t.Parallel()
+	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	good := t.TempDir() + "/good"
+	a.InPool(`mv photos/raw photos/negatives; cp -a good ` + good)
+	a.Must("share", "convert", "photos/negatives")
+	a.Run("sync") // it reports the part
+	a.ReplaceDisk()
+	pasteFolderRestore(t, a, "recover", "--yes", "--allow-missing")
+	a.InPool(`diff -r photos/raw ` + good + `/raw`)
+}

@@ -85,7 +85,13 @@ func (f *Finder) wasCopied(share btrfs.UUID) bool {
 // withFolders decides which former folders o restores. The place of a part with a copy stays free for that.
 func (o *Order) withFolders(ctx context.Context, c Choice) Choice {
 	for i, folder := range c.FormerFolders {
-		c.FormerFolders[i].IsRestored = o.RestoresFolders && !folder.wasCopied && o.hasDirectory(ctx, folder.source, folder.dir)
+		switch {
+		case !o.RestoresFolders, folder.wasCopied:
+		case o.hasDirectory(ctx, folder.source, folder.dir):
+			c.FormerFolders[i].IsRestored = true
+		case folder.IsCertain: // the folder had another name then
+			c.FormerFolders[i].EarlierFiles = o.earlierFiles(folder.outer, folder.source)
+		}
 	}
 	return c
 }
