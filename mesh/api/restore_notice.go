@@ -99,6 +99,8 @@ func describeNotice(n restore.Notice) string {
 		return about(describeTip(n))
 	case restore.NewerMayExist:
 		return about(n.Appliance + say.Prefixed(":", n.Pool) + " was not searched, and may have a newer snapshot: " + n.Problem)
+	case restore.CloserMayExist:
+		return about(n.Appliance + say.Prefixed(":", n.Pool) + " is away, and may have a snapshot that is closer to that time than " + n.Snapshot)
 	case restore.PartOfOtherTime:
 		return describeOtherTime(subject, n)
 	case restore.MovedFilesPinned:

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -42,8 +43,14 @@ func (d *drill) convertFolders() {
 	d.must(os.Remove(image))
 	d.syncEverywhere()
 	for _, share := range []string{"photos", "photos/scans"} {
-		if r := d.live.run("rollback", share, "--to", before, "--dry-run"); !r.ok() {
+		r := d.live.run("rollback", share, "--to", before, "--dry-run")
+		if !r.ok() {
 			d.fail(hintsLeadHome, "no rollback leads to the time before the conversion: %s", r)
+		}
+		for _, p := range d.places {
+			if !p.isAvailable() && !strings.Contains(r.output(), p.String()+" is away") {
+				d.fail(hintsLeadHome, "the rollback does not say that %s may have a closer snapshot: %s", p, r)
+			}
 		}
 	}
 	d.work()
@@ -83,16 +90,19 @@ func (d *drill) loseDiskWithPartsBehind() {
 	d.sync()
 
 	d.replaceDisk(d.source, d.source.tank)
-	plan := d.try(d.source, "recover", "--dry-run")
-	d.do(d.source, "recover")
-	for _, h := range parseHints(d.source.name, strings.Split(plan.output(), "\n")) {
-		if h.is("restore work") {
-			d.do(d.source, h.args...)
-		}
+	earlier := len(d.outputs)
+	d.do(d.source, "recover") // it needs --allow-missing if the last snapshot precedes the disabling of the new part
+	var lines []string
+	for _, r := range d.outputs[earlier:] {
+		lines = append(lines, strings.Split(r.output(), "\n")...)
+	}
+	hints := parseHints(d.source.name, lines)
+	if i := slices.IndexFunc(hints, func(h hint) bool { return h.is("restore work") }); i >= 0 {
+		d.do(d.source, hints[i].args...)
 	}
 	wanted := []string{moved, d.subvolume("work/scans").files[0]}
 	if missing := without(wanted, d.readTree(d.live.path("work")).goodFiles()); len(missing) > 0 {
-		d.fail(nothingVanishes, "neither the recovery nor its hint brings back %v: %s", missing, plan)
+		d.fail(nothingVanishes, "neither the recovery nor its hint brings back %v", missing)
 	}
 	d.do(d.source, "task", "enable", "work/done")
 }

@@ -46,11 +46,26 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 	for _, gap := range o.gapsHidingNewer(c, from) {
 		notices = append(notices, Notice{Kind: NewerMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Problem: gap.Reason})
 	}
+	if part.Path == "." {
+		notices = append(notices, o.closerElsewhere(c.Root)...)
+	}
 	if o.Purpose != ForTest {
 		notices = append(notices, o.CreateNotices(path.Join(o.As, part.Path))...)
 	}
 	for i := range notices {
 		notices[i].Part = PartName(part.Path)
+	}
+	return notices
+}
+
+// closerElsewhere names the absent places that may have a better snapshot than chosen for the time of the order.
+func (o *Order) closerElsewhere(chosen model.Snapshot) (notices []Notice) {
+	if o.Task == nil || o.Snapshot.Before.IsZero() {
+		return nil
+	}
+	tasks := o.Finder.TasksOf(chosen)
+	for _, gap := range o.gapsHidingCloser(o.Finder.HistoryOf(chosen.Share, tasks), chosen, tasks) {
+		notices = append(notices, Notice{Kind: CloserMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Snapshot: chosen.Name})
 	}
 	return notices
 }

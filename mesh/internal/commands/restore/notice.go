@@ -27,6 +27,7 @@ const (
 	PromotedElsewhere                         // Appliance
 	WorkElsewhere                             // Snapshot, if known, in the place Appliance is in that Order; Task, if set, restores it
 	NewerMayExist                             // Pool of Appliance was not searched, because of Problem
+	CloserMayExist                            // Pool of Appliance is away, and may have a better snapshot than Snapshot for the given time
 	PartOfOtherTime                           // Snapshot, Moved
 	MovedFilesPinned                          // the snapshot of Moved is kept Until
 	MovedFilesNotPinned                       // Moved, Problem

@@ -86,20 +86,21 @@ func (f *Finder) SiblingsOf(t state.Task) []state.Task {
 }
 
 // checkSearch fails if no snapshot of a task's share was found, or if a place that was not searched could change the
-// choice for a time.
+// choice for a time. Rotating disks are never all present, so a place that may be away causes only a notice.
 func (o *Order) checkSearch(history []model.Snapshot, chosen model.Snapshot, found bool) error {
 	f := o.Finder
 	t := *o.Task
 	gaps := o.gapsOfShare(f, f.SiblingsOf(t), func(btrfs.UUID) bool { return false })
+	hiding := o.gapsHidingCloser(history, chosen, slices.DeleteFunc(f.SiblingsOf(t), state.Task.MayBeAway))
 	listHint := shell.Command("btrmesh snapshot list %s", t.Name)
 	switch {
 	case len(gaps) > 0 && !found:
 		e := control.Errorf(control.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",
 			describeWanted(o.Snapshot), t.Share)
 		return WithGaps(e, gaps).Hint(listHint)
-	case len(gaps) > 0 && !o.Snapshot.Before.IsZero() && !followsBases(history, chosen, f.SiblingsOf(t)):
-		e := control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", gaps[0].Appliance)
-		return e.Hint(listHint)
+	case len(hiding) > 0:
+		e := control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", hiding[0].Appliance)
+		return WithGaps(e, hiding).Fact("the closest that was found is %s", chosen.Name).Hint(listHint)
 	case found:
 		return nil
 	case !o.Snapshot.Before.IsZero():
@@ -134,6 +135,14 @@ func newestNames(history []model.Snapshot) []string {
 		}
 	}
 	return names
+}
+
+// gapsHidingCloser returns the unsearched places of some tasks that may have a snapshot between chosen and the time of the order.
+func (o *Order) gapsHidingCloser(history []model.Snapshot, chosen model.Snapshot, tasks []state.Task) []model.Gap {
+	if o.Snapshot.Before.IsZero() || followsBases(history, chosen, tasks) {
+		return nil
+	}
+	return o.gapsOfShare(o.Finder, tasks, func(btrfs.UUID) bool { return false })
 }
 
 // followsBases reports whether no target has acknowledged a snapshot after s.
