@@ -5,6 +5,7 @@ package drills
 import (
 	"cmp"
 	"os"
+	"strings"
 )
 
 // shortenHistory keeps one snapshot of a share in a vault, while its new snapshots lack files for several reasons. The share
@@ -62,8 +63,27 @@ func (d *drill) deleteInnerPart(p *place, part string) {
 	d.do(d.live, "share", "convert", folder+"/raw")
 	d.system("btrfs", "subvolume", "delete", folder+"/raw")
 	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{part}})
-	d.do(d.live, "task", "add", part, "--to", p.disk.label, "--every", "1h", "--keep-target", "last=1")
+	d.addTaskByHint(p, part)
 	d.wantKeptIn(p, page)
+}
+
+// addTaskByHint follows the hint of status that sends a part to a place.
+func (d *drill) addTaskByHint(p *place, part string) {
+	d.sync()
+	wanted := "task add tank:" + part + " --to " + p.host.name + " --pool " + p.pool()
+	found := eventually(*patience, func() bool {
+		for _, w := range d.live.warnings() {
+			for _, h := range parseHints(d.live.name, w.Hints) {
+				if strings.HasPrefix(strings.Join(h.args, " "), wanted) {
+					return d.do(d.live, append(h.args, "--keep-target", "last=1")...)
+				}
+			}
+		}
+		return false
+	})
+	if !found {
+		d.fail(hintsLeadHome, "status does not offer %s: %v", wanted, d.live.warnings())
+	}
 }
 
 // backUpPage creates a folder with one file, syncs, and returns the name of the file.

@@ -3,10 +3,12 @@ package advice
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/input"
+	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/internal/facts/health"
@@ -110,8 +112,22 @@ func (a Adviser) ForUnsent(s *sharetree.Share) []step.Step {
 
 // addTaskLike returns the command that sends another share of the pool of t to its place.
 func (a Adviser) addTaskLike(t inventory.Task, share string) string {
-	return shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
-		t.PoolName+":"+share, a.NameOf(t.Target), t.TargetPool, input.SecondsText(t.Settings.EverySeconds))
+	return AddTask(t.PoolName+":"+share, a.NameOf(t.Target), t.TargetPool, t.Settings)
+}
+
+// AddTask returns the command that sends a share to the place of another task, with the settings that describe that place.
+func AddTask(share, target, pool string, like task.Settings) string {
+	words := []string{
+		shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", share, target, pool, input.SecondsText(like.EverySeconds)),
+	}
+	ofPlace := task.Settings{
+		LimitBytesPerSecond: like.LimitBytesPerSecond, Window: like.Window, OutsideBytesPerSecond: like.OutsideBytesPerSecond,
+		AwaySeconds: like.AwaySeconds, AwayMode: like.AwayMode,
+	}
+	for _, s := range setting.Changed(task.Settings{}, ofPlace) {
+		words = append(words, s.Inputs[0].Flags(ofPlace)...)
+	}
+	return strings.Join(words, " ")
 }
 
 // complete returns the command that gives the first missing part of an incomplete share a copy.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/text/apiview"
 )
 
@@ -29,8 +29,7 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 		if t.ShareLeft {
 			continue
 		}
-		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0],
-			t.Target, t.TargetPool, input.SecondsText(t.EverySeconds))
+		add := advice.AddTask(s.Pool+":"+s.Name+"/"+inside[0], t.Target, t.TargetPool, t.TaskSettings)
 		note := apiview.Condition("share.left_out", s.Name, control.Note, []string{add},
 			"%s: %s.", s.Name, btrfs.NestedWarning(inside))
 		note.Scope = noteScope(note.Code, s.Name, "nested subvolumes have no task and are not replicated")

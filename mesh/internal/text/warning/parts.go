@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/apiview"
@@ -44,8 +44,7 @@ func (svc *Service) unsentParts(inv *inventory.Inventory, shares []health.Protec
 		}
 		target := svc.Peers.NameOf(t.Target)
 		level := control.Degraded
-		hint := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
-			part.Address, target, t.TargetPool, input.SecondsText(t.Settings.EverySeconds))
+		hint := advice.AddTask(part.Address, target, t.TargetPool, t.Settings)
 		if part.Disabled != "" {
 			level = control.Note
 			hint = shell.Command("sudo btrmesh task enable %s", part.Disabled)

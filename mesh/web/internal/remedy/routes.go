@@ -121,7 +121,7 @@ var routes = []route{
 	{"policy list", "See the policies", "/policies"},
 
 	{"task add --local-only", "Keep local snapshots…", "/send?do=add-local&share={1}&every={every}"},
-	{"task add", "Add a copy…", "/tasks/new?share={1}&to={to}&pool={pool}&every={every}"},
+	{"task add", "Add a copy…", "/tasks/new?share={1}&to={to}&pool={pool}&every={every}&bwlimit={bwlimit}&window={window}&away={away}"},
 	{"task archive", "Archive the task…", "/?do=archive&task={1}"},
 	{"task cancel", "Cancel the run…", "/?do=cancel&task={1}"},
 	{"task conflicts", "See the conflicting files", "/tasks/{1}/conflicts"},
