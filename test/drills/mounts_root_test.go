@@ -15,10 +15,33 @@ func (d *drill) useMounts() {
 	d.mountOverFolder()
 	d.nestMounts()
 	d.swapExportedShare()
+	if d.onRockstor {
+		d.saveWhileUnmounted()
+	}
 	if only := d.places[0]; len(d.places) == 1 && only.kind == usbVault {
 		d.mountIgnoredFolder()
 		d.putVaultOnSource(only)
 	}
+}
+
+// saveWhileUnmounted lets a program create the missing mount point of a share, as a container does.
+func (d *drill) saveWhileUnmounted() {
+	const share = "uploads"
+	d.createSubvolumes(share)
+	d.sync()
+	d.live.unmountShare(share)
+	export := d.live.system.Mnt2(share)
+	d.must(os.MkdirAll(export, 0o755))
+	d.must(os.WriteFile(export+"/scan", []byte("new"), 0o644))
+	warning, found := d.awaitUnsafe(share, "share.saved_unmounted")
+	if !found {
+		return
+	}
+	d.live.paste(warning.Hints[0])
+	if d.readTree(export)["saved-while-unmounted/scan"] != "new" {
+		d.fail(nothingVanishes, "the export lacks the new file after %s", warning.Hints[0])
+	}
+	d.must(os.RemoveAll(export + "/saved-while-unmounted")) // the final checks know only the files of the clients
 }
 
 // mountIgnoredFolder shows a folder that the only place leaves out at a path that no pattern matches.

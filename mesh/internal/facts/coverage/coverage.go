@@ -25,6 +25,7 @@ const (
 	ReplicaMounted  Kind = "replica_mounted"  // the share's mount point shows a replica
 	OtherMounted    Kind = "other_mounted"    // Rockstor's mount point of the share shows an unrelated subvolume
 	NotMounted      Kind = "not_mounted"      // Rockstor has not mounted the share; see [Machine.Unmounted]
+	SavedUnmounted  Kind = "saved_unmounted"  // the same, and its mount point has files
 	ReplacedChanged Kind = "replaced_changed" // files were saved in the subvolume that the share has replaced
 )
 

@@ -32,7 +32,7 @@ func (m Machine) wrongMount(mount mounts.Mount) (Finding, bool) {
 }
 
 // Unmounted returns a finding for each share that has nothing at Rockstor's mount point. [Compare] omits these, because
-// Rockstor makes such a directory immutable, so no files are saved there.
+// Rockstor makes such a directory immutable, so it is usually empty.
 func (m Machine) Unmounted() (found []Finding) {
 	for _, s := range m.Shares {
 		at := rockstor.MountPoint(s.Name)

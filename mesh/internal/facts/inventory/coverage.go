@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
+	"syscall"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/mounts"
@@ -43,7 +45,7 @@ func (svc *Service) Findings(ctx context.Context, planned []string) ([]coverage.
 		m.Shares[i].IsCopied = s.IsCopied || slices.Contains(planned, s.Address())
 	}
 	found, err := svc.compare(m, report)
-	return append(found, m.Unmounted()...), err
+	return append(found, slices.DeleteFunc(m.Unmounted(), hasEntries)...), err
 }
 
 func (svc *Service) newMachine() coverage.Machine {
@@ -204,10 +206,28 @@ func (svc *Service) compare(m coverage.Machine, report Report) ([]coverage.Findi
 		return nil, fmt.Errorf("read appliance: %w", err)
 	}
 	found := coverage.Compare(m)
+	for _, f := range seq.Filter(m.Unmounted(), hasEntries) {
+		f.Kind = coverage.SavedUnmounted
+		found = append(found, f)
+	}
 	for i, f := range found {
 		found[i].Accepted = slices.Contains(me.Dismissed, f.Dismissal())
 	}
 	return found, nil
+}
+
+// hasEntries reports whether the bare mount point of f is a directory in which a program has saved something.
+func hasEntries(f coverage.Finding) bool {
+	dir, err := os.OpenFile(f.Mount.Path, syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return false
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	if _, err := dir.Readdirnames(1); err != nil {
+		return false
+	}
+	now, err := mounts.Read() // Rockstor may have just mounted the share
+	return err == nil && !slices.ContainsFunc(now, func(m mounts.Mount) bool { return m.Path == f.Mount.Path })
 }
 
 // markUncovered passes the findings on to the tasks of their shares, which other members see too.
