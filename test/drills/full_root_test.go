@@ -75,9 +75,12 @@ func (d *drill) thinFullPlace() {
 		d.work()
 		d.sync()
 	}
+	disturb := d.disturb
+	d.disturb = nil // a client that multiplies the files would make each snapshot a baseline of the guard, which must stay
 	for range 7 {
 		replaceLarge()
 	}
+	d.disturb = disturb
 	filler := p.disk.dir + "/.filler"
 	d.fill(filler)
 	if d.ignored != "" && p.kind == usbVault { // larger than all that thinning could free
@@ -87,7 +90,7 @@ func (d *drill) thinFullPlace() {
 	}
 	replaceLarge()
 	if slices.ContainsFunc(d.live.status().Warnings, func(c cause) bool { return c.Code == "task.no_space" }) {
-		d.fail(hintsLeadHome, "%s is full, and was not thinned: %s", p, d.lastSync)
+		d.fail(hintsLeadHome, "%s is full, and was not thinned: %s\n%s", p, d.lastSync, d.live.run("snapshot", "list", d.shares()[0]))
 	}
 	d.must(os.Remove(filler))
 	d.must(os.Remove(large)) // the final checks know only the files of the clients
