@@ -81,6 +81,7 @@ var layers = map[string][]string{
 	"internal/snapshot/ignore":   {},
 	"internal/snapshot/inodes":   {},
 	"internal/machine/mounts":    {},
+	"internal/machine/blockdev":  {},
 	"internal/machine/mkfs":      {},
 	"internal/machine/openfiles": {},
 	"internal/machine/caller":    {},
@@ -254,6 +255,7 @@ var owners = map[string][]string{
 		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/files/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
 		"internal/vault/backend", "internal/vault/repo", "internal/testkit/ptytest", "btrfs/internal/alias", "internal/files/foldersize",
+		"internal/machine/blockdev",
 	},
 }
 
@@ -299,7 +301,7 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		// Any package may use these.
-		allowed = append(allowed, "internal/text/step", "internal/machine/openfiles",
+		allowed = append(allowed, "internal/text/step", "internal/machine/openfiles", "internal/machine/blockdev",
 			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes", "internal/snapshot/ignore",
 			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/support/throttle",
 			"internal/text/glossary", "internal/machine/caller", "internal/machine/container", "internal/machine/rockstor")

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -29,6 +30,17 @@ type View struct {
 	Evidence VaultEvidence // zero for a btrfs pool
 	StoredOn btrfs.UUID    // the btrfs file system that has the directory of a vault, if any
 	Stall    error         // not nil if the pool is unusable only because it does not answer
+
+	VaultDisk blockdev.Disk // beneath the directory of a vault that is not on btrfs
+	Refuses   bool          // the server of a vault answers, but it or the login is not accepted
+}
+
+// Disk returns the only disk beneath an open pool or vault.
+func (v View) Disk() blockdev.Disk {
+	if !v.Usable(false) {
+		return ""
+	}
+	return cmp.Or(v.VaultDisk, blockdev.OfBtrfs(cmp.Or(v.StoredOn, v.UUID).String()))
 }
 
 // Usable reports whether the pool can be opened, for writing if write is set.
@@ -37,7 +49,10 @@ func (v View) Usable(write bool) bool {
 }
 
 // IsUnplugged reports whether neither the pool nor another btrfs file system is mounted in its place.
-func (v View) IsUnplugged() bool { return v.State == control.PoolAbsent && v.There.UUID.IsZero() }
+// A server that is off counts as unplugged too.
+func (v View) IsUnplugged() bool {
+	return v.State == control.PoolAbsent && v.There.UUID.IsZero() && !v.Refuses
+}
 
 // Obstacle returns the problem if the pool must be mounted, be remounted or answer again before sending, and ""
 // otherwise. Other problems may be transient, so a run is still attempted.

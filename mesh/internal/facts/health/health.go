@@ -202,7 +202,7 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 		if len(p.Tasks) > 0 && reported.ID.Holder == p.Share.Appliance && reported.ID.Pool == p.Tasks[0].Pool {
 			continue
 		}
-		if slices.ContainsFunc(p.Tasks, reported.IsInVaultBeside) && !p.MainTask().IsGone() { // it can still restore a deleted share
+		if slices.ContainsFunc(p.Tasks, reported.IsOnDiskOf) && !p.MainTask().IsGone() { // it can still restore a deleted share
 			continue
 		}
 		c := Copy{Copy: reported}

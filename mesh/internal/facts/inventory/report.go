@@ -68,7 +68,7 @@ type Pool struct {
 	Unplugged bool `json:"unplugged,omitempty"` // earlier releases do not report it
 	Busy      bool `json:"busy,omitempty"`      // the daemon works on it
 	Silent    bool `json:"silent,omitempty"`    // its file system hangs
-	Blocked   bool `json:"blocked,omitempty"`   // a btrfs is mounted, but is read-only or unusable
+	Blocked   bool `json:"blocked,omitempty"`   // a btrfs is mounted or a server answers, but it is read-only or unusable
 }
 
 // Covers reports whether a replica that r does not list is certainly not in the named pool. A pool that r

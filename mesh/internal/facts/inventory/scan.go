@@ -47,7 +47,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		failed := slices.ContainsFunc(replicas.Gaps, func(gap model.Gap) bool { return gap.Pool == v.Name })
 		report.Pools = append(report.Pools, Pool{
 			UUID: v.UUID, Name: v.Name, Complete: !failed, Unplugged: v.IsUnplugged(), Busy: svc.Pools.IsBusy(ctx, v), Silent: v.IsSilent(),
-			Blocked: !v.There.UUID.IsZero() && !v.IsOpen() && !v.IsSilent(),
+			Blocked: v.Refuses || (!v.There.UUID.IsZero() && !v.IsOpen() && !v.IsSilent()),
 		})
 	}
 	for _, r := range replicas.Items {
@@ -70,6 +70,9 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		report.Tasks = append(report.Tasks, entry)
 	}
 	svc.markFirstCopies(report.Tasks, tasks)
+	if err := svc.relateDisks(report.Tasks); err != nil {
+		return Report{}, err
+	}
 	inspected := map[btrfs.UUID]bool{}
 	machine := svc.newMachine()
 	svc.Pools.Each(ctx, func(p *pools.Pool) error {

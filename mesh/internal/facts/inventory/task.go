@@ -97,6 +97,8 @@ type Task struct {
 	Settled      []model.Alarm `json:"-"` // alarms that no longer count, because the owner has acknowledged them in a place
 	Acknowledged []model.Alarm `json:"-"` // alarms that the owner has ended on the source; known only there
 	UniqueWork   []string      `json:"-"` // the snapshots that are pinned for it; see model.Pin.UniqueWork
+
+	Disk DiskRelation `json:"disk,omitempty"` // earlier releases omit it
 }
 
 // IsGone reports whether the share of t no longer exists.

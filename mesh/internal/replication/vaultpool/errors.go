@@ -28,6 +28,11 @@ func isOtherVault(err error) bool {
 	return errors.Is(err, repo.ErrOtherRepository) || errors.Is(err, repo.ErrWrongKey)
 }
 
+// isAccessRefused reports whether err is an outage that waiting does not end, because a key or a login has changed.
+func isAccessRefused(err error) bool {
+	return errors.Is(err, backend.ErrDenied) || errors.Is(err, backend.ErrUntrusted) || errors.As(err, new(*sftp.HostKeyError))
+}
+
 // isOutage reports whether err means that the whole vault cannot be used.
 func isOutage(err error) bool {
 	return isOtherVault(err) || errors.Is(err, repo.ErrNoRepository) || errors.Is(err, backend.ErrUnavailable) ||

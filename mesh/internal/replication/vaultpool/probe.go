@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
@@ -173,12 +174,16 @@ func (v *Vault) locateDirectory(ctx context.Context) error {
 	var storedOn btrfs.UUID
 	var isAutomounted bool
 	var mountPoint string
+	var beneath blockdev.Disk
 	err := v.InDirectory(ctx, func(path string) (err error) {
 		if disk, notBtrfs := btrfs.OpenPool(path); notBtrfs == nil {
 			defer disk.Close() //nolint:errcheck // opened for reading
 			storedOn = disk.UUID()
 		}
 		if mountPoint, err = btrfs.MountPoint(path); err != nil {
+			return err
+		}
+		if beneath, err = blockdev.OfPath(path); err != nil {
 			return err
 		}
 		isAutomounted, err = btrfs.IsAutomounted(path)
@@ -190,6 +195,7 @@ func (v *Vault) locateDirectory(ctx context.Context) error {
 	v.changeStatus(func(s *Status) {
 		s.IsAutomounted = isAutomounted
 		s.mountPoint = mountPoint
+		s.disk = beneath
 	})
 	if storedOn == v.State().StoredOn {
 		return nil
@@ -260,12 +266,13 @@ func (v *Vault) View() pools.View {
 			Unchecked:   v.set.Now().Sub(state.CheckedAt).Abs() > MaxCheckAge || v.IsSuspect(),
 			InMemory:    status.InMemory,
 		},
-		StoredOn: state.StoredOn,
+		StoredOn: state.StoredOn, VaultDisk: status.disk,
 	}
 	problem := status.Problem
 	switch {
 	case problem != nil:
 		view.State = control.PoolAbsent
+		view.Refuses = !state.Location.IsDirectory() && isAccessRefused(problem)
 		if errors.Is(problem, stall.ErrSilent) {
 			view.Stall = stall.ErrSilent
 		}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
@@ -72,6 +73,7 @@ type Status struct {
 	IsAutomounted bool      // its directory is mounted on demand
 
 	mountPoint string            // of its directory
+	disk       blockdev.Disk     // beneath that
 	lock       *repo.LockedError // that kept the last probe from reading the vault, or nil
 
 	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe

@@ -189,6 +189,8 @@ func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p he
 			return local && c.Subject == t.TargetPool
 		case c.Code == codeVaultOnSource:
 			return c.Subject == t.TargetPool && svc.copiesToOwnDisk(t)
+		case c.Code == inventory.CodeSameDisk:
+			return local && isAboutDiskOf(c, t)
 		case c.Code == codeOverdue:
 			return c.Subject == svc.Peers.NameOf(t.Target)+":"+t.TargetPool && (hasOnlyDisksAway(inv, p) || t.Due)
 		case c.Code == codeAllAway:

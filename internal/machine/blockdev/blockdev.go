@@ -1,0 +1,59 @@
+// Package blockdev finds the disk beneath a file system, through partitions, LVM, encryption and RAID. It reads only
+// sysfs, so it wakes no disk.
+package blockdev
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// Disk is the kernel's name of a whole device, such as sda. It is empty for a file system that has several or none,
+// and where sysfs does not tell.
+type Disk string
+
+// OfBtrfs returns the disk of the mounted btrfs with the given UUID.
+func OfBtrfs(uuid string) Disk { return only(entriesOf("/sys/fs/btrfs/" + uuid + "/devices")) }
+
+// OfPath returns the disk of a directory that is not on btrfs.
+func OfPath(dir string) (Disk, error) {
+	var st unix.Stat_t
+	if err := unix.Stat(dir, &st); err != nil {
+		return "", &os.PathError{Op: "stat", Path: dir, Err: err}
+	}
+	return only([]string{fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(st.Dev), unix.Minor(st.Dev))}), nil
+}
+
+// only returns the disk that holds all the devices, which are given as directories in sysfs.
+func only(devices []string) Disk {
+	var disks []Disk
+	for _, device := range devices {
+		disks = append(disks, beneath(device))
+	}
+	if len(slices.Compact(disks)) != 1 {
+		return ""
+	}
+	return disks[0]
+}
+
+func beneath(device string) Disk {
+	dir, err := filepath.EvalSymlinks(device)
+	if err != nil {
+		return ""
+	}
+	if _, err := os.Stat(dir + "/partition"); err == nil {
+		dir = filepath.Dir(dir)
+	}
+	if lower := entriesOf(dir + "/slaves"); len(lower) > 0 {
+		return only(lower)
+	}
+	return Disk(filepath.Base(dir))
+}
+
+func entriesOf(dir string) []string {
+	paths, _ := filepath.Glob(dir + "/*") // the names in sysfs have no brackets
+	return paths
+}

@@ -1,0 +1,30 @@
+package blockdev
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestOnly_FollowsStackedDevices(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, dir := range strings.Fields("sda/sda1/partition sda/sda2/partition sdb crypt/slaves lvm/slaves md0/slaves md0/md0p1/partition") {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, link := range [][2]string{{"crypt", "sda/sda2"}, {"lvm", "crypt"}, {"lvm", "sda/sda1"}, {"md0", "sda/sda1"}, {"md0", "sdb"}} {
+		if err := os.Symlink("../../"+link[1], link[0]+"/slaves/"+filepath.Base(link[1])); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for devices, want := range map[string]Disk{
+		"sdb": "sdb", "sda/sda1": "sda", "lvm": "sda", "sda/sda1 crypt": "sda",
+		"sda/sda1 sdb": "", "md0/md0p1": "", "sdb missing": "", "": "",
+	} {
+		if got := only(strings.Fields(devices)); got != want {
+			t.Errorf("%q: got %q, want %q", devices, got, want)
+		}
+	}
+}

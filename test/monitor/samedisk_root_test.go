@@ -1,0 +1,67 @@
+//go:build root
+
+package monitor
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+// mountPartitions makes a disk with a partition for each type of file system, and returns the mount points.
+func mountPartitions(t *testing.T, types ...string) (dirs []string) {
+	t.Helper()
+	const sectors = 1 << 20
+	image := t.TempDir() + "/image"
+	lab.MustRun(t, "truncate", "--size", fmt.Sprint((len(types)+1)*sectors*512), image)
+	out, err := exec.CommandContext(t.Context(), "losetup", "--find", "--partscan", "--show", image).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	disk := strings.TrimSpace(string(out))
+	defer lab.MustRun(t, "losetup", "--detach", disk) // it takes effect with the last unmount
+	for i, fileSystem := range types {
+		partition := fmt.Sprintf("%sp%d", disk, i+1)
+		dir := t.TempDir()
+		lab.MustRun(t, "addpart", disk, fmt.Sprint(i+1), fmt.Sprint((i+1)*sectors), fmt.Sprint(sectors))
+		lab.MustRun(t, "mkfs."+fileSystem, "-q", partition)
+		lab.MustRun(t, "mount", partition, dir)
+		t.Cleanup(func() { lab.MustRun(t, "umount", "--lazy", dir) })
+		dirs = append(dirs, dir)
+	}
+	return dirs
+}
+
+//test:full
+func TestSameDisk_CopyOnAnotherPartitionCountsOnlyOnceAccepted(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ fileSystem, place string }{
+		"pool": {"btrfs", "nas-a:usb"}, "vault": {"ext4", "box"}, "vault on btrfs": {"btrfs", "box"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dirs := mountPartitions(t, "btrfs", c.fileSystem)
+			a := lab.New(t, "nas-a").Nodes[0]
+			a.Mount = dirs[0]
+			if c.place != "box" {
+				a.Shelf = dirs[1]
+			}
+			lab.MustRun(t, "btrfs", "subvolume", "create", a.Mount+"/photos")
+			a.Start()
+			defer a.Kill(syscall.SIGTERM)
+			if c.place == "box" {
+				a.Must("vault", "add", "box", dirs[1]+"/vault", "--key-file", a.Dir+"/key")
+			}
+			a.Must("protect", "photos", "--to", c.place, "--yes")
+			a.Must("sync")
+			warning := a.AwaitWarning("place.same_disk")
+			lab.WantShares("no_copy", a)
+			paste(a, warning.Hints[1])
+			lab.WantShares("safe", a)
+			a.Must("status", "--check")
+		})
+	}
+}
