@@ -63,7 +63,11 @@ func (d *drill) deleteInnerPart(p *place, part string) {
 	d.do(d.live, "share", "convert", folder+"/raw")
 	d.system("btrfs", "subvolume", "delete", folder+"/raw")
 	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{part}})
-	d.addTaskByHint(p, part)
+	if len(d.placesOf(targetPool)) > 0 { // its policy copies the part, so status asks for nothing
+		d.do(d.live, "task", "add", part, "--to", p.disk.label, "--every", "1h", "--keep-target", "last=1")
+	} else {
+		d.addTaskByHint(p, part)
+	}
 	d.wantKeptIn(p, page)
 }
 
