@@ -77,11 +77,12 @@ func (d *drill) loseDiskWithPartsBehind() {
 	d.attach(p)
 	d.createSubvolumes("work", "work/done")
 	d.createFolder("work/scans")
+	moved := d.saveWanted(d.subvolume("work"))
+	wanted := []string{moved, d.saveWanted(d.subvolume("work/scans"))}
 	d.sync()
 	d.do(d.source, "task", "disable", "work/done")
 	d.do(d.source, "vault", "limit", p.disk.label, "100K") // the new part does not arrive before its task is disabled
 	d.system("dd", "if=/dev/urandom", "of="+d.source.path("work/scans/large"), "bs=1M", "count=16")
-	moved := d.subvolume("work").files[0]
 	d.system("mv", d.live.path("work/"+moved), d.live.path("work/done"))
 	d.do(d.source, "share", "convert", d.live.path("work/scans"))
 	d.do(d.source, "task", "disable", "work/scans")
@@ -100,7 +101,6 @@ func (d *drill) loseDiskWithPartsBehind() {
 	if i := slices.IndexFunc(hints, func(h hint) bool { return h.is("restore work") }); i >= 0 {
 		d.do(d.source, hints[i].args...)
 	}
-	wanted := []string{moved, d.subvolume("work/scans").files[0]}
 	if missing := without(wanted, d.readTree(d.live.path("work")).goodFiles()); len(missing) > 0 {
 		d.fail(nothingVanishes, "neither the recovery nor its hint brings back %v", missing)
 	}

@@ -19,10 +19,22 @@ func (d *drill) expectedIn(p *place, share liveShare) liveShare {
 		return share
 	}
 	share.files = maps.Clone(share.files)
-	maps.DeleteFunc(share.files, func(name, _ string) bool {
-		isIgnored, err := path.Match(d.ignored, path.Base(name))
-		d.must(err)
-		return isIgnored
-	})
+	maps.DeleteFunc(share.files, func(name, _ string) bool { return d.isIgnored(name) })
 	return share
+}
+
+func (d *drill) isIgnored(name string) bool {
+	matches, err := path.Match(d.ignored, path.Base(name))
+	d.must(err)
+	return matches
+}
+
+// saveWanted saves a file that no place leaves out, and returns its name.
+func (d *drill) saveWanted(s *subvolume) string {
+	for {
+		d.must(d.save(s))
+		if name := s.files[len(s.files)-1]; !d.isIgnored(name) {
+			return name
+		}
+	}
 }
