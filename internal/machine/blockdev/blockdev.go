@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/sys/unix" //nolint:depguard // package syscall cannot split a device number
 )
 
 // Disk is the kernel's name of a whole device, such as sda. It is empty for a file system that has several or none,

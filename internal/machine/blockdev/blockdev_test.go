@@ -9,7 +9,7 @@ import (
 
 func TestOnly_FollowsStackedDevices(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, dir := range strings.Fields("sda/sda1/partition sda/sda2/partition sdb crypt/slaves lvm/slaves md0/slaves md0/md0p1/partition") {
+	for dir := range strings.FieldsSeq("sda/sda1/partition sda/sda2/partition sdb crypt/slaves lvm/slaves md0/slaves md0/md0p1/partition") {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
