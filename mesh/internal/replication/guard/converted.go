@@ -27,3 +27,20 @@ func (r review) isConversion(ctx context.Context, entries []catalog.Entry, basel
 	}
 	return true, nil
 }
+
+// countMoved returns the number of files that before has in the folders which after declares as converted.
+func (r review) countMoved(ctx context.Context, before, after catalog.Entry) (int64, error) {
+	moved := after.Provenance.Moved()
+	if moved == nil {
+		return 0, nil
+	}
+	all, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: before.Local, After: after.Local})
+	if err != nil {
+		return 0, err
+	}
+	rest, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: before.Local, After: after.Local, Moved: moved})
+	if err != nil {
+		return 0, err
+	}
+	return lost(all) - lost(rest), nil
+}

@@ -36,7 +36,11 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 		if err != nil {
 			return false, err
 		}
-		if !r.threshold.IsReached(differences.Restored+differences.Replaced, then.Files) {
+		moved, err := r.countMoved(ctx, e, snap)
+		if err != nil {
+			return false, err
+		}
+		if !r.threshold.IsReached(differences.Restored+differences.Replaced, then.Files-moved) {
 			return true, nil
 		}
 	}
