@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"syscall"
@@ -404,5 +405,21 @@ func TestAcknowledge_IsNotTheFirstHintWhileAShareAwaitsItsRollback(t *testing.T)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		a.WantExactly("photos", meshtest.NumberedFiles(0, 50, "good"))
+	})
+}
+
+func TestGuard_ResumesWhenItsDiskIsBack(t *testing.T) {
+	meshtest.WithGuardedShare(t, func(a, b *meshtest.Member, _ string) {
+		b.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpWriteMeta, Err: syscall.EIO, Every: true})
+		a.Rewrite(0, 100, "encrypted")
+		b.WantCondition("guard.failed", true)
+		a.Halt()
+		b.Volume.Unmount(fs.ErrNotExist)
+		time.Sleep(time.Minute)
+		b.WantCondition("guard.failed", false)
+		b.Fake.Heal()
+		b.Volume.Unmount(nil)
+		time.Sleep(2 * time.Minute)
+		wantGuarded(b, a, 100)
 	})
 }

@@ -33,11 +33,11 @@ const ransomwarePrefix = "possible ransomware: "
 var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, health.NewerWork: codeAbandoned}
 
 // guardConditions reports the alarms of the snapshots that this appliance sends or holds, and the local
-// shares and replicas that the guard cannot check.
+// shares and replicas that the guard cannot check. It resumes by itself on a disk that was unplugged.
 func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condition) {
 	var places []alarmPlace
 	for _, c := range tree.Copies() {
-		if err := svc.Guard.Failure(c.ID); err != nil {
+		if err := svc.Guard.Failure(c.ID); err != nil && !svc.Pools.Of(c.ID.Pool, c.PoolName).IsUnplugged() {
 			failed := apiview.Condition("guard.failed", c.Address, control.Degraded,
 				[]string{shell.Command("btrmesh snapshot list %s", c.Address)},
 				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err)
