@@ -42,7 +42,10 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		swap(r.Usb1, r.Usb2)
-		a.Write("photos", map[string]string{"newest": "only on usb2"})
+		shares := []string{"photos", "photos/raw"}
+		for _, share := range shares {
+			a.Write(share, map[string]string{"newest": "only on usb2"})
+		}
 		a.WantSynced()
 		a.SwapDisk()
 		swap(r.Usb2, r.Usb1)
@@ -52,17 +55,25 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 		a.WantCondition(codeNewerWork, true)
 		swap(r.Usb2, r.Usb1)
 
-		hints := a.ConditionsOf(codeNewerWork)[0].Hints
-		if !slices.Contains(hints, "first plug in nas-a:usb2") {
-			a.T.Errorf("the hints are %q", hints)
+		var requests []control.AcknowledgeReplica
+		for _, c := range a.ConditionsOf(codeNewerWork) {
+			if !slices.Contains(c.Hints, "first plug in nas-a:usb2") {
+				a.T.Errorf("the hints are %q", c.Hints)
+			}
+			words := strings.Fields(c.Hints[len(c.Hints)-1])
+			request := control.AcknowledgeReplica{Replica: words[4], Snapshot: words[5]}
+			_, err := a.AcknowledgeReplica(a.Ctx(), request)
+			meshtest.WantError(a.T, err, control.CodePoolAbsent, "usb2")
+			requests = append(requests, request)
 		}
-		words := strings.Fields(hints[len(hints)-1])
-		request := control.AcknowledgeReplica{Replica: words[4], Snapshot: words[5]}
-		_, err := a.AcknowledgeReplica(a.Ctx(), request)
-		meshtest.WantError(a.T, err, control.CodePoolAbsent, "usb2")
+		if len(requests) != len(shares) {
+			a.T.Fatalf("got the alarms %+v, want one for each of %q", requests, shares)
+		}
 		swap(r.Usb1, r.Usb2)
-		_, err = a.AcknowledgeReplica(a.Ctx(), request)
-		a.Check(err)
+		for _, request := range requests {
+			_, err := a.AcknowledgeReplica(a.Ctx(), request)
+			a.Check(err)
+		}
 		a.WantCondition(codeNewerWork, false)
 	})
 }
