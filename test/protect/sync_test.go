@@ -2,6 +2,7 @@ package protect
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -114,5 +115,25 @@ func TestStatus_ExplainsARunThatACrashInterrupted(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantCondition("task.failed", false)
 		b.WantFile(b.NewestPath("photos@nas-a"), "big", meshtest.Blob(1, 2<<20))
+	})
+}
+
+// The run of a part may find nothing to do just before the run of its share snapshots both.
+func TestSync_WaitsForUnchangedPart(t *testing.T) {
+	meshtest.WithDisks(t, meshtest.DiskSetup{}, func(r *meshtest.Rotation) {
+		a := r.A
+		newestCopy := func(share string) string {
+			replica, _, err := r.Usb1.Fake.Find(a.Ctx(), a.Identity.ID().String(), share)
+			a.Check(err)
+			return replica.Snapshots[len(replica.Snapshots)-1].Dir
+		}
+		for round := range 20 {
+			time.Sleep(time.Minute)
+			a.Write("photos", map[string]string{"round": strconv.Itoa(round)})
+			a.WantSynced()
+			if share, part := newestCopy("photos"), newestCopy("photos/raw"); share != part {
+				a.T.Fatalf("round %d: the disk has the share of %s, but its part of %s", round, share, part)
+			}
+		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -67,9 +68,53 @@ func (svc *Service) Sync(ctx context.Context, tasks []state.Task, report func([]
 	if err := svc.requestPending(all); err != nil {
 		return nil, err
 	}
+	if err := svc.awaitPending(ctx, all, report); err != nil {
+		return all, err
+	}
+	if err := svc.reopenOvertakenParts(all); err != nil {
+		return all, err
+	}
+	return all, svc.awaitPending(ctx, all, report)
+}
+
+// reopenOvertakenParts makes a part pending again if the run of its share has since taken a snapshot of both. The copy of
+// the share is whole only with that snapshot.
+func (svc *Service) reopenOvertakenParts(all []Syncing) error {
+	outline := sharetree.Arrange(all, func(one Syncing) (string, string) { return one.Task.PoolName, one.Task.Share })
+	return svc.Store.View(func(tx *state.Tx) error {
+		for i := range all {
+			part := &all[i]
+			if !slices.ContainsFunc(outline.Of(i).Around(), part.differsFrom) {
+				continue
+			}
+			t, err := tx.NamedTask(part.Task.Name)
+			if err != nil {
+				return fmt.Errorf("read task %s: %w", part.Task.Name, err)
+			}
+			if t.RunRequested.IsZero() && t.Failures == 0 { // it has caught up
+				continue
+			}
+			*part = Syncing{
+				Task: part.Task, EarlierBytes: part.EarlierBytes + part.Run.AppliedBytes, onlineAt: time.Now(),
+				request: RunRequest{Task: t.Name, Run: part.Run.Number + 1, AskedAt: t.RunRequested},
+			}
+		}
+		return nil
+	})
+}
+
+// differsFrom reports whether two tasks have copied snapshots of different times to the same place.
+func (s Syncing) differsFrom(other Syncing) bool {
+	bothCopied := s.State == SyncCopied && other.State == SyncCopied
+	hasSamePlace := s.Task.Target == other.Task.Target && s.Task.TargetPool == other.Task.TargetPool
+	return bothCopied && hasSamePlace && s.Run.Snapshot != other.Run.Snapshot
+}
+
+// awaitPending returns when no task is pending.
+func (svc *Service) awaitPending(ctx context.Context, all []Syncing, report func([]Syncing) error) error {
 	isPlanCurrent := svc.Steps.Await()
 	svc.WakeUp()
-	err = operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
+	return operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
 		for _, one := range pending(all) {
 			if err := svc.advance(one, isPlanCurrent()); err != nil {
 				return false, err
@@ -85,7 +130,6 @@ func (svc *Service) Sync(ctx context.Context, tasks []state.Task, report func([]
 		}
 		return false, pauseFor(ctx, len(pending(all)))
 	})
-	return all, err
 }
 
 // pauseFor delays the next look at many pending tasks. A look reads them all, so one after each step of each run would
