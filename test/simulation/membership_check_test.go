@@ -87,10 +87,14 @@ func (s *simulation) wantFullMembership(joinedNodes []*meshtest.Member) {
 	}
 }
 
-// missedAdmission reports whether p missed q's admission and can no longer accept it because its signer was
-// removed.
+// missedAdmission reports whether p missed q's admission and can no longer accept it, because its signer was
+// removed or is in the same position.
 func (s *simulation) missedAdmission(p, q *meshtest.Member) bool {
-	return s.sponsor[q] != nil && s.isOut(s.sponsor[q]) && !p.Members.Snapshot().Ever[q.Identity.ID()]
+	sponsor := s.sponsor[q]
+	if sponsor == nil || p.Members.Snapshot().Ever[q.Identity.ID()] {
+		return false
+	}
+	return s.isOut(sponsor) || s.missedAdmission(p, sponsor)
 }
 
 // isOut reports whether m was removed or was admitted by a non-member.

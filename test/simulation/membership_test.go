@@ -45,7 +45,7 @@ func TestSimulation_MeshConverges(t *testing.T) {
 					Cluster: f, random: random, cut: map[way]bool{}, granted: map[way][]span{},
 					orphans: map[*meshtest.Member]bool{}, sponsor: map[*meshtest.Member]*meshtest.Member{},
 				}
-				t.Cleanup(func() { s.report(t) })
+				f.T.Cleanup(func() { s.report(t) }) // t would keep the cluster in memory until all seeds have run
 				s.runSteps(8 + random.IntN(12))
 				s.checkConvergence()
 			})

@@ -33,7 +33,7 @@ func TestSimulation_FaultsLoseNoData(t *testing.T) {
 					simulation: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{},
 					common: map[string]time.Time{},
 				}
-				t.Cleanup(func() { s.report(t) })
+				f.T.Cleanup(func() { s.report(t) }) // t would keep the cluster in memory until all seeds have run
 				o.begin()
 				for range 60 {
 					o.step()
