@@ -44,7 +44,8 @@ func checkRecordFits(ctx context.Context, pool *pools.Pool, t Target) error {
 		return nil
 	}
 	return t.refusal("the snapshots of "+t.Outer+" cannot record another conversion").
-		Fact("they record %s, and the limit is %d KiB", control.Count(int64(len(earlier)), "conversion"), model.MaxConversionBytes>>10)
+		Fact("they record %s, and the limit is %d KiB", control.Count(int64(len(earlier)), "conversion"), model.MaxConversionBytes>>10).
+		Fact("leave it as a folder of %s, or move it to the top of the pool and convert it there", t.Outer)
 }
 
 // checkName refuses a share that would confuse Rockstor.
