@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
 
@@ -64,4 +65,40 @@ func TestSameDisk_CopyOnAnotherPartitionCountsOnlyOnceAccepted(t *testing.T) {
 			a.Must("status", "--check")
 		})
 	}
+}
+
+//test:full
+func TestSameDisk_ImageInThePoolDoesNotEndADrain(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b := l.Nodes[0], l.Nodes[1]
+	a.MakeShares("photos")
+	image := a.Pool.Path() + "/backup.img"
+	a.Shelf = t.TempDir()
+	lab.MustRun(t, "truncate", "--size", "512M", image)
+	lab.MustRun(t, "mkfs.btrfs", "-q", image)
+	lab.MustRun(t, "mount", "-o", "loop", image, a.Shelf)
+	defer lab.MustRun(t, "umount", "--lazy", a.Shelf)
+	a.Start()
+	defer a.Kill(syscall.SIGTERM)
+	b.Start()
+	lab.Pair(a, b)
+	l.WaitUntilOnline()
+	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "1h")
+	a.Must("sync")
+	a.Must("task", "disable", "photos-nas-b")
+	a.Must("task", "archive", "photos-nas-b")
+	a.Must("task", "add", "photos", "--to", "nas-a", "--pool", "usb", "--every", "1h")
+	a.Must("sync")
+	warning := a.AwaitWarning("place.same_disk")
+
+	isMoved := func() bool {
+		drain := lab.JSONOf[control.Drain](t, a.Must("appliance", "drain", "nas-b", "--dry-run", "--json"))
+		return drain.Shares[0].State == control.DrainMoved
+	}
+	if isMoved() {
+		t.Error("the copy on nas-b counts as replaced by one in the share's own pool")
+	}
+	paste(a, warning.Hints[1])
+	a.Eventually(lab.Patience, "the accepted copy counts", isMoved)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix" //nolint:depguard // package syscall cannot split a device number
 )
@@ -14,6 +15,12 @@ import (
 // Disk is the kernel's name of a whole device, such as sda. It is empty for a file system that has several or none,
 // and where sysfs does not tell.
 type Disk string
+
+// Image returns the path of the file that a loop device shows, and "" for any other disk.
+func (d Disk) Image() string {
+	line, _ := os.ReadFile("/sys/block/" + string(d) + "/loop/backing_file")
+	return strings.TrimSuffix(string(line), "\n")
+}
 
 // OfBtrfs returns the disk of the mounted btrfs with the given UUID.
 func OfBtrfs(uuid string) Disk { return only(entriesOf("/sys/fs/btrfs/" + uuid + "/devices")) }

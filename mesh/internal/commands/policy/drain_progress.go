@@ -80,7 +80,7 @@ func leftBehind(r records, inv *inventory.Inventory, left inventory.Copy) Move {
 		keeper, _ := inv.Member(c.ID.Holder)
 		isElsewhere := c.ID.Holder != left.ID.Holder && keeper.Online && !c.Offline
 		stays := !r.peer(c.ID.Holder).Draining
-		counts := c.State == inventory.Intact && !c.IsInVaultBeside(writer)
+		counts := c.State == inventory.Intact && !inv.IsOnDiskOf(c, writer)
 		if isElsewhere && stays && counts && inv.Covers(c, inv.Position(left)) {
 			move.State = Moved
 			move.To = c.ID.Holder

@@ -129,7 +129,7 @@ func (svc *Service) noteConnection(connected bool, now time.Time) time.Duration 
 func (svc *Service) observeTask(t state.Task, role state.Role, inv *inventory.Inventory) placement.Task {
 	entry := svc.Inventory.Task(t)
 	held, _ := inv.Copy(entry.Route())
-	counts := held.State == inventory.Intact && !held.IsInVaultBeside(entry)
+	counts := held.State == inventory.Intact && !inv.IsOnDiskOf(held, entry)
 	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
 	observed := placement.Task{
 		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,

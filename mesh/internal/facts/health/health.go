@@ -202,7 +202,8 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 		if len(p.Tasks) > 0 && reported.ID.Holder == p.Share.Appliance && reported.ID.Pool == p.Tasks[0].Pool {
 			continue
 		}
-		if slices.ContainsFunc(p.Tasks, reported.IsOnDiskOf) && !p.MainTask().IsGone() { // it can still restore a deleted share
+		sharesDisk := func(t inventory.Task) bool { return inv.IsOnDiskOf(reported, t) }
+		if slices.ContainsFunc(p.Tasks, sharesDisk) && !p.MainTask().IsGone() { // it can still restore a deleted share
 			continue
 		}
 		c := Copy{Copy: reported}

@@ -77,16 +77,6 @@ type Copy struct {
 // AwaitsRecovery reports whether a recovery by the successor of its source would continue c.
 func (c Copy) AwaitsRecovery() bool { return c.Inherited && !c.Archived && c.State == Intact }
 
-// IsOnDiskOf reports whether the failure of one disk would take both c and the share of t.
-func (c Copy) IsOnDiskOf(t Task) bool {
-	return c.IsInVaultBeside(t) || (t.Disk == SameDisk && t.Route() == c.Route())
-}
-
-// IsInVaultBeside reports whether c is in a vault on the file system that t copies from, so that both would be lost together.
-func (c Copy) IsInVaultBeside(t Task) bool {
-	return !c.StoredOn.IsZero() && c.StoredOn == t.Pool && c.ID.Holder == t.Share.Appliance
-}
-
 // setNewest describes the newest snapshot of c.
 func (c *Copy) setNewest(s model.Snapshot) {
 	position := s.Position()
