@@ -44,7 +44,7 @@ var systemClockUsers = map[string][]string{
 	"internal/commands/snapshots/paging.go":      {"load", "store"},
 	"internal/commands/space/recent.go":          {"requestIfDue", "ServeRecent", "finish"},
 	"internal/commands/space/space.go":           {"measure"},
-	"internal/commands/tasks/sync.go":            {"requestBatch", "giveUpOnOffline"},
+	"internal/commands/tasks/sync.go":            {"awaitPending", "giveUpOnOffline"},
 	"internal/replication/target/admission.go":   {"awaitMembership"},
 	"internal/replication/target/shortage.go":    {"Awaited", "noteShortage"},
 	"internal/replication/vaultpool/probe.go":    {"probeIf", "contact"},

@@ -95,7 +95,7 @@ func (svc *Service) reopenOvertakenParts(all []Syncing) error {
 				continue
 			}
 			*part = Syncing{
-				Task: part.Task, EarlierBytes: part.EarlierBytes + part.Run.AppliedBytes, onlineAt: time.Now(),
+				Task: part.Task, EarlierBytes: part.EarlierBytes + part.Run.AppliedBytes,
 				request: RunRequest{Task: t.Name, Run: part.Run.Number + 1, AskedAt: t.RunRequested},
 			}
 		}
@@ -112,6 +112,9 @@ func (s Syncing) differsFrom(other Syncing) bool {
 
 // awaitPending returns when no task is pending.
 func (svc *Service) awaitPending(ctx context.Context, all []Syncing, report func([]Syncing) error) error {
+	for _, one := range pending(all) {
+		one.onlineAt = time.Now()
+	}
 	isPlanCurrent := svc.Steps.Await()
 	svc.WakeUp()
 	return operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
@@ -215,7 +218,6 @@ func (svc *Service) requestBatch(batch []*Syncing) error {
 	if refusal == nil {
 		for i, one := range batch {
 			one.request = requests[i]
-			one.onlineAt = time.Now()
 		}
 		return nil
 	}
