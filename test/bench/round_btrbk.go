@@ -35,7 +35,12 @@ func (r *round) prepareBtrbk(shared bool) func(context.Context, *roundTool) erro
 		tool.name = "btrbk"
 		if shared {
 			tool.name += ", one ssh connection"
-			options = append(options, "-o", "ControlPath="+filepath.Join(dir, "c"))
+			sockets, err := os.MkdirTemp("", "ssh") // a path in the workspace can be too long for a socket
+			if err != nil {
+				return err
+			}
+			r.cleanup = append(r.cleanup, func() error { return os.RemoveAll(sockets) })
+			options = append(options, "-o", "ControlPath="+filepath.Join(sockets, "c"))
 		}
 		ssh, err := findTool("ssh")
 		if err != nil {
