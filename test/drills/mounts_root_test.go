@@ -17,6 +17,7 @@ func (d *drill) useMounts() {
 	d.swapExportedShare()
 	if d.onRockstor {
 		d.saveWhileUnmounted()
+		d.saveInVisibleSnapshot()
 	}
 	if only := d.places[0]; len(d.places) == 1 && only.kind == usbVault {
 		d.mountIgnoredFolder()
@@ -33,6 +34,7 @@ func (d *drill) saveWhileUnmounted() {
 	export := d.live.system.Mnt2(share)
 	d.must(os.MkdirAll(export, 0o755))
 	d.must(os.WriteFile(export+"/scan", []byte("new"), 0o644))
+	d.system("chattr", "+i", export)
 	warning, found := d.awaitUnsafe(share, "share.saved_unmounted")
 	if !found {
 		return
@@ -42,6 +44,22 @@ func (d *drill) saveWhileUnmounted() {
 		d.fail(nothingVanishes, "the export lacks the new file after %s", warning.Hints[0])
 	}
 	d.must(os.RemoveAll(export + "/saved-while-unmounted")) // the final checks know only the files of the clients
+}
+
+// saveInVisibleSnapshot lets a client work in a writable snapshot that Rockstor shows inside a share.
+func (d *drill) saveInVisibleSnapshot() {
+	const share = "drafts"
+	d.createSubvolumes(share)
+	d.live.system.AddVisibleSnapshot(share, "trial")
+	defer d.live.system.DeleteVisibleSnapshot(share, "trial")
+	d.sync()
+	if !eventually(*patience, func() bool { return d.isCalledSafe(share) }) {
+		d.fail(hintsLeadHome, "%s is not safe beside an unchanged snapshot", share)
+	}
+	essay := d.live.system.Mnt2(share) + "/.trial/essay"
+	d.must(os.WriteFile(essay, []byte("new"), 0o644))
+	d.system("sync", "--file-system", essay)
+	d.awaitUnsafe(share, "share.mount_inside")
 }
 
 // mountIgnoredFolder shows a folder that the only place leaves out at a path that no pattern matches.

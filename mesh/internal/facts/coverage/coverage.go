@@ -100,7 +100,7 @@ type Machine struct {
 	Shares     []Share
 	Rockstor   bool                  // it mounts the shares
 	StateDir   string                // the owner may mount something there to keep the keys out of a share
-	Changed    map[btrfs.UUID]uint64 // by replaced subvolume, a checksum of the files saved in it since; zero if none
+	Changed    map[btrfs.UUID]uint64 // by replaced subvolume or visible snapshot, a checksum of the files saved in it since; zero if none
 
 	BackupDisks []string // the mount points that show a pool or vault, and no files without a copy
 }

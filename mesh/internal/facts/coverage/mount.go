@@ -86,9 +86,15 @@ func hasOwnersFiles(mount mounts.Mount, in Share) bool {
 	return !isScratch && !slices.Contains(derivedTypes, mount.Type) && !model.IsTransient(mount.Shows.Path)
 }
 
-// showsCopies reports whether a mount has nothing but backups, or puts snapshots on display.
+// showsCopies reports whether a mount has nothing but backups, or puts unchanged snapshots on display.
 func (m Machine) showsCopies(mount mounts.Mount) bool {
-	return showsSnapshots(m.Mounts, mount) || slices.Contains(m.BackupDisks, mount.Path)
+	isUnchanged := m.Changed[m.Subvolumes[mount.Path].UUID] == 0
+	return (showsSnapshots(m.Mounts, mount) && isUnchanged) || slices.Contains(m.BackupDisks, mount.Path)
+}
+
+// ShowsForeignSnapshot reports whether a mount may put a snapshot of another tool on display.
+func (m Machine) ShowsForeignSnapshot(mount mounts.Mount) bool {
+	return showsSnapshots(m.Mounts, mount) && !IsPrivate(mount.Shows) && !mount.Deleted
 }
 
 func showsSnapshots(table mounts.Table, mount mounts.Mount) bool {

@@ -93,6 +93,9 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 		}
 		m.Subvolumes[mount.Path] = coverage.Subvolume{UUID: uuid, Deleted: isDeleted}
 	}
+	if err := svc.observeVisibleSnapshots(ctx, pool, ofPool, m); err != nil {
+		return err
+	}
 	listed, err := pool.Shares.Shares(ctx)
 	if err != nil && len(listed) == 0 { // the task of a single unreadable share reports it
 		return err
@@ -153,49 +156,6 @@ func (r Report) isLeftOut(s coverage.Share) bool {
 	isSkippedOnRequest := slices.Contains(r.Skipped, s.UUID) && slices.ContainsFunc(r.Policies, excludes)
 	isExcluded := isSkippedOnRequest && !slices.ContainsFunc(r.Tasks, hasReplaced)
 	return isExcluded || slices.ContainsFunc(r.Tasks, isDisabled)
-}
-
-// unsavedCheck caches a result of unsavedFiles.
-type unsavedCheck struct {
-	generation uint64
-	sum        uint64
-}
-
-// unsavedFiles returns the checksum of the files in a replaced subvolume that are newer than its successor and its own snapshots.
-func (svc *Service) unsavedFiles(ctx context.Context, pool *pools.Pool, old btrfs.Share, successor btrfs.UUID) (uint64, error) {
-	generation, err := pool.Generation(ctx, old)
-	if err != nil {
-		return 0, err
-	}
-	svc.mu.Lock()
-	check := svc.replaced[old.UUID]
-	svc.mu.Unlock()
-	if check.generation == generation {
-		return check.sum, nil
-	}
-	newest, err := pool.Subvolume(successor)
-	if err != nil {
-		return 0, err
-	}
-	snapshots, err := pool.Snapshots.Snapshots(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for _, s := range slices.Backward(snapshots) {
-		if s.ShareUUID == old.UUID && s.OTransID > newest.OTransID {
-			if newest, err = pool.Subvolume(s.UUID); err != nil {
-				return 0, err
-			}
-		}
-	}
-	sum, err := pool.NewerFiles(ctx, old, newest)
-	if err != nil {
-		return 0, err
-	}
-	svc.mu.Lock()
-	defer svc.mu.Unlock()
-	svc.replaced[old.UUID] = unsavedCheck{generation, sum}
-	return sum, nil
 }
 
 // compare returns the findings for an observed machine.

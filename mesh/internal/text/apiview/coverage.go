@@ -41,7 +41,7 @@ func FindingText(f coverage.Finding) string {
 	case coverage.ReplicaMounted:
 		return fmt.Sprintf("%s shows a replica instead of the share %s", at, share)
 	case coverage.SavedUnmounted:
-		return fmt.Sprintf("%s is not mounted at %s: the files there are on the system disk, and have no copy", share, at)
+		return fmt.Sprintf("%s is not mounted at %s: the files there have no copy, and a mount or a restart would hide them", share, at)
 	case coverage.OtherMounted:
 		return fmt.Sprintf("%s shows %s instead of the share %s", at, cmp.Or(control.Plain(f.Other.Name), "another subvolume"), share)
 	default:

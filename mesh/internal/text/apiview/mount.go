@@ -15,7 +15,8 @@ func MountHint(f coverage.Finding) string {
 	case f.Kind == coverage.NotMounted: // Rockstor may mount it first
 		return shell.Command("for clients to see it: sudo mountpoint -q %s || sudo mount --bind -o X-mount.mkdir %s %[1]s", at, f.Share.Path)
 	case f.Kind == coverage.SavedUnmounted: // a mount would hide the files
-		return shell.Command("sudo mv -T --backup=numbered %s %s && sudo mount --bind -o X-mount.mkdir %s %[1]s  # stop its clients first",
+		return shell.Command("sudo chattr -f -i %s; sudo mv -T --backup=numbered %[1]s %s && "+
+			"sudo mount --bind -o X-mount.mkdir %s %[1]s  # stop its clients first",
 			at, path.Join(f.Share.Path, "saved-while-unmounted"), f.Share.Path)
 	case at == "/":
 		return "findmnt /  # the next start of the system ends this"
