@@ -130,7 +130,7 @@ var layers = map[string][]string{
 
 	"mesh/web/internal/columns":  {},
 	"mesh/web/internal/placemap": {},
-	"mesh/web/internal/remedy":   {},
+	"mesh/web/internal/remedy":   {"internal/text/setting"},
 	"mesh/web/internal/timeline": {},
 
 	"internal/vault":                     {},

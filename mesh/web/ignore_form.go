@@ -12,11 +12,9 @@ import (
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
+	"btrmesh/mesh/web/internal/remedy"
 	"btrmesh/state/task"
 )
-
-// cachesOption stands for task.Settings.IgnoreCaches among the patterns of the field.
-const cachesOption = "# " + ignore.CachesRule
 
 // clutter lists the patterns that can be ticked.
 var clutter = []option{
@@ -27,14 +25,14 @@ var clutter = []option{
 	{"@eaDir", "Synology's thumbnails (@eaDir)"},
 	{"Thumbs.db", "Windows thumbnails (Thumbs.db)"},
 	{"node_modules", "JavaScript packages (node_modules)"},
-	{cachesOption, "Folders that are tagged as caches (CACHEDIR.TAG)"},
+	{remedy.CachesOption, "Folders that are tagged as caches (CACHEDIR.TAG)"},
 }
 
 // offerIgnore adds the field for the files that a vault leaves out, and returns it.
 func (e *settingsEditor) offerIgnore() *field {
 	rules := e.current.Filter().Patterns.List()
 	if e.current.IgnoreCaches {
-		rules = append(rules, cachesOption)
+		rules = append(rules, remedy.CachesOption)
 	}
 	// The ticked patterns come first, so that the typed ones can make exceptions.
 	position := func(rule string) int {
@@ -50,8 +48,8 @@ func (e *settingsEditor) offerIgnore() *field {
 			return nil
 		}
 		given := strings.Split(text, "\n")
-		e.patch.IgnoreCaches = new(slices.Contains(given, cachesOption))
-		patterns := seq.Filter(given, func(rule string) bool { return rule != cachesOption })
+		e.patch.IgnoreCaches = new(slices.Contains(given, remedy.CachesOption))
+		patterns := seq.Filter(given, func(rule string) bool { return rule != remedy.CachesOption })
 		return setting.Ignore.Read(&e.patch, what, strings.Join(patterns, "\n"))
 	}
 	e.fields = append(e.fields, f)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
@@ -18,6 +19,7 @@ type newTask struct {
 	control.AddTask
 	settings  *settingsEditor
 	recursive bool
+	mayIgnore bool // a vault is among the targets
 }
 
 func (n *newTask) request(dry control.Dry) control.AddTask {
@@ -41,6 +43,10 @@ func (s *Server) addTask(r *http.Request) (*form, error) {
 	if len(targets) > 0 {
 		n.To = cmp.Or(param(r, "to"), targets[0].Value) // until the field is read
 	}
+	n.mayIgnore = slices.ContainsFunc(targets, func(o option) bool {
+		_, pool, _ := strings.Cut(o.Value, ":")
+		return model.IsVault(pool)
+	})
 	nested := checkbox("recursive", "Include nested subvolumes", &n.recursive)
 	return s.newTaskForm(r.Context(), "Add replication task", n, target, nested)
 }
@@ -60,6 +66,9 @@ func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, targ
 		return nil, err
 	}
 	n.settings = editSettings(proposeFor([]string{n.To}, defaultSettings(n.LocalOnly)), n.LocalOnly)
+	if n.mayIgnore {
+		n.settings.offerIgnore()
+	}
 	share := &field{
 		Name: "share", Label: "Share", Kind: selectField, Options: shares, read: into(&n.Share, verbatim),
 		codes: []string{control.CodeShareNotFound, control.CodeTaskExists, control.CodeShareHandedOver},
@@ -87,6 +96,7 @@ func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, e
 	facts, err := s.describePlan(change.Plan)
 	facts = append(facts, say.Warnings(change.Caveats)...)
 	settings := n.settings.settings()
+	facts = append(facts, ignoreFacts(settings)...)
 	return slices.Concat(facts, s.locale().retentionFacts(settings, n.LocalOnly), vaultIntervalFacts([]string{n.To}, settings)), err
 }
 

@@ -123,6 +123,7 @@ func AddTask(share, target, pool string, like task.Settings) string {
 	ofPlace := task.Settings{
 		LimitBytesPerSecond: like.LimitBytesPerSecond, Window: like.Window, OutsideBytesPerSecond: like.OutsideBytesPerSecond,
 		AwaySeconds: like.AwaySeconds, AwayMode: like.AwayMode,
+		WhenFull: like.WhenFull, KeepAtLeast: like.KeepAtLeast, Ignore: like.Ignore, IgnoreCaches: like.IgnoreCaches,
 	}
 	for _, s := range setting.Changed(task.Settings{}, ofPlace) {
 		words = append(words, s.Inputs[0].Flags(ofPlace)...)

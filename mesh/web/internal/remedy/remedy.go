@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
 )
 
@@ -99,14 +101,27 @@ func parse(words []string) command {
 			c.operands = append(c.operands, value(words[i]))
 		case slices.Contains(switches, name):
 			c.flags[name] = "yes"
+		case name == "ignore-caches=true":
+			c.addIgnoreRule(CachesOption)
 		case i+1 == len(words): // the user supplies the value
 			c.flags[name] = ""
+		case name == setting.Ignore.Name:
+			i++
+			c.addIgnoreRule(words[i])
 		default:
 			i++
 			c.flags[name] = value(words[i])
 		}
 	}
 	return c
+}
+
+// CachesOption stands for task.Settings.IgnoreCaches among the patterns in a form.
+const CachesOption = "# " + ignore.CachesRule
+
+// addIgnoreRule adds a line to the field that has all patterns.
+func (c command) addIgnoreRule(rule string) {
+	c.flags[setting.Ignore.Name] = strings.TrimPrefix(c.flags[setting.Ignore.Name]+"\n"+rule, "\n")
 }
 
 func value(word string) string {
@@ -142,6 +157,11 @@ func (c command) lookUp(variable string) string {
 	switch variable {
 	case "*":
 		return strings.Join(c.operands, "\n")
+	case "place":
+		if c.flags["to"] == "" || c.flags["pool"] == "" {
+			return c.flags["to"]
+		}
+		return c.flags["to"] + ":" + c.flags["pool"]
 	case "1", "2":
 		if i := int(variable[0] - '1'); i < len(c.operands) {
 			return c.operands[i]

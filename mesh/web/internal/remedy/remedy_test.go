@@ -27,6 +27,10 @@ func TestOf(t *testing.T) {
 		"sudo btrmesh handover CODE OLD --to NEW": {
 			Label: "Hand over…", Subject: "CODE", Path: "/?do=handover-shares&to=NEW&shares=CODE%0AOLD",
 		},
+		"sudo btrmesh task add p/w --to nas-a --pool vault/v --ignore-caches=true --ignore '*.iso' --ignore /w/tmp": {
+			Label: "Add a copy…", Subject: "p/w",
+			Path: "/tasks/new?share=p%2Fw&to=nas-a%3Avault%2Fv&ignore=%23+tagged+caches%0A%2A.iso%0A%2Fw%2Ftmp",
+		},
 		"on nas-b: sudo btrmesh pool allow POOL nas-a":                 {On: "nas-b"},
 		"if it has failed: sudo btrfs scrub start /tank":               {Text: "if it has failed"},
 		"sudo btrmesh snapshot unpin a b && sudo btrmesh task run a b": {},

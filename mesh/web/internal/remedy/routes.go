@@ -121,7 +121,8 @@ var routes = []route{
 	{"policy list", "See the policies", "/policies"},
 
 	{"task add --local-only", "Keep local snapshots…", "/send?do=add-local&share={1}&every={every}"},
-	{"task add", "Add a copy…", "/tasks/new?share={1}&to={to}&pool={pool}&every={every}&bwlimit={bwlimit}&window={window}&away={away}"},
+	{"task add", "Add a copy…", "/tasks/new?share={1}&to={place}&every={every}&bwlimit={bwlimit}&window={window}&away={away}" +
+		"&when-full={when-full}&keep-at-least={keep-at-least}&ignore={ignore}"},
 	{"task archive", "Archive the task…", "/?do=archive&task={1}"},
 	{"task cancel", "Cancel the run…", "/?do=cancel&task={1}"},
 	{"task conflicts", "See the conflicting files", "/tasks/{1}/conflicts"},
@@ -159,6 +160,6 @@ var routes = []route{
 	{"snapshot delete --before", "Delete old restore points…", "/?do=delete-older&share={1}&before={before}"},
 	{"snapshot delete", "Delete the restore point…", "/?do=delete-snapshot&share={1}&snapshot={2}"},
 	{"snapshot list", "See the restore points", "/snapshots?share={1}"},
-	{"snapshot pin", "Pin…", "/?do=pin&share={1}&snapshot={2}"},
+	{"snapshot pin", "Pin…", "/?do=pin&share={1}&snapshot={2}&for={for}&note={note}"},
 	{"snapshot unpin", "Unpin…", "/?do=unpin&share={1}&snapshot={2}"},
 }
