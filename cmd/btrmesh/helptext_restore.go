@@ -59,7 +59,7 @@ var restoreDocs = map[string]commandDoc{
 	"snapshot pin": {
 		summary:  "Protect a snapshot on this appliance from deletion",
 		details:  "SNAPSHOT is a name, or a time such as latest, yesterday or 2026-12-22.",
-		examples: []string{"sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d"},
+		examples: []string{"sudo btrmesh snapshot pin photos latest --with-copies", "sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d"},
 	},
 	"snapshot unpin": {
 		summary:  "Remove the pins of a snapshot on this appliance",

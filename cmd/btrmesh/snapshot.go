@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	flagPin    boolFlag = "pin"
-	flagNote   textFlag = "note"
-	flagBefore textFlag = "before"
+	flagPin        boolFlag = "pin"
+	flagWithCopies boolFlag = "with-copies"
+	flagNote       textFlag = "note"
+	flagBefore     textFlag = "before"
 )
 
 var flagFor = newParsedFlag("for", input.SecondsOrOff)
@@ -26,7 +27,10 @@ func snapshotCommand() *cli.Command {
 		leaf{name: "list", args: share, slow: true, run: runSnapshotList},
 		snapshotDiffLeaf(),
 		leaf{name: "create", args: share, slow: true, run: runSnapshotCreate, flags: append(pinFlags(), flagPin.define("also pin it"))},
-		leaf{name: "pin", args: one, slow: true, flags: pinFlags(), run: runSnapshotPin},
+		leaf{
+			name: "pin", args: one, slow: true, run: runSnapshotPin,
+			flags: append(pinFlags(), flagWithCopies.define("also pin a share's copies on the disks and vaults of this appliance")),
+		},
 		leaf{name: "unpin", args: one, slow: true, dry: true, run: runSnapshotUnpin},
 		leaf{name: "acknowledge", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotAcknowledge},
 		leaf{
@@ -87,9 +91,14 @@ func runSnapshotCreate(s *session) error {
 }
 
 func runSnapshotPin(s *session) error {
-	req := control.PinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), PinTerms: s.pinTerms()}
+	req := control.PinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), PinTerms: s.pinTerms(), WithCopies: s.has(flagWithCopies)}
 	return ask(s, control.RouteSnapshotPin, req, func(c control.SnapshotChange) []string {
-		return []string{fmt.Sprintf("✓ Snapshot %s of %s on %s is %s.", c.Snapshots[0], c.Share, c.Appliance, s.Pin(*c.Pin))}
+		first := fmt.Sprintf("✓ Snapshot %s of %s on %s is %s.", c.Snapshots[0], c.Share, c.Appliance, s.Pin(*c.Pin))
+		details := slices.Concat(each(c.PinnedIn, func(place string) string { return "Its copy in " + place + " is pinned too." }), c.Warnings)
+		if len(c.Hints) > 0 {
+			details = append(details, "A place keeps its copy only if you pin it there too:")
+		}
+		return append([]string{first}, each(slices.Concat(details, c.Hints), func(text string) string { return "  " + text })...)
 	})
 }
 

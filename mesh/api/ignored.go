@@ -53,7 +53,8 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 		endsCopies = endsCopies || (mayIgnoreFiles && a.hasCopyWithOtherRules(t))
 	}
 	if endsCopies {
-		p.caveats = append(p.caveats, "the vault's older copies of newly ignored files expire with their snapshots; pin a snapshot to keep them")
+		p.caveats = append(p.caveats,
+			"the vault's older copies of newly ignored files expire with their snapshots; pin a snapshot in the vault to keep them")
 	}
 	filter := tasks[0].Filter()
 	for i, pattern := range filter.Patterns.List() {

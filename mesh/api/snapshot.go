@@ -92,11 +92,13 @@ func (a *API) PinSnapshot(ctx context.Context, req control.PinSnapshot) (control
 	if req.ForPath {
 		kind = model.PinPath
 	}
-	change, err := a.svc.Snapshots.Pin(ctx, subject, req.Snapshot, kind, snapshots.PinTerms(req.PinTerms))
+	change, err := a.svc.Snapshots.Pin(ctx, subject, snapshots.PinRequest{
+		PinTerms: snapshots.PinTerms(req.PinTerms), Snapshot: req.Snapshot, Kind: kind, WithCopies: req.WithCopies,
+	})
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.View.SnapshotChange(subject.Name, change), nil
+	return a.svc.View.PinChange(subject.Name, change, req.PinTerms), nil
 }
 
 // UnpinSnapshot removes the pins of a local snapshot.

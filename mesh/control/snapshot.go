@@ -87,6 +87,8 @@ type PinSnapshot struct {
 	Snapshot string `json:"snapshot"`
 	ForPath  bool   `json:"for_path,omitempty"` // set a PinPath instead of a PinManual
 	PinTerms
+
+	WithCopies bool `json:"with_copies,omitempty"` // for a share, also pin in the disks and vaults of this appliance
 }
 
 // UnpinSnapshot removes all pins from the local copy of a snapshot.
@@ -121,6 +123,7 @@ type SnapshotChange struct {
 	Unchanged bool     `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
 	Pin       *Pin     `json:"pin,omitempty"`
 	Warnings  []string `json:"warnings,omitempty"`
-	Hints     []string `json:"hints,omitempty"` // commands that pin a new snapshot on the targets too
+	Hints     []string `json:"hints,omitempty"` // commands that pin the snapshot on the targets too
 	Plan      *Plan    `json:"plan,omitempty"`
+	PinnedIn  []string `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
 }

@@ -67,22 +67,34 @@ func (s *Server) createSnapshot(r *http.Request) (*form, error) {
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.CreateSnapshot(ctx, req)
 			if change.Unchanged {
-				return outcome{Notice: "The share has not changed since its newest restore point", Details: change.Warnings}, err
+				return pinOutcome("The share has not changed since its newest restore point", change), err
 			}
-			return outcome{Notice: "Added a restore point", Details: change.Warnings}, err
+			return pinOutcome("Added a restore point", change), err
 		},
 	}, nil
 }
 
+// pinOutcome says which copies of a snapshot are pinned, and offers to pin the others.
+func pinOutcome(notice string, change control.SnapshotChange) outcome {
+	result := outcome{Notice: notice, Details: change.Warnings, Hints: change.Hints}
+	for _, place := range change.PinnedIn {
+		result.Details = append(result.Details, "Its copy in "+place+" is pinned too.")
+	}
+	if len(change.Hints) > 0 {
+		result.Details = append(result.Details, "A place keeps its copy only if you pin it there too.")
+	}
+	return result
+}
+
 func (s *Server) pinSnapshot(r *http.Request) (*form, error) {
 	what, err := s.describeSnapshot(r)
-	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
+	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot"), WithCopies: true}
 	return &form{
 		Title: "Pin " + what, Button: "Pin", Fields: pinFields(&req.PinTerms),
 		Intro: []string{"A pinned restore point is not deleted automatically. This pins it only on " + s.API.Name() + "."},
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.PinSnapshot(ctx, req)
-			return outcome{Notice: "Pinned " + what, Details: change.Warnings}, err
+			return pinOutcome("Pinned "+what, change), err
 		},
 	}, err
 }

@@ -19,7 +19,16 @@ func (d *drill) shortenHistory() {
 	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{share}})
 	d.do(d.live, "policy", "edit", firstVault, "--keep-target", "last=1")
 	d.ignoreEverything(p, share)
+	d.pinBeforeDeleting(p, share)
 	d.loseUncopiedParts(p, share)
+}
+
+// pinBeforeDeleting pins the share's last snapshot with a file, which must then outlast the retention of the vault.
+func (d *drill) pinBeforeDeleting(p *place, share string) {
+	page := d.backUpPage(share + "/submitted")
+	d.do(d.live, "snapshot", "pin", share, "latest", "--with-copies")
+	d.must(os.RemoveAll(d.live.path(share + "/submitted")))
+	d.wantKeptIn(p, page)
 }
 
 // ignoreEverything saves the pattern * by mistake, and corrects it after some runs.
@@ -63,24 +72,23 @@ func (d *drill) deleteInnerPart(p *place, part string) {
 	d.do(d.live, "share", "convert", folder+"/raw")
 	d.system("btrfs", "subvolume", "delete", folder+"/raw")
 	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{part}})
-	settings := []string{"--keep-target", "last=1", "--ignore", cmp.Or(d.ignored, "off")}
 	if len(d.placesOf(targetPool)) > 0 { // its policy copies the part, so status asks for nothing
-		d.do(d.live, append([]string{"task", "add", part, "--to", p.disk.label, "--every", "1h"}, settings...)...)
+		d.do(d.live, "task", "add", part, "--to", p.disk.label, "--every", "1h", "--keep-target", "last=1", "--ignore", cmp.Or(d.ignored, "off"))
 	} else {
-		d.addTaskByHint(p, part, settings)
+		d.addTaskByHint(p, part)
 	}
 	d.wantKeptIn(p, page)
 }
 
 // addTaskByHint follows the hint of status that sends a part to a place.
-func (d *drill) addTaskByHint(p *place, part string, settings []string) {
+func (d *drill) addTaskByHint(p *place, part string) {
 	d.sync()
 	wanted := "task add tank:" + part + " --to " + p.host.name + " --pool " + p.pool()
 	found := eventually(*patience, func() bool {
 		for _, w := range d.live.warnings() {
 			for _, h := range parseHints(d.live.name, w.Hints) {
 				if strings.HasPrefix(strings.Join(h.args, " "), wanted) {
-					return d.do(d.live, append(h.args, settings...)...)
+					return d.do(d.live, append(h.args, "--keep-target", "last=1")...)
 				}
 			}
 		}

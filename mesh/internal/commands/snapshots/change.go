@@ -1,7 +1,6 @@
 package snapshots
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -28,6 +27,8 @@ type Change struct {
 	Snapshots  []string
 	Unchanged  bool
 	Pin        *model.Pin
+	Copies     []Copy      // of a share's snapshot in its places, with their pins after the change
+	Gaps       []model.Gap // the places whose copies are unknown
 	Objections []Objection // to a deletion
 }
 
@@ -59,7 +60,12 @@ func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, gi
 	if err != nil {
 		return catalog.Item{}, err
 	}
-	chosen, err := svc.choose(given, all.Items)
+	return svc.findAmong(all.Items, s, list, given, verb)
+}
+
+// findAmong is like find, for a caller that has listed all snapshots of s.
+func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, given, verb string) (catalog.Item, error) {
+	chosen, err := svc.choose(given, all)
 	if err != nil {
 		return catalog.Item{}, err
 	}
@@ -119,52 +125,5 @@ func (svc *Service) Create(ctx context.Context, s Subject, terms *PinTerms) (Cha
 		}
 		existed := slices.ContainsFunc(before, func(item catalog.Item) bool { return item.Local == snap.UUID })
 		return Change{Snapshots: []string{snap.Name}, Unchanged: existed, Pin: pin}, nil
-	})
-}
-
-// Pin pins the local copy of a snapshot. kind is model.PinManual or model.PinPath.
-func (svc *Service) Pin(ctx context.Context, s Subject, snapshot string, kind model.PinKind, terms PinTerms) (Change, error) {
-	pin, err := svc.newPin(kind, terms)
-	if err != nil {
-		return Change{}, err
-	}
-	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		item, err := svc.find(ctx, s, list, snapshot, "pin")
-		if err != nil {
-			return Change{}, err
-		}
-		old, _ := item.Pin(kind)
-		pin.Note = cmp.Or(pin.Note, old.Note)
-		if kind == model.PinPath && old.Until.After(pin.Until) { // another reader relies on it
-			pin.CreatedAt = old.CreatedAt
-			pin.Until = old.Until
-		}
-		if err := svc.Catalog.In(pool).AddPin(item.Local, pin); err != nil {
-			return Change{}, err
-		}
-		return Change{Snapshots: []string{item.Name}, Pin: &pin}, nil
-	})
-}
-
-// Unpin removes all pins from the local copy of a snapshot, and those that saved its parts together with it.
-func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
-	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		item, err := svc.find(ctx, s, list, snapshot, "unpin")
-		if err != nil {
-			return Change{}, err
-		}
-		change := Change{Snapshots: []string{item.Name}, Unchanged: len(item.Pins) == 0}
-		if dry {
-			return change, nil
-		}
-		if err := svc.noteAcknowledged(pool, s, []catalog.Item{item}); err != nil {
-			return Change{}, err
-		}
-		if s.Replica == nil { // first, so that a repeated command still finds the pin of the share
-			if err := svc.Catalog.In(pool).UnpinSavedParts(ctx, item.Entry); err != nil {
-				return Change{}, err
-			}
-		}
-		return change, svc.Catalog.In(pool).Unpin(item.Local)
 	})
 }

@@ -41,6 +41,8 @@ type Copy struct {
 	Alarm     model.AlarmKind `json:"alarm"`
 	Condition model.Condition `json:"-"` // Unknown on another appliance, whose Problem also covers damage
 	Problem   string          `json:"problem"`
+
+	poolUUID, local btrfs.UUID // zero on another appliance
 }
 
 // List returns the snapshots of s, newest first. For a share it includes those on its targets.

@@ -81,7 +81,10 @@ func (svc *Service) planRetentions(ctx context.Context, pool *pools.Pool, tasks 
 
 // describe converts a local snapshot.
 func (svc *Service) describe(pool *pools.Pool, s Subject, item catalog.Item) Snapshot {
-	held := Copy{Holder: svc.Me, Pool: pool.Name, KeptBy: item.KeptBy, Pins: item.Pins, Problem: item.Problem, Condition: item.Condition}
+	held := Copy{
+		Holder: svc.Me, Pool: pool.Name, KeptBy: item.KeptBy, Pins: item.Pins, Problem: item.Problem, Condition: item.Condition,
+		poolUUID: pool.UUID, local: item.Local,
+	}
 	for _, alarm := range alarmsOf(item) {
 		held.Alarm = alarm.Kind
 	}

@@ -85,16 +85,36 @@ func (svc *Service) PinHints(share btrfs.UUID, snapshot string, terms control.Pi
 		if _, isVault := model.VaultOf(t.TargetPool); isVault { // the short address is ambiguous once a second vault has a copy
 			address = strings.TrimSuffix(address, ":"+t.TargetPool) + ":" + t.TargetPool
 		}
-		command := shell.Command("sudo btrmesh snapshot pin %s %s", address, snapshot)
-		if terms.ForSeconds > 0 {
-			command += " --for " + input.SecondsText(terms.ForSeconds)
-		}
-		if terms.Note != "" {
-			command += shell.Command(" --note %s", terms.Note)
-		}
-		hints = append(hints, svc.On(t.Target, command))
+		hints = append(hints, svc.On(t.Target, pinCommand(address, snapshot, terms)))
 	}
 	return hints
+}
+
+// PinChange renders a new pin, with the commands that extend it to the other copies of its snapshot.
+func (svc *Service) PinChange(subject string, c snapshots.Change, terms control.PinTerms) control.SnapshotChange {
+	shown := svc.SnapshotChange(subject, c)
+	for _, held := range c.Copies {
+		if held.IsPinnedAsLongAs(*c.Pin) {
+			shown.PinnedIn = append(shown.PinnedIn, svc.Peers.NameOf(held.Holder)+":"+held.Pool)
+		} else {
+			shown.Hints = append(shown.Hints, svc.On(held.Holder, pinCommand(held.Replica, c.Snapshots[0], terms)))
+		}
+	}
+	for _, gap := range c.Gaps {
+		shown.Warnings = append(shown.Warnings, fmt.Sprintf("the pin does not cover %s:%s: %s", gap.Appliance, gap.Pool, gap.Reason))
+	}
+	return shown
+}
+
+func pinCommand(address, snapshot string, terms control.PinTerms) string {
+	command := shell.Command("sudo btrmesh snapshot pin %s %s", address, snapshot)
+	if terms.ForSeconds > 0 {
+		command += " --for " + input.SecondsText(terms.ForSeconds)
+	}
+	if terms.Note != "" {
+		command += shell.Command(" --note %s", terms.Note)
+	}
+	return command
 }
 
 // DeletionPlan renders the dry run of a deletion.
