@@ -85,7 +85,7 @@ func TestHints_LeadToExistingForms(t *testing.T) {
 			t.Errorf("%q leads to the unknown page %s", hint, r.Path)
 		}
 		query := request.URL.Query()
-		query["place"] = strings.Split(query.Get("to"), ":") // one field has the appliance and its pool
+		query["to"] = append(query["to"], strings.Split(query.Get("to"), ":")...) // one field has the appliance and its pool
 		for _, flag := range valuedFlag.FindAllStringSubmatch(hint, -1) {
 			if r.Label != "Protect shares…" && !slices.ContainsFunc(slices.Collect(maps.Values(query)), hasValue(flag[1])) {
 				t.Errorf("%q leads to %s, which lacks %s", hint, r.Path, flag[0])
