@@ -108,11 +108,11 @@ func (p *Pool) UnpinSavedParts(ctx context.Context, outer Entry) error {
 	if !isPinned || len(outer.Provenance.Parts) == 0 {
 		return nil
 	}
-	all, err := p.SourceSnapshots(ctx)
+	parts, err := p.PartsOf(ctx, outer.Source)
 	if err != nil {
-		return fmt.Errorf("list the parts of %s: %w", outer.Name, err)
+		return err
 	}
-	for _, part := range partsAmong(all, outer) {
+	for _, part := range parts {
 		pin, _ := part.Pin(model.PinManual)
 		if !pin.SavesState() || pin.CreatedAt.After(outerPin.CreatedAt) {
 			continue
@@ -122,6 +122,19 @@ func (p *Pool) UnpinSavedParts(ctx context.Context, outer Entry) error {
 		}
 	}
 	return nil
+}
+
+// PartsOf returns the source snapshots that another one lists as its parts, at any depth.
+func (p *Pool) PartsOf(ctx context.Context, outer btrfs.Snapshot) ([]Entry, error) {
+	all, err := p.SourceSnapshots(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the parts of %s: %w", outer.Name, err)
+	}
+	i := slices.IndexFunc(all, func(e Entry) bool { return e.Local == outer.UUID })
+	if i < 0 {
+		return nil, nil
+	}
+	return partsAmong(all, all[i]), nil
 }
 
 // partsAmong returns those of the entries that outer lists as its parts, at any depth.

@@ -128,6 +128,29 @@ func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task)
 	return svc.capture(ctx, pool, t, svc.Now())
 }
 
+// SendWithParts is like Send, and also sends the parts of the snapshot to the places of the tasks.
+func (svc *Service) SendWithParts(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []state.Task) error {
+	parts, err := svc.Catalog.In(pool).PartsOf(ctx, snap)
+	if err != nil {
+		return err
+	}
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	for _, other := range all {
+		i := slices.IndexFunc(parts, func(part catalog.Entry) bool { return part.Share == other.ShareUUID })
+		goesAlong := slices.ContainsFunc(tasks, func(t state.Task) bool { return takesTogether(t, other, true) })
+		if i < 0 || !goesAlong || parts[i].Source.HeldBy(other.Name) {
+			continue
+		}
+		if err := svc.enqueue(ctx, pool, parts[i].Source, other); err != nil {
+			return err
+		}
+	}
+	return svc.Send(ctx, pool, snap, tasks)
+}
+
 // Send adds a snapshot to the backlogs of tasks and requests their runs.
 func (svc *Service) Send(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []state.Task) error {
 	defer svc.WakeUp()
