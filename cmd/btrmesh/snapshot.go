@@ -86,7 +86,7 @@ func runSnapshotCreate(s *session) error {
 			}
 			return append(lines, each(c.Hints, func(hint string) string { return "  " + hint })...)
 		}
-		return []string{text, shell.Command("  keep it from retention: sudo btrmesh snapshot pin %s %s", c.Share, c.Snapshots[0])}
+		return []string{text, shell.Command("  keep it from retention: sudo btrmesh snapshot pin %s %s --with-copies", c.Share, c.Snapshots[0])}
 	})
 }
 
@@ -98,19 +98,24 @@ func runSnapshotPin(s *session) error {
 		if len(c.Hints) > 0 {
 			details = append(details, "A place keeps its copy only if you pin it there too:")
 		}
-		return append([]string{first}, each(slices.Concat(details, c.Hints), func(text string) string { return "  " + text })...)
+		return withDetailLines(first, details, c.Hints)
 	})
 }
 
 func runSnapshotUnpin(s *session) error {
 	req := control.UnpinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), Dry: s.dry}
 	return ask(s, control.RouteSnapshotUnpin, req, func(c control.SnapshotChange) []string {
+		first := fmt.Sprintf("✓ Unpinned snapshot %s of %s on %s. Retention may now delete it.", c.Snapshots[0], c.Share, c.Appliance)
 		if c.Unchanged {
-			return []string{fmt.Sprintf("Snapshot %s is not pinned on %s; nothing changed.", c.Snapshots[0], c.Appliance)}
+			first = fmt.Sprintf("Snapshot %s is not pinned on %s; nothing changed.", c.Snapshots[0], c.Appliance)
 		}
-		return []string{fmt.Sprintf("✓ Unpinned snapshot %s of %s on %s. Retention may now delete it.",
-			c.Snapshots[0], c.Share, c.Appliance)}
+		return withDetailLines(first, c.Warnings, c.Hints)
 	})
+}
+
+// withDetailLines returns a line, and indented ones below it.
+func withDetailLines(first string, details ...[]string) []string {
+	return append([]string{first}, each(slices.Concat(details...), func(text string) string { return "  " + text })...)
 }
 
 func runSnapshotDelete(s *session) error {
@@ -120,7 +125,7 @@ func runSnapshotDelete(s *session) error {
 	}
 	lines := func(format string, c control.SnapshotChange) []string {
 		first := fmt.Sprintf(format, control.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)
-		return append([]string{first}, each(slices.Concat(c.Snapshots, c.Warnings), func(text string) string { return "  " + text })...)
+		return withDetailLines(first, c.Snapshots, c.Warnings)
 	}
 	return askConfirmed(s, control.RouteSnapshotDelete, req, func(c control.SnapshotChange) error {
 		if snapshot != "" {

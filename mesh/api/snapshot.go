@@ -111,7 +111,7 @@ func (a *API) UnpinSnapshot(ctx context.Context, req control.UnpinSnapshot) (con
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	shown := a.svc.View.SnapshotChange(subject.Name, change)
+	shown := a.svc.View.UnpinChange(subject.Name, change)
 	shown.Plan = req.Would("unpin snapshot %s of %s", change.Snapshots[0], subject.Name)
 	return shown, nil
 }

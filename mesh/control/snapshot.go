@@ -123,7 +123,7 @@ type SnapshotChange struct {
 	Unchanged bool     `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
 	Pin       *Pin     `json:"pin,omitempty"`
 	Warnings  []string `json:"warnings,omitempty"`
-	Hints     []string `json:"hints,omitempty"` // commands that pin the snapshot on the targets too
+	Hints     []string `json:"hints,omitempty"` // commands that pin or unpin the snapshot on the targets too
 	Plan      *Plan    `json:"plan,omitempty"`
 	PinnedIn  []string `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
 }

@@ -91,7 +91,7 @@ func (s *Server) pinSnapshot(r *http.Request) (*form, error) {
 	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot"), WithCopies: true}
 	return &form{
 		Title: "Pin " + what, Button: "Pin", Fields: pinFields(&req.PinTerms),
-		Intro: []string{"A pinned restore point is not deleted automatically. This pins it only on " + s.API.Name() + "."},
+		Intro: []string{"A pinned restore point is not deleted automatically. Other appliances need a pin of their own."},
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.PinSnapshot(ctx, req)
 			return pinOutcome("Pinned "+what, change), err
@@ -101,9 +101,15 @@ func (s *Server) pinSnapshot(r *http.Request) (*form, error) {
 
 func (s *Server) unpinSnapshot(r *http.Request) (*form, error) {
 	what, err := s.describeSnapshot(r)
-	f := button("Unpin", s.API.UnpinSnapshot, control.UnpinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")})
-	f.Title, f.Intro = "Unpin "+what+"?", []string{"It may then be deleted automatically. Until then, you can pin it again."}
-	return f, err
+	req := control.UnpinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
+	return &form{
+		Title: "Unpin " + what + "?", Button: "Unpin",
+		Intro: []string{"It may then be deleted automatically. Until then, you can pin it again."},
+		submit: func(ctx context.Context) (outcome, error) {
+			change, err := s.API.UnpinSnapshot(ctx, req)
+			return outcome{Notice: "Unpinned " + what, Details: change.Warnings, Hints: change.Hints}, err
+		},
+	}, err
 }
 
 func (s *Server) acknowledgeSnapshot(r *http.Request) (*form, error) {

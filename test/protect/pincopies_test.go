@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/btrfs/receive"
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
 )
@@ -19,9 +20,10 @@ func pinLatest(a *meshtest.Member, req control.PinSnapshot) control.SnapshotChan
 	return change
 }
 
-func unpinLatest(a *meshtest.Member) {
-	_, err := a.UnpinSnapshot(a.Ctx(), control.UnpinSnapshot{Share: "photos", Snapshot: "latest"})
+func unpinLatest(a *meshtest.Member) control.SnapshotChange {
+	change, err := a.UnpinSnapshot(a.Ctx(), control.UnpinSnapshot{Share: "photos", Snapshot: "latest"})
 	a.Check(err)
+	return change
 }
 
 // wantLatestPinnedIn checks the pools in which the newest snapshot of photos has a manual pin.
@@ -70,7 +72,50 @@ func TestPin_NamesUnpinnedCopiesAndLeavesTheirOwnPins(t *testing.T) {
 		words := strings.Fields(change.Hints[0])
 		pinLatest(r.Holder, control.PinSnapshot{Share: words[len(words)-2]})
 		pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true})
-		unpinLatest(r.A)
+		if change := unpinLatest(r.A); len(change.Hints) != 1 {
+			r.A.T.Errorf("the result does not name the pinned copy: %+v", change)
+		}
 		wantLatestPinnedIn(r.A, "usb1")
+	})
+}
+
+// protectTwice gives photos and its part photos/raw one policy for each of two appliances.
+func protectTwice(a *meshtest.Member) {
+	a.NewShare("photos/raw", map[string]string{"negative": "n"})
+	for _, target := range []string{"nas-b", "nas-c"} {
+		options := meshtest.HourlyTo(target)
+		options.Name = target
+		a.MustProtect(options, "photos")
+	}
+}
+
+func TestSnapshotCreate_SendsItsPartsToEveryPlace(t *testing.T) {
+	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		protectTwice(a)
+		a.Write("photos/raw", map[string]string{"negative": "before"})
+		created, err := a.CreateSnapshot(a.Ctx(), control.CreateSnapshot{Share: "photos"})
+		a.Check(err)
+		a.Write("photos/raw", map[string]string{"negative": "after"})
+		time.Sleep(time.Minute)
+		isCreated := func(s receive.Received) bool { return s.Dir == created.Snapshots[0] }
+		for _, holder := range f.Nodes[1:] {
+			for _, share := range []string{"photos", "photos/raw"} {
+				if !slices.ContainsFunc(holder.Committed(a, share), isCreated) {
+					t.Errorf("%s lacks the new snapshot of %s", holder.Name, share)
+				}
+			}
+		}
+	})
+}
+
+func TestPin_NamesThePlaceThatLacksTheSnapshot(t *testing.T) {
+	withHolders(t, func(_ *meshtest.Cluster, a *meshtest.Member) {
+		protectTwice(a)
+		a.Write("photos", map[string]string{"new": "only on nas-b"})
+		a.Check(a.API.Sync(a.Ctx(), control.SyncShares{To: "nas-b"}, func(control.Sync) error { return nil }))
+		change := pinLatest(a, control.PinSnapshot{Share: "photos"})
+		if len(change.Warnings) != 1 || !strings.Contains(change.Warnings[0], "does not cover nas-c:tank") {
+			t.Errorf("the result is %+v", change)
+		}
 	})
 }

@@ -27,8 +27,8 @@ type Change struct {
 	Snapshots  []string
 	Unchanged  bool
 	Pin        *model.Pin
-	Copies     []Copy      // of a share's snapshot in its places, with their pins after the change
-	Gaps       []model.Gap // the places whose copies are unknown
+	Copies     []Copy      // of a share's snapshot in its places, except those that the change has unpinned
+	Gaps       []model.Gap // the places that the change does not cover
 	Objections []Objection // to a deletion
 }
 

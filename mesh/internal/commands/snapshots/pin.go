@@ -41,6 +41,7 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req PinRequest) (Change,
 			return Change{}, err
 		}
 		change.Pin = &pin
+		change.Gaps = append(change.Gaps, svc.placesWithout(s, change)...)
 		for i, c := range change.Copies {
 			hasOwnPin := c.IsPinnedAsLongAs(pin) && !c.hasPin(old)
 			if !req.WithCopies || c.Holder != svc.Me || hasOwnPin {
@@ -56,14 +57,31 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req PinRequest) (Change,
 	})
 }
 
+// placesWithout returns the places of s that are known to lack the snapshot of a change.
+func (svc *Service) placesWithout(s Subject, change Change) (lacking []model.Gap) {
+	for _, t := range s.Tasks {
+		place := model.Gap{Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool, Reason: "it has no copy of this snapshot"}
+		hasCopy := slices.ContainsFunc(change.Copies, func(c Copy) bool { return c.Holder == t.Target && c.Pool == t.TargetPool })
+		isUnknown := slices.ContainsFunc(change.Gaps, func(g model.Gap) bool { return g.Appliance == place.Appliance && g.Pool == place.Pool })
+		if t.Enabled && !t.LocalOnly && !hasCopy && !isUnknown {
+			lacking = append(lacking, place)
+		}
+	}
+	return lacking
+}
+
 // Unpin removes all pins from a snapshot in the pool of s, and those that its parts and copies got together with it.
 func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		item, found, err := svc.findWithCopies(ctx, s, list, snapshot, "unpin")
+		item, change, err := svc.findWithCopies(ctx, s, list, snapshot, "unpin")
 		if err != nil {
 			return Change{}, err
 		}
-		change := Change{Snapshots: found.Snapshots, Unchanged: len(item.Pins) == 0}
+		change.Unchanged = len(item.Pins) == 0
+		pin, _ := item.Pin(model.PinManual)
+		gotSamePin := func(c Copy) bool { return c.Holder == svc.Me && c.hasPin(pin) }
+		released := seq.Filter(change.Copies, gotSamePin)
+		change.Copies = slices.DeleteFunc(slices.Clone(change.Copies), gotSamePin)
 		if dry {
 			return change, nil
 		}
@@ -74,26 +92,14 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 			if err := svc.Catalog.In(pool).UnpinSavedParts(ctx, item.Entry); err != nil {
 				return Change{}, err
 			}
-			if err := svc.unpinCopies(ctx, item, found.Copies); err != nil {
-				return Change{}, err
+		}
+		for _, c := range released {
+			if err := svc.changeCopy(ctx, c, func(in *catalog.Pool) error { return in.RemovePin(c.local, pin.Kind) }); err != nil {
+				return Change{}, fmt.Errorf("unpin the copy in %s: %w", c.Pool, err)
 			}
 		}
 		return change, svc.Catalog.In(pool).Unpin(item.Local)
 	})
-}
-
-// unpinCopies removes the manual pin of item from those of its copies that got the same one.
-func (svc *Service) unpinCopies(ctx context.Context, item catalog.Item, copies []Copy) error {
-	pin, _ := item.Pin(model.PinManual)
-	for _, c := range copies {
-		if c.Holder != svc.Me || !c.hasPin(pin) {
-			continue
-		}
-		if err := svc.changeCopy(ctx, c, func(in *catalog.Pool) error { return in.RemovePin(c.local, pin.Kind) }); err != nil {
-			return fmt.Errorf("unpin the copy in %s: %w", c.Pool, err)
-		}
-	}
-	return nil
 }
 
 // findWithCopies is like find, and also returns a Change that has the snapshot's name and its copies in other places.

@@ -3,6 +3,7 @@ package apiview
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -102,6 +103,21 @@ func (svc *Service) PinChange(subject string, c snapshots.Change, terms control.
 	}
 	for _, gap := range c.Gaps {
 		shown.Warnings = append(shown.Warnings, fmt.Sprintf("the pin does not cover %s:%s: %s", gap.Appliance, gap.Pool, gap.Reason))
+	}
+	return shown
+}
+
+// UnpinChange renders the removal of a pin, with the commands that remove those of the snapshot's copies.
+func (svc *Service) UnpinChange(subject string, c snapshots.Change) control.SnapshotChange {
+	shown := svc.SnapshotChange(subject, c)
+	for _, held := range c.Copies {
+		if slices.ContainsFunc(held.Pins, func(p model.Pin) bool { return p.Kind == model.PinManual }) {
+			shown.Warnings = append(shown.Warnings, fmt.Sprintf("its copy in %s:%s stays pinned", svc.Peers.NameOf(held.Holder), held.Pool))
+			shown.Hints = append(shown.Hints, svc.On(held.Holder, shell.Command("sudo btrmesh snapshot unpin %s %s", held.Replica, c.Snapshots[0])))
+		}
+	}
+	for _, gap := range c.Gaps {
+		shown.Warnings = append(shown.Warnings, fmt.Sprintf("any pin in %s:%s stays: %s", gap.Appliance, gap.Pool, gap.Reason))
 	}
 	return shown
 }
