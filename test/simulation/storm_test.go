@@ -80,6 +80,7 @@ func (o *owners) begin() {
 		m.NewShare(share, nil)
 		m.Add(share, o.Nodes[(i+1)%3], 60)
 	}
+	o.check() // it learns the contents of the shares, which are no longer listed after a handover
 	o.DropPackets(o.lost)
 }
 
