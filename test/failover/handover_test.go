@@ -1,7 +1,10 @@
 package failover
 
 import (
+	"context"
 	"errors"
+	"io/fs"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -147,5 +150,20 @@ func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
 		meshtest.WantCode(f.T, err, control.CodeShareHandedOver)
 		_, err = b.HandOver(b.Ctx(), control.TaskRequest{Task: relay})
 		meshtest.WantCode(f.T, err, control.CodeUsage)
+	})
+}
+
+func TestHandover_FailsWhileItsDiskIsUnplugged(t *testing.T) {
+	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
+		a := r.A
+		r.Usb1.Unmount(fs.ErrNotExist)
+		time.Sleep(time.Minute)
+		tasks := a.Overview().Send
+		i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Share == "photos" && t.TargetPool == "usb1" })
+		ctx, cancel := context.WithTimeout(a.Ctx(), time.Minute)
+		defer cancel()
+		_, err := a.HandOver(ctx, control.TaskRequest{Task: tasks[i].Name})
+		meshtest.WantError(a.T, err, control.CodeSyncIncomplete, "cannot run")
+		a.Write("photos", map[string]string{"still": "writable"})
 	})
 }

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/operation"
@@ -168,6 +170,8 @@ func (svc *Service) catchUp(ctx context.Context, members []state.Task, watch fun
 // awaitRun waits until a requested run has sent the state that its share had at the request.
 func (svc *Service) awaitRun(ctx context.Context, r RunRequest, watch func(name string, run uint64) error) error {
 	number := r.Run
+	isPlanCurrent := svc.Steps.Await()
+	svc.WakeUp()
 	return operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
 		run, err := svc.runOrLaterFailure(r.Task, number)
 		if err != nil {
@@ -185,12 +189,13 @@ func (svc *Service) awaitRun(ctx context.Context, r RunRequest, watch func(name 
 		case run.State.Final():
 			return false, &RunError{run}
 		}
-		return false, svc.checkMayStillRun(ctx, r.Task)
+		return false, svc.checkMayStillRun(ctx, r.Task, isPlanCurrent())
 	})
 }
 
-// checkMayStillRun returns an error if a requested run has not started and will not by itself.
-func (svc *Service) checkMayStillRun(ctx context.Context, name string) error {
+// checkMayStillRun returns an error if a requested run has not started and will not by itself. A plan from before
+// the request may name an obstacle that is gone.
+func (svc *Service) checkMayStillRun(ctx context.Context, name string, isPlanCurrent bool) error {
 	if _, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); running {
 		return nil
 	}
@@ -201,11 +206,16 @@ func (svc *Service) checkMayStillRun(ctx context.Context, name string) error {
 	if err := svc.Store.View(func(tx *state.Tx) error { return svc.checkRunnable(tx, t) }); err != nil {
 		return err
 	}
-	if t.Target == svc.Me || svc.Peers.Connected(t.Target) {
+	if t.Target != svc.Me && !svc.Peers.Connected(t.Target) {
+		_, err = svc.Contact.Ping(ctx, state.Peer{ID: t.Target, Name: svc.Peers.NameOf(t.Target)})
+		return err
+	}
+	step := svc.Steps.Get(name)
+	isReturning := step.Away && (!svc.Inventory.IsAway(t) || svc.Inventory.IsAsleep(t)) // the target is connected
+	if !isPlanCurrent || !step.Blocked || isReturning {
 		return nil
 	}
-	_, err = svc.Contact.Ping(ctx, state.Peer{ID: t.Target, Name: svc.Peers.NameOf(t.Target)})
-	return err
+	return control.Errorf(control.CodeSyncIncomplete, "%s cannot run: %s.", name, strings.TrimSuffix(step.Reason, ".")).Hint("btrmesh status")
 }
 
 // AwaitHandover waits until the target has the final state of every share in h, and returns h as it is
