@@ -29,9 +29,12 @@ func (s *Source) ensureConns(kind Kind, n int) {
 
 // maintainConn keeps one data connection open until the run ends or falls back to QUIC.
 func (s *Source) maintainConn(kind Kind) {
+	breaks := 0
 	for pause := minRedialDelay; ; pause = min(2*pause, maxRedialDelay) {
 		opened, err := s.dialAndSend(s.ctx, kind)
-		if opened {
+		// Only an open connection can break, so any new break shows that the target still accepts them.
+		if n := s.Stats().Replaced; n > breaks {
+			breaks = n
 			pause = minRedialDelay
 		}
 		if s.ctx.Err() != nil || !opened && s.handleDialError(kind, pause, err) {
