@@ -31,7 +31,7 @@ func TestRun_ReplicaEqualsShare(t *testing.T) {
 		lab.WantEqual(a, b, "photos-nas-b", "photos")
 	}
 	a.Must("task", "run", "photos-nas-b", "--wait")
-	runs := lab.Items[control.Run](a, "task", "history", "photos-nas-b")
+	runs := lab.Items[control.Run](a, "task", "history", "photos-nas-b", "-n", "1000")
 	if last := runs[0]; last.Result != control.ResultUnchanged || last.DataBytes != 0 || last.StreamBytes != 0 {
 		t.Errorf("a run of an unchanged share: %+v", last)
 	}
