@@ -15,18 +15,9 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
-// An idle appliance must use few resources, even with many tasks and a long history. The documented CPU
-// limit needs an idle machine, so only test/run -long enforces it.
-//
-//test:full
-func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
-	tasks, rows := lab.InLongForm(10, 200), lab.InLongForm(500, 5000)
-	names := []string{"nas-a", "nas-b"}
-	for i := range lab.InLongForm(1, 10) {
-		names = append(names, fmt.Sprintf("nas-%02d", i+3))
-	}
-	l := lab.NewWithPoolSize(t, 8<<30, names...)
-	a, b, others := l.Nodes[0], l.Nodes[1], l.Nodes[2:]
+// startIdlePair gives a many tasks to b and a long history, and waits until a has written nothing for the time quiet.
+func startIdlePair(a, b *lab.Appliance, tasks, rows int, quiet time.Duration) {
+	a.T.Helper()
 	a.Start()
 	b.Start()
 	lab.Pair(a, b)
@@ -45,9 +36,41 @@ func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
 	a.Start()
 	a.Eventually(10*lab.Patience, "startup and the first health check have finished", func() bool {
 		written := bytesWritten(a)
-		time.Sleep(lab.Lasting(2*time.Second, 70*time.Second))
+		time.Sleep(quiet)
 		return bytesWritten(a) == written
 	})
+}
+
+// BenchmarkIdleTasks measures the CPU time of an appliance with 200 tasks that are not due. It needs an idle machine.
+func BenchmarkIdleTasks(b *testing.B) {
+	const maxCPUPercent = 0.3
+	l := lab.NewWithPoolSize(b, 8<<30, "nas-a", "nas-b")
+	source := l.Nodes[0]
+	startIdlePair(source, l.Nodes[1], 200, 5000, 70*time.Second)
+	before := source.ProcessorTime()
+	for b.Loop() {
+		time.Sleep(time.Minute)
+	}
+	cpu := 100 * float64(source.ProcessorTime()-before) / float64(b.Elapsed())
+	b.ReportMetric(cpu, "%-CPU")
+	if cpu > maxCPUPercent {
+		b.Errorf("idle: %.2f%% CPU, want at most %.2f%%", cpu, maxCPUPercent)
+	}
+}
+
+// An idle appliance must use few resources, even with many tasks and a long history. This test shares the machine with
+// others, so BenchmarkIdleTasks has the strict CPU limit.
+//
+//test:full
+func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
+	tasks, rows := lab.InLongForm(10, 200), lab.InLongForm(500, 5000)
+	names := []string{"nas-a", "nas-b"}
+	for i := range lab.InLongForm(1, 10) {
+		names = append(names, fmt.Sprintf("nas-%02d", i+3))
+	}
+	l := lab.NewWithPoolSize(t, 8<<30, names...)
+	a, b, others := l.Nodes[0], l.Nodes[1], l.Nodes[2:]
+	startIdlePair(a, b, tasks, rows, lab.Lasting(2*time.Second, 70*time.Second))
 
 	was, written := a.ProcessorTime(), bytesWritten(a)
 	idle := lab.Lasting(5*time.Second, time.Minute)
@@ -55,8 +78,8 @@ func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
 	share, resident, writes := float64(a.ProcessorTime()-was)/float64(idle), a.Resident(), bytesWritten(a)-written
 	t.Logf("%d tasks, up to %d runs each: %.2f %% of a core, %d MiB resident, %d bytes written in %s",
 		tasks, rows, 100*share, resident>>20, writes, idle)
-	if share > float64(lab.InLongForm(100, 3))/1000 || resident > 150<<20 || writes > 0 {
-		t.Errorf("idle daemon used %.2f %% of a core and %d MiB, and wrote %d bytes; want at most 0.3, 150 and 0",
+	if share > 0.1 || resident > 150<<20 || writes > 0 {
+		t.Errorf("idle daemon used %.2f %% of a core and %d MiB, and wrote %d bytes; want at most 10, 150 and 0",
 			100*share, resident>>20, writes)
 	}
 	for _, other := range others {
@@ -64,12 +87,14 @@ func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
 		lab.Pair(a, other)
 	}
 	cookie := a.LogIn()
+	wantSmallPage := func(path, text string) {
+		if page := a.Page(path, cookie); len(page) > 100<<10 || !strings.Contains(page, text) {
+			t.Errorf("%s has %d bytes, want at most 100 KiB with %q: %.500s", path, len(page), text, page)
+		}
+	}
 	for what, ask := range map[string]func(){
-		"web UI overview": func() {
-			if page := a.Page("/", cookie); len(page) > 100<<10 || !strings.Contains(page, "share-000") {
-				t.Errorf("the page has %d bytes, want at most 100 KiB: %.500s", len(page), page)
-			}
-		},
+		"web UI overview":     func() { wantSmallPage("/", fmt.Sprintf("All %d replicated shares are safe", tasks)) },
+		"web UI shares":       func() { wantSmallPage("/shares", "share-000") },
 		"one page of history": func() { _ = lab.Items[control.Run](a, "task", "history", "share-000-nas-b") },
 		"mesh status":         func() { a.Overview() },
 	} {
