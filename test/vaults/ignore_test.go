@@ -1,6 +1,7 @@
 package vaults
 
 import (
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -128,5 +129,22 @@ func TestIgnore_CopyThatLacksAPartIsNotEmpty(t *testing.T) {
 		a.NewShare("homes/ann", map[string]string{"letter": "good"})
 		time.Sleep(2 * time.Hour)
 		a.WantShare("homes", "incomplete", 0)
+	})
+}
+
+func TestIgnore_AppliesToATaskFromTheWebForm(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Shares: []string{"photos"}})
+		a.Check(err)
+		a.NewShare("work", map[string]string{"letter": "good", "setup.iso": "ignored"})
+		a.Browse().Does("/tasks/new", "add", url.Values{"share": {"tank:work"}, "to": {"nas-a:vault/usb"}, "ignore": {"*.iso"}})
+		a.WantSynced()
+
+		a.ReplaceDisk()
+		a.MustRecover(control.RecoveryScope{})
+		a.WantFile("work", "letter", "good")
+		if got, err := a.RestoredFile(control.RestoreFile{Path: "work/setup.iso"}); err == nil {
+			t.Errorf("the vault has the ignored file: %q", got)
+		}
 	})
 }
