@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/dgraph-io/badger/v4"
@@ -76,13 +77,11 @@ func (tx *Tx) readInto(item *badger.Item, v any) error {
 func list[T any](tx *Tx, prefix []byte) ([]T, error) { return appendList[T](nil, tx, prefix) }
 
 func appendList[T any](all []T, tx *Tx, prefix []byte) ([]T, error) {
-	it := tx.within(prefix)
-	defer it.Close()
 	var errs []error
-	for it.Rewind(); it.Valid(); it.Next() {
+	for item := range tx.within(prefix) {
 		var zero T
 		all = append(all, zero)
-		if err := tx.readInto(it.Item(), &all[len(all)-1]); err != nil {
+		if err := tx.readInto(item, &all[len(all)-1]); err != nil {
 			errs = append(errs, err)
 			all = all[:len(all)-1]
 		}
@@ -95,20 +94,44 @@ func appendList[T any](all []T, tx *Tx, prefix []byte) ([]T, error) {
 
 // keys returns all keys that begin with prefix, in order.
 func (tx *Tx) keys(prefix []byte) [][]byte {
-	it := tx.within(prefix)
-	defer it.Close()
 	var keys [][]byte
-	for it.Rewind(); it.Valid(); it.Next() {
-		keys = append(keys, bytes.Clone(it.Item().Key()))
+	for item := range tx.within(prefix) {
+		keys = append(keys, bytes.Clone(item.Key()))
 	}
 	return keys
 }
 
-// within returns an iterator over the keys with the given prefix. Close it before creating another,
-// since Badger allows only one per write transaction. The Prefix option avoids scanning deleted
-// keys past the range, which ValidForPrefix alone would do.
-func (tx *Tx) within(prefix []byte) *badger.Iterator {
-	return tx.txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
+// seekAfter is the number of old versions of a key that take about as long to step through as one seek.
+const seekAfter = 16
+
+// within yields the current item of each key with the given prefix, in key order. An item is valid until the next one.
+//
+// Badger keeps every version of a key until Compact, and a task collects thousands. Its default iterator steps through
+// them all, so within asks for the versions and seeks past them.
+func (tx *Tx) within(prefix []byte) iter.Seq[*badger.Item] {
+	return func(yield func(*badger.Item) bool) {
+		// The Prefix option avoids scanning deleted keys past the range, which ValidForPrefix alone would do.
+		it := tx.txn.NewIterator(badger.IteratorOptions{Prefix: prefix, AllVersions: true})
+		defer it.Close()
+		var key []byte
+		for it.Rewind(); it.Valid(); skipVersions(it, key) {
+			newest := it.Item()
+			key = newest.KeyCopy(key)
+			if !newest.IsDeletedOrExpired() && !yield(newest) {
+				return
+			}
+		}
+	}
+}
+
+// skipVersions advances an iterator from a version of key to the next key.
+func skipVersions(it *badger.Iterator, key []byte) {
+	for range seekAfter {
+		if it.Next(); !it.Valid() || !bytes.Equal(it.Item().Key(), key) {
+			return
+		}
+	}
+	it.Seek(append(slices.Clip(key), 0))
 }
 
 // value returns a copy of the bytes at key, nil if there are none.
