@@ -124,6 +124,36 @@ func TestSSH_FullServerIsPruned(t *testing.T) {
 }
 
 //test:full
+func TestSSH_ServerOnThisMachineCountsOnlyOutsideThePool(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a")
+	a := l.Nodes[0]
+	home := a.Pool.Path() + "/home"
+	lab.MustRun(t, "btrfs", "subvolume", "create", home)
+	outside, inside := l.StartSSHServer(t.TempDir()), l.StartSSHServer(home)
+	add := func(server sftptest.Running) {
+		a.Must("vault", "add", "box", sftptest.Location(server.Address, "vault"), "--key-file", a.Dir+"/key",
+			"--host-key", server.Fingerprint, "--ssh-key", server.KeyFile)
+	}
+	startWithPhotos(t, a)
+	add(outside)
+	a.Must("protect", "photos", "--to", "box", "--yes")
+	a.Must("sync")
+	lab.WantShares("safe safe", a)
+
+	lab.MustRun(t, "cp", "-a", outside.Home+"/vault", home)
+	add(inside)
+	a.Must("vault", "check", "box")
+	a.AwaitWarning("vault.on_source")
+	lab.WantShares("no_copy no_copy", a)
+
+	add(outside)
+	a.Must("vault", "check", "box")
+	a.Must("sync")
+	lab.WantShares("safe safe", a)
+}
+
+//test:full
 func TestSSH_WebForm(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a")

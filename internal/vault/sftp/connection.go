@@ -132,6 +132,13 @@ func (c *connection) openChannels(client *ssh.Client) error {
 	return nil
 }
 
+// isLocal reports whether the server has an address of this machine. It may still be a tunnel to another.
+func (c *connection) isLocal() bool {
+	own, isOwnTCP := c.socket.LocalAddr().(*net.TCPAddr)
+	server, isServerTCP := c.socket.RemoteAddr().(*net.TCPAddr)
+	return isOwnTCP && isServerTCP && (server.IP.IsLoopback() || server.IP.Equal(own.IP))
+}
+
 // leastBusy returns the channel with the fewest operations.
 func (c *connection) leastBusy() *channel {
 	return slices.MinFunc(c.channels, func(a, b *channel) int { return cmp.Compare(a.operations.Load(), b.operations.Load()) })

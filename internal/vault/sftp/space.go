@@ -24,18 +24,36 @@ const (
 	readOnlyFlag = 1 // SSH_FXE_STATVFS_ST_RDONLY
 )
 
-// Space implements backend.Disk. It returns zeros if the server does not tell.
-func (c *Client) Space(ctx context.Context) (int64, int64, error) {
+// FileSystem describes the file system that has a vault. It is zero if the server does not tell.
+type FileSystem struct {
+	Free, Total int64  // bytes
+	LocalID     uint64 // its ID in statvfs(3); zero unless the server has an address of this machine
+}
+
+// FileSystem measures the file system of the vault.
+func (c *Client) FileSystem(ctx context.Context) (FileSystem, error) {
 	dir := c.config.Location.Path
 	var disk sftp.StatVFS
+	var isLocal bool
 	err := c.inVault(ctx, dir, func(s *session) (err error) {
+		isLocal = s.connection.isLocal()
 		disk, err = s.measure(dir)
 		return err
 	})
 	if err != nil {
-		return 0, 0, err
+		return FileSystem{}, err
 	}
-	return max(int64(disk.Bavail*disk.Frsize), 0), max(int64(disk.TotalSpace()), 0), nil
+	measured := FileSystem{Free: max(int64(disk.Bavail*disk.Frsize), 0), Total: max(int64(disk.TotalSpace()), 0)}
+	if isLocal { // a cloned disk in another machine has the same ID
+		measured.LocalID = disk.Fsid
+	}
+	return measured, nil
+}
+
+// Space implements backend.Disk. It returns zeros if the server does not tell.
+func (c *Client) Space(ctx context.Context) (free, total int64, err error) {
+	measured, err := c.FileSystem(ctx)
+	return measured.Free, measured.Total, err
 }
 
 // measure returns the zero value if the server does not tell. rclone announces the extension, and then refuses it.

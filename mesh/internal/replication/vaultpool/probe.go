@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/btrfs"
-	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
@@ -163,57 +161,25 @@ func (v *Vault) contact(ctx context.Context) (string, error) {
 		return "", cmp.Or(context.Cause(ctx), err)
 	}
 	slices.Sort(names)
-	if err := v.locateDirectory(ctx); err != nil {
+	if err := v.measureSpace(ctx); err != nil {
 		return "", err
 	}
-	return strings.Join(names, " "), v.measureSpace(ctx)
+	return strings.Join(names, " "), v.findDisk(ctx)
 }
 
-// locateDirectory updates State.StoredOn, and the facts about the mount in Status.
-func (v *Vault) locateDirectory(ctx context.Context) error {
-	var storedOn btrfs.UUID
-	var isAutomounted bool
-	var mountPoint string
-	var beneath blockdev.Disk
-	err := v.InDirectory(ctx, func(path string) (err error) {
-		if disk, notBtrfs := btrfs.OpenPool(path); notBtrfs == nil {
-			defer disk.Close() //nolint:errcheck // opened for reading
-			storedOn = disk.UUID()
-		}
-		if mountPoint, err = btrfs.MountPoint(path); err != nil {
-			return err
-		}
-		if beneath, err = blockdev.OfPath(path); err != nil {
-			return err
-		}
-		isAutomounted, err = btrfs.IsAutomounted(path)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	v.changeStatus(func(s *Status) {
-		s.IsAutomounted = isAutomounted
-		s.mountPoint = mountPoint
-		s.disk = beneath
-	})
-	if storedOn == v.State().StoredOn {
-		return nil
-	}
-	return v.Update(func(s *State) { s.StoredOn = storedOn })
-}
-
-// measureSpace updates Status.Space and Status.InMemory. It fails only if the storage hangs or cannot be reached.
+// measureSpace updates Space, InMemory and localID in Status. It fails only if the storage hangs or cannot be reached.
 func (v *Vault) measureSpace(ctx context.Context) error {
 	terms, _ := v.Terms() // zero unless the vault is at a friend's
 	space := SpaceAtFriend(terms)
 	inMemory := terms.InMemory
+	var localID uint64
 	if server, isSSH := impatient(v.storage).(*sftp.Client); isSSH {
-		free, total, err := server.Space(ctx)
+		measured, err := server.FileSystem(ctx)
 		if err != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
-		space = Space{Free: free, Total: total}
+		space = Space{Free: measured.Free, Total: measured.Total}
+		localID = measured.LocalID
 	}
 	err := v.InDirectory(ctx, func(path string) error {
 		free, total, err := backend.NewDir(path).Space(ctx)
@@ -230,6 +196,7 @@ func (v *Vault) measureSpace(ctx context.Context) error {
 	v.changeStatus(func(s *Status) {
 		s.Space = space
 		s.InMemory = inMemory
+		s.localID = localID
 	})
 	return nil
 }

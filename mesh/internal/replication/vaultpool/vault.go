@@ -74,6 +74,7 @@ type Status struct {
 
 	mountPoint string            // of its directory
 	disk       blockdev.Disk     // beneath that
+	localID    uint64            // as in sftp.FileSystem
 	lock       *repo.LockedError // that kept the last probe from reading the vault, or nil
 
 	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe
