@@ -299,3 +299,25 @@ func TestIgnore_ExceptionByFullPathSurvivesARename(t *testing.T) {
 	a.WantInPool("family/raw/wedding.iso", "new")
 	a.InPool("test ! -e family/big.iso")
 }
+
+func TestIgnore_ExceptionByFullPathSurvivesANewMountPoint(t *testing.T) {
+	t.Parallel()
+	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
+	a.InPool("echo old > photos/raw/wedding.iso")
+	a.protect("--ignore", "!"+a.Pool.Path()+"/photos/raw/*.iso")
+	a.Must("sync")
+	a.Kill(syscall.SIGTERM)
+	a.Mount = t.TempDir()
+	lab.MustRun(t, "mount", "--bind", a.Pool.Path(), a.Mount)
+	defer lab.MustRun(t, "umount", "--lazy", a.Mount)
+	a.Start()
+	defer a.Kill(syscall.SIGTERM)
+	a.InPool("echo new > photos/raw/wedding.iso")
+	a.Must("sync")
+	restored := t.TempDir()
+	a.Must("restore", "photos", "--to", restored+"/", "--from", a.vault, "--key-file", a.keyFile)
+	if got := lab.ReadText(t, restored+"/photos/raw/wedding.iso"); got != "new\n" {
+		t.Errorf("the vault has %q", got)
+	}
+	lab.MustRun(t, "test", "!", "-e", restored+"/photos/big.iso")
+}

@@ -60,6 +60,22 @@ func (f Filter) WidenExceptions(dir string, isMissing func(share string) bool) F
 	return f
 }
 
+// RelocateExceptions returns f with the exceptions for the share of that name in any other directory applied to this share.
+// Its pool may only have been mounted elsewhere. A pattern stays as it is if it starts with a folder of the share.
+func (f Filter) RelocateExceptions(share string, isFolder func(dir string) bool) Filter {
+	list := f.Patterns.List()
+	for i, pattern := range list {
+		body, isException := strings.CutPrefix(pattern, "!")
+		dir, rest, hasShare := strings.Cut(body, "/"+Literal(share)+"/")
+		isFullPath := hasShare && path.IsAbs(dir) && !strings.ContainsAny(dir, `*?[\`) && rest != ""
+		if isException && isFullPath && !isFolder(dir) {
+			list[i] = "!/" + rest
+		}
+	}
+	f.Patterns = Patterns(strings.Join(list, "\n"))
+	return f
+}
+
 // ID identifies a Filter. That of a whole copy is empty.
 type ID string
 

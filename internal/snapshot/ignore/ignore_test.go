@@ -1,6 +1,7 @@
 package ignore
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,24 @@ func TestFilter_PatternFor(t *testing.T) {
 		filter := Filter{Patterns: patterns, Part: c.part}.Within("/mnt/tank/photos", "")
 		if got := filter.PatternFor(c.name); got != c.want {
 			t.Errorf("%.40q in part %q: %.40q matches %q, want %q", c.patterns, c.part, c.name, got, c.want)
+		}
+	}
+}
+
+func TestFilter_RelocateExceptions(t *testing.T) {
+	for pattern, want := range map[Patterns]Patterns{
+		"!/mnt/tank/photos/raw/*.iso": "!/raw/*.iso",
+		"!/mnt/tank/photos/photos/a":  "!/photos/a",
+		"/mnt/tank/photos/cache":      "", // it would leave out more
+		"!/mnt/tank/photos2/a":        "",
+		"!/archive/photos/a":          "",
+		"!/photos/a":                  "",
+		"!/*/photos/a":                "",
+		"!tank/photos/a":              "",
+	} {
+		got := Filter{Patterns: pattern}.RelocateExceptions("photos", func(dir string) bool { return dir == "/archive" })
+		if want = cmp.Or(want, pattern); got.Patterns != want {
+			t.Errorf("%s became %s, want %s", pattern, got.Patterns, want)
 		}
 	}
 }

@@ -31,6 +31,7 @@ func FilterOf(ctx context.Context, pool *pools.Pool, settings task.Settings, sub
 	for _, at := range paths {
 		filter = filter.WidenExceptions(path.Dir(at), func(name string) bool { return isMissingSibling(ctx, pool, top, path.Dir(at), name) })
 	}
+	filter = filter.RelocateExceptions(top.Name, func(dir string) bool { return hasFolder(pool, top, dir) })
 	if part, isPart := strings.CutPrefix(subvolume.Name, top.Name+"/"); isPart {
 		filter.Part = part
 	}
@@ -43,9 +44,12 @@ func isMissingSibling(ctx context.Context, pool *pools.Pool, top btrfs.Share, di
 	if err == nil || name == pool.Name { // Rockstor mounts the pool beside its shares
 		return false
 	}
-	// A share in the pool /data may have a folder "data".
-	_, err = pools.Read(pool, func() (fs.FileInfo, error) { return os.Lstat(path.Join(top.Path, dir)) })
-	return err != nil
+	return !hasFolder(pool, top, dir) // a share in the pool /data may have a folder "data"
+}
+
+func hasFolder(pool *pools.Pool, share btrfs.Share, dir string) bool {
+	_, err := pools.Read(pool, func() (fs.FileInfo, error) { return os.Lstat(path.Join(share.Path, dir)) })
+	return err == nil
 }
 
 // outermost returns the top of the share that a subvolume belongs to. Pool.Shares would omit one that a handover has frozen.
