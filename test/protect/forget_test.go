@@ -63,6 +63,16 @@ func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 	})
 }
 
+func TestForgetShare_AdvisesToExcludeAPartOnlyOnce(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		_, err := a.Forget(a.Ctx(), control.Forget{Share: "photos/raw"})
+		meshtest.WantError(t, err, control.CodeUsage, "exclude it")
+		a.MustProtect(control.SetPolicy{Exclude: []string{"photos/raw"}})
+		_, err = a.Forget(a.Ctx(), control.Forget{Share: "photos/raw"})
+		meshtest.WantError(t, err, control.CodeUsage, "no task copies it")
+	})
+}
+
 func TestForgetShare_KeepsPinnedSnapshots(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		name := b.NewestName(a, "photos/raw")

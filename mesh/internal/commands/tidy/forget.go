@@ -172,8 +172,11 @@ func (svc *Service) forgetOwn(ctx context.Context, whole *sharetree.Share, sets 
 // checkForgettable fails for a part, and for a share whose failover is open.
 func checkForgettable(s *sharetree.Share) error {
 	if s.Parent != nil && len(s.Root().Tasks) > 0 {
-		return control.Usage("%s is a part of %s, whose snapshots need it.", s.Name, s.Root().Name).
-			Fact("exclude it from its policy instead, and let its snapshots expire").Hint("btrmesh policy list")
+		refusal := control.Usage("%s is a part of %s, whose snapshots need it.", s.Name, s.Root().Name)
+		if !slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Phase.Runs() }) {
+			return refusal.Fact("no task copies it, so it has only the snapshots that were taken before")
+		}
+		return refusal.Fact("exclude it from its policy instead, and let its snapshots expire").Hint("btrmesh policy list")
 	}
 	isMoving := func(part *sharetree.Share) bool {
 		return shares.MayBeFrozen(part.Role) || part.Role == shares.Superseded
