@@ -112,6 +112,16 @@ func TestCauseCard_NamesATaskByShareAndPlace(t *testing.T) {
 	}
 }
 
+func TestPlaceMark_TellsThePoolsOfAnApplianceApart(t *testing.T) {
+	l := locale{names: glossary.Glossary{Self: "nas-a", Appliances: map[string]glossary.Appliance{
+		"nas-a": {Pools: []string{"tank", "usb"}}, "nas-b": {Pools: []string{"tank"}},
+	}}}
+	got := fmt.Sprintf("%s, %s, %s", l.PlaceMark("nas-a", "tank"), l.PlaceMark("nas-a", "usb"), l.PlaceMark("nas-b", "tank"))
+	if want := "tank, usb, nas-b"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestMovePlan_CautionNamesNoFlag(t *testing.T) {
 	plan := movePlan{ShareOperation: control.ShareOperation{Warnings: []string{"if it is intact, choose it with --to"}}}
 	if got := plan.cautions()[0]; got != "if it is intact, choose it on the page of the share, and roll back to it" {

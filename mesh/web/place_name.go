@@ -43,9 +43,9 @@ func (l locale) Destination(t control.Task) string {
 	return l.Target(say.Destination(t))
 }
 
-// PlaceMark is like Place, and adds the icon of a vault.
+// PlaceMark is like Target, and adds the icon of a vault.
 func (l locale) PlaceMark(appliance, pool string) template.HTML {
-	name := template.HTML(template.HTMLEscapeString(l.Place(appliance, pool))) //nolint:gosec // escaped
+	name := template.HTML(template.HTMLEscapeString(l.Target(appliance + ":" + pool))) //nolint:gosec // escaped
 	if !model.IsVault(pool) {
 		return name
 	}
