@@ -202,5 +202,13 @@ func (tx *Tx) PutTask(t Task) error {
 // Tasks returns all tasks by name. See [Tx] for corrupt entries.
 func (tx *Tx) Tasks() ([]Task, error) {
 	var all []Task
-	return appendList(slices.Grow(all, tx.cache.size()), tx, []byte{kindTask})
+	isCommitted := !tx.writes
+	if known := tx.cache.listed.Load(); isCommitted && known != nil && known.version == tx.txn.ReadTs() {
+		return slices.Clone(known.tasks), nil
+	}
+	all, err := appendList(slices.Grow(all, tx.cache.size()), tx, []byte{kindTask})
+	if isCommitted && err == nil {
+		tx.cache.listed.Store(&listedTasks{version: tx.txn.ReadTs(), tasks: slices.Clone(all)})
+	}
+	return all, err
 }

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -12,13 +13,17 @@ import (
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // ResumeSuperseded resumes the replication of the shares whose failover has ended without a failback.
 func (svc *Service) ResumeSuperseded(ctx context.Context) error {
-	own := sharetree.Of(svc.Inventory.Among(func(certs.ID) bool { return false })) // much cheaper than the tree of a large mesh
-	isSuperseded := func(s *sharetree.Share) bool { return s.Role == shares.Superseded }
-	if !slices.ContainsFunc(own.Shares(), isSuperseded) || len(sharetree.Of(svc.Inventory.Current()).Resumable(svc.Me)) == 0 {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks) // much cheaper than a tree
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	isRetired := func(t state.Task) bool { return lifecycle.PhaseOf(t) == task.Retired }
+	if !slices.ContainsFunc(all, isRetired) || len(sharetree.Of(svc.Inventory.Current()).Resumable(svc.Me)) == 0 {
 		return nil
 	}
 	return svc.ResumeSupersededNow(ctx)
