@@ -29,7 +29,13 @@ type repairer interface {
 	Repair(ctx context.Context, replica receive.Replica, correct func(*receive.Draft) error) (receive.Received, error)
 }
 
+// adopter extends [Replicas].
+type adopter interface {
+	AdoptParent(ctx context.Context, replica receive.Replica, parent btrfs.Snapshot) error
+}
+
 var (
+	_ adopter       = (*receive.Target)(nil)
 	_ repairer      = (*receive.Target)(nil)
 	_ changeCounter = (*btrfs.Pool)(nil)
 	_ logReplayer   = (*btrfs.Pool)(nil)
@@ -79,4 +85,13 @@ func (p *Pool) Repair(ctx context.Context, replica receive.Replica, correct func
 		return receive.Received{}, errors.ErrUnsupported
 	}
 	return r.Repair(ctx, replica, correct)
+}
+
+// AdoptParent calls [receive.Target.AdoptParent].
+func (p *Pool) AdoptParent(ctx context.Context, replica receive.Replica, parent btrfs.Snapshot) error {
+	a, ok := p.direct().Replicas.(adopter)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return a.AdoptParent(ctx, replica, parent)
 }
