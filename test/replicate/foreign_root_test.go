@@ -48,6 +48,121 @@ func TestFirstRun_ReusesSnapshotOfAnotherTool(t *testing.T) {
 	lab.WantEqual(a, b, "photos-nas-b", "photos")
 }
 
+// The share is attacked between the last run of the other tool and the first of btrmesh.
+func TestFirstRun_AlarmsAboutLossSinceSnapshotOfAnotherTool(t *testing.T) {
+	for name, attack := range map[string]string{
+		"wiped":     "rm photos/doc*",
+		"encrypted": `for doc in photos/doc*; do head -c 5000 /dev/urandom 1<>"$doc"; done`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b, share := lab.TwoPaired(t)
+			a.InPool(`for i in $(seq 20); do head -c 5000 /dev/urandom >photos/doc$i; done`)
+			want := lab.DigestOf(t, share)
+			foreign := replicated(a, b, "photos", "photos.20261201")
+			a.InPool(attack)
+			a.InPool("btrfs subvolume create photos/raw; echo new >photos/raw/file")
+			a.Must("protect", "photos", "--to", "nas-b")
+			a.Must("sync")
+
+			alarm := a.AwaitWarning("guard.mass_change")
+			if !strings.Contains(alarm.Text, "20 of 20 files") {
+				t.Errorf("the warning is %q", alarm.Text)
+			}
+			if _, _, code := a.Run("status", "--check"); code == 0 {
+				t.Error("status --check passes")
+			}
+			lab.MustRun(t, "diff", "-r", "-x", "raw", share, b.Newest("nas-a", "photos"))
+			for _, path := range foreign {
+				lab.WantDigest(t, "the first run", path, want)
+				lab.MustRun(t, "btrfs", "subvolume", "delete", path)
+			}
+
+			restore := strings.Fields(strings.TrimPrefix(alarm.Hints[0], "sudo btrmesh "))
+			a.Must(restore...)
+			lab.WantDigest(t, alarm.Hints[0], filepath.Join(a.Pool.Path(), restore[len(restore)-1]), want)
+			a.Must("rollback", "photos", "--before-alarm", "--yes")
+			a.InPool("diff -r -x raw photos " + restore[len(restore)-1])
+			a.WantInPool("photos/raw/file", "new")
+			a.Must("sync")
+			b.Must("acknowledge", "--from", "nas-a")
+			b.Must("replica", "verify", "photos@nas-a", "--deep")
+			a.Eventually(lab.Patience, "the share is safe", func() bool {
+				_, _, code := a.Run("status", "--check")
+				return code == 0
+			})
+		})
+	}
+}
+
+// The other tool takes the snapshots of a share and its nested subvolume at different times.
+//
+//test:full
+func TestFirstRun_PartsReturnToSnapshotsOfAnotherTool(t *testing.T) {
+	a, b, _ := lab.TwoPaired(t)
+	a.InPool(`btrfs subvolume create photos/raw; for i in $(seq 20); do echo $i | tee photos/doc$i >photos/raw/doc$i; done`)
+	replicated(a, b, "photos", "photos.20261201")
+	a.InPool("cp -r photos original; sleep 1")
+	replicated(a, b, "photos/raw", "raw.20261201")
+	a.InPool("sleep 2; rm photos/doc* photos/raw/doc*")
+	a.Must("protect", "photos", "--to", "nas-b")
+	a.Must("sync")
+	a.Eventually(lab.Patience, "both alarms", func() bool {
+		warnings, _, _ := a.Run("status", "--json")
+		return strings.Count(warnings, "20 of 20 files") >= 2
+	})
+	a.Must("rollback", "photos", "--before-alarm", "--yes")
+	a.Must("rollback", "photos/raw", "--before-alarm", "--yes")
+	a.InPool("diff -r original photos")
+}
+
+func TestFirstRun_DeletedParentDoesNotReturn(t *testing.T) {
+	a, b, share := lab.TwoPaired(t)
+	replicated(a, b, "photos", "photos.20261201")
+	lab.Fill(t, share, "new", 1000)
+	a.Must("protect", "photos", "--to", "nas-b")
+	a.Must("sync")
+	b.Must("acknowledge") // it waits for the guard
+	b.Must("snapshot", "delete", "photos@nas-a", "--before", "latest", "--yes")
+	lab.Fill(t, share, "newer", 1000)
+	a.Must("sync")
+	b.Must("acknowledge")
+	if names := b.SnapshotNames("photos@nas-a"); len(names) != 2 {
+		t.Errorf("the snapshots are %q, want those of the two runs", names)
+	}
+}
+
+//test:full
+func TestFirstRun_OfReleasedSourceIsComparedWithItsParent(t *testing.T) {
+	a, b, share := releasePair(t, "nas-a")
+	a.InPool(`for i in $(seq 20); do echo $i >photos/doc$i; done`)
+	replicated(a, b, "photos", "photos.20261201")
+	a.InPool("rm photos/doc*")
+	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "86400")
+	a.Must("task", "run", "photos-nas-b", "--wait")
+	b.AwaitWarning("guard.mass_change")
+	lab.Fill(t, share, "new", 1000)
+	a.Must("task", "run", "photos-nas-b", "--wait")
+	lab.WantEqual(a, b, "photos-nas-b", "photos")
+}
+
+// Neither loss is a mass change by itself.
+func TestFirstRun_SnapshotOfAnotherToolIsABaseline(t *testing.T) {
+	a, b, _ := lab.TwoPaired(t)
+	a.InPool(`for i in $(seq 10 49); do echo $i >photos/doc$i; done`)
+	replicated(a, b, "photos", "photos.20261201")
+	a.InPool("rm photos/doc1[0-7]")
+	a.Must("protect", "photos", "--to", "nas-b")
+	a.Must("sync")
+	b.Eventually(lab.Patience, "the history begins with the parent", func() bool { return len(b.SnapshotNames("photos@nas-a")) == 2 })
+	a.Must("status", "--check")
+
+	a.InPool("rm photos/doc2[0-7]")
+	a.Must("sync")
+	if alarm := a.AwaitWarning("guard.mass_change"); !strings.Contains(alarm.Text, "16 of 40 files") {
+		t.Errorf("the warning is %q", alarm.Text)
+	}
+}
+
 // replicated snapshots a share and sends it to b with btrfs-progs. It returns the snapshot's paths on
 // the source and the target.
 func replicated(a *lab.Appliance, b *lab.Appliance, share, name string) []string {

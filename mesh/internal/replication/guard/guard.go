@@ -87,7 +87,10 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	if err != nil {
 		return receive.Replica{}, err
 	}
-	err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: setting.Threshold, rotating: setting.Rotating}.run(ctx)
+	replica, err = withForeignParent(ctx, pool, replica)
+	if err == nil {
+		err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: setting.Threshold, rotating: setting.Rotating}.run(ctx)
+	}
 	if err != nil && setting.Off {
 		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
 		err = nil

@@ -70,7 +70,8 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 	if err != nil {
 		return tally{}, err
 	}
-	incremental := snap.Parent == previous.Snapshot
+	wasAdopted := previous.ID > snap.ID // so the changes of snap are older than previous; see withForeignParent
+	incremental := snap.Parent == previous.Snapshot && !wasAdopted
 	changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: previous.UUID, After: snap.UUID, Incremental: incremental})
 	if err != nil {
 		return tally{}, err
