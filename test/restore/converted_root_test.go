@@ -119,10 +119,11 @@ func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
 func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ place, copied, paused, move, keep, prepare string }{
-		"newer share":      {"nas-b", "photos", "photos-raw", "outer raw", "last=2", "true"},
-		"newer part":       {"nas-b", "photos-raw", "photos", "raw/inner .", "last=1", "true"},
-		"from a vault":     {"usb", "photos-raw", "photos", "raw/inner .", "last=1", "true"},
-		"into empty share": {"nas-b", "photos", "photos-raw", "outer raw", "last=2", "btrfs subvolume create photos"},
+		"newer share":         {"nas-b", "photos", "photos-raw", "outer raw", "last=2", "true"},
+		"newer share, last=1": {"nas-b", "photos", "photos-raw", "outer raw", "last=1", "true"},
+		"newer part":          {"nas-b", "photos-raw", "photos", "raw/inner .", "last=1", "true"},
+		"from a vault":        {"usb", "photos-raw", "photos", "raw/inner .", "last=1", "true"},
+		"into empty share":    {"nas-b", "photos", "photos-raw", "outer raw", "last=2", "btrfs subvolume create photos"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

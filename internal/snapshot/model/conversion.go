@@ -39,6 +39,11 @@ func (p Provenance) ConversionTo(share btrfs.UUID) (Conversion, bool) {
 	return p.Conversions[i], true
 }
 
+// departed returns the conversions whose subvolumes are no longer parts.
+func (p Provenance) departed() []Conversion {
+	return slices.DeleteFunc(slices.Clone(p.Conversions), func(c Conversion) bool { return slices.ContainsFunc(p.Parts, c.made) })
+}
+
 // KeptForConversions returns the indexes of the snapshots that the rule keeps in a place. A restored share starts without
 // records, so the last snapshot with the record stays too. history is ordered oldest first.
 func KeptForConversions(history []Snapshot, place *Holdings) (kept []int) {

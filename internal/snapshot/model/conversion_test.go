@@ -37,10 +37,10 @@ func TestKeptForMovedFiles_DeletedPart(t *testing.T) {
 	} {
 		place := NewHoldings()
 		if c.hasOlderCopy {
-			place.Add(raw.Share, raw.Share, Provenance{})
+			place.Add(Snapshot{Share: raw.Share, Lineage: raw.Share})
 		}
 		isNewest := func(i int) bool { return i == len(c.history)-1 }
-		if got := place.KeptForMovedFiles(c.history, isNewest, func(Part) bool { return false }); !slices.Equal(got, c.want) {
+		if got := place.KeptForMovedFiles(c.history, isNewest); !slices.Equal(got, c.want) {
 			t.Errorf("%s: kept %v, want %v", name, got, c.want)
 		}
 	}
@@ -51,8 +51,9 @@ func TestKeptForConversions_RestoredPartStillLacksItsInnerPart(t *testing.T) {
 	place := NewHoldings()
 	arrive := func(subvolume, lineage btrfs.UUID, record ...Conversion) Snapshot {
 		p := Provenance{ListsParts: true, Conversions: record}
-		place.Add(subvolume, lineage, p)
-		return Snapshot{Share: subvolume, Lineage: lineage, Condition: Intact, Provenance: p}
+		s := Snapshot{Share: subvolume, Lineage: lineage, Condition: Intact, Provenance: p}
+		place.Add(s)
+		return s
 	}
 	for name, history := range map[string][]Snapshot{
 		"the folder in the share": {arrive(share, share), arrive(share, share, Conversion{Folder: "raw", Share: part})},

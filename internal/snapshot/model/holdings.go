@@ -8,11 +8,13 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Holdings knows the subvolumes of which one place has a whole copy. After the last Add, it is safe for concurrent use.
+// Holdings knows which states of which subvolumes one place has. After the last Add, it is safe for concurrent use.
 type Holdings struct {
-	own       map[btrfs.UUID][]heirs // by subvolume, an entry for each of its snapshots
-	restored  map[btrfs.UUID][]heirs // the same for the subvolumes that continue its history
-	wasFolder map[btrfs.UUID]bool    // a snapshot records the conversion that made the subvolume
+	records   map[btrfs.UUID]Provenance // by origin
+	reached   map[btrfs.UUID]uint64     // by subvolume, the highest Sequence
+	own       map[btrfs.UUID][]heirs    // by subvolume, an entry for each of its snapshots
+	restored  map[btrfs.UUID][]heirs    // the same for the subvolumes that continue its history
+	wasFolder map[btrfs.UUID]bool       // a snapshot records the conversion that made the subvolume
 	whole     func() map[btrfs.UUID][]heirs
 }
 
@@ -25,27 +27,33 @@ func heirsOf(p Provenance) (list heirs) {
 			list = append(list, part.Share)
 		}
 	}
-	for _, c := range p.Conversions {
-		if !slices.ContainsFunc(p.Parts, c.made) {
-			list = append(list, c.Share)
-		}
+	for _, c := range p.departed() {
+		list = append(list, c.Share)
 	}
 	return list
 }
 
 // NewHoldings returns the holdings of an empty place.
 func NewHoldings() *Holdings {
-	h := &Holdings{own: map[btrfs.UUID][]heirs{}, restored: map[btrfs.UUID][]heirs{}, wasFolder: map[btrfs.UUID]bool{}}
+	h := &Holdings{
+		records: map[btrfs.UUID]Provenance{}, reached: map[btrfs.UUID]uint64{},
+		own: map[btrfs.UUID][]heirs{}, restored: map[btrfs.UUID][]heirs{}, wasFolder: map[btrfs.UUID]bool{},
+	}
 	h.whole = sync.OnceValue(h.findWhole)
 	return h
 }
 
-// Add notes a snapshot of a subvolume. lineage may be zero. All calls must precede the first query.
-func (h *Holdings) Add(share, lineage btrfs.UUID, p Provenance) {
+// Add notes a snapshot, whose Lineage may be zero. All calls must precede the first query.
+func (h *Holdings) Add(s Snapshot) {
+	p := s.Provenance
+	if !s.Origin.IsZero() {
+		h.records[s.Origin] = p
+	}
+	h.reached[s.Share] = max(h.reached[s.Share], p.Sequence)
 	list := heirsOf(p)
-	h.own[share] = append(h.own[share], list)
-	if lineage != share {
-		h.restored[lineage] = append(h.restored[lineage], list)
+	h.own[s.Share] = append(h.own[s.Share], list)
+	if s.Lineage != s.Share {
+		h.restored[s.Lineage] = append(h.restored[s.Lineage], list)
 	}
 	for _, fork := range p.Forks {
 		if !fork.IsByHand() { // only the lineage tells a rollback from an unrelated subvolume
@@ -77,14 +85,9 @@ func (h *Holdings) findWhole() map[btrfs.UUID][]heirs {
 }
 
 // KeptForMovedFiles returns the indexes of the snapshots that may have the last copy of files which have moved into other
-// subvolumes. The arguments are those of KeptForMissingParts.
-func (h *Holdings) KeptForMovedFiles(history []Snapshot, isRetained func(index int) bool, has HasPart) []int {
-	hasWhole := func(part Part) bool { return h.HasWhole(part.Share) }
-	kept := slices.Concat(
-		KeptForConversions(history, h),
-		KeptForMissingParts(history, isRetained, hasWhole), // a conversion by hand leaves no record
-		KeptForMissingParts(history, isRetained, has),      // files also move into a part that has an older copy
-	)
+// subvolumes. history is as for AbandonedTips.
+func (h *Holdings) KeptForMovedFiles(history []Snapshot, isRetained func(index int) bool) []int {
+	kept := slices.Concat(KeptForConversions(history, h), h.keptForMissingParts(history, isRetained))
 	slices.Sort(kept)
 	return slices.Compact(kept)
 }

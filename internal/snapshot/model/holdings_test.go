@@ -43,6 +43,33 @@ func TestKeptForMovedFiles_RandomHistories(t *testing.T) {
 	}
 }
 
+// Files that the place had when it was last up to date may move inwards at will, while any parts are paused or late.
+func TestKeptForMovedFiles_PartsThatAreBehind(t *testing.T) {
+	for seed := range uint64(300) {
+		w := newConvertWorld(t, seed)
+		for range 1 + w.random.IntN(4) {
+			w.convert()
+		}
+		w.sendAll()
+		steps := []func(){w.moveInwards, w.moveInwards, w.togglePause, w.sendSome, w.sendSome, w.sendAll}
+		for range 40 {
+			steps[w.random.IntN(len(steps))]()
+			if n := len(w.place[0]); w.place[0][0].Share == w.live[0].share && n > len(w.live) {
+				w.fail("%d snapshots of the share stay for %d parts", n, len(w.live)-1)
+			}
+		}
+		for _, v := range w.live {
+			v.isPaused = false
+		}
+		w.sendAll()
+		for _, history := range w.place {
+			if len(history) > 1 {
+				w.fail("all has arrived, but %d snapshots of %s stay", len(history), history[0].Name)
+			}
+		}
+	}
+}
+
 // volume is a live subvolume.
 type volume struct {
 	share, lineage btrfs.UUID
@@ -51,6 +78,8 @@ type volume struct {
 	files          []int
 	conversions    []Conversion
 	forks          Forks
+	isPaused       bool
+	sequence       uint64
 }
 
 // convertWorld is a share with its parts, and one place that keeps last=1 of each.
@@ -107,7 +136,7 @@ func (w *convertWorld) pick() *volume { return w.live[w.random.IntN(len(w.live))
 
 func (w *convertWorld) create(outer *volume) *volume {
 	id := w.newUUID()
-	v := &volume{share: id, lineage: id, outer: outer, name: fmt.Sprint("v", w.serial)}
+	v := &volume{share: id, lineage: id, outer: outer, name: fmt.Sprint("v", w.serial), sequence: 1}
 	w.live = append(w.live, v)
 	w.uncopied[id] = true
 	return v
@@ -136,6 +165,38 @@ func (w *convertWorld) convert() {
 		outer.conversions = append(outer.conversions, Conversion{Folder: part.name, Share: part.share})
 	}
 	w.note("convert %s/%s", outer.name, part.name)
+}
+
+func (w *convertWorld) moveInwards() {
+	from, to := w.pick(), w.pick()
+	if from == to || !to.isIn(from) || len(from.files) == 0 {
+		return
+	}
+	to.files = append(to.files, from.files[0])
+	from.files = from.files[1:]
+	from.sequence = uint64(w.next())
+	to.sequence = from.sequence
+	w.note("move a file from %s to %s", from.name, to.name)
+}
+
+func (w *convertWorld) togglePause() {
+	if part := w.pick(); part.outer != nil {
+		part.isPaused = !part.isPaused
+		w.note("%s is paused: %t", part.name, part.isPaused)
+	}
+}
+
+// entryOf returns the record of a part, whose snapshot has the given origin unless it is paused.
+func (w *convertWorld) entryOf(v *volume, origin btrfs.UUID) Part {
+	if !v.isPaused {
+		return Part{Path: v.name, Share: v.share, Snapshot: origin}
+	}
+	part := Part{Path: v.name, Share: v.share, Excluded: true, Paused: true}
+	hasParts := slices.ContainsFunc(w.live, func(inner *volume) bool { return inner.outer == v })
+	if !hasParts {
+		part.Sequence = v.sequence
+	}
+	return part
 }
 
 // rename may also move a part into another subvolume.
@@ -204,10 +265,13 @@ func (w *convertWorld) send(n int) {
 	}
 	for _, i := range w.random.Perm(len(w.live))[:n] {
 		v := w.live[i]
-		p := Provenance{ID: v.lineage, Forks: v.forks, ListsParts: true, Conversions: slices.Clone(v.conversions)}
+		if v.isPaused {
+			continue
+		}
+		p := Provenance{ID: v.lineage, Sequence: v.sequence, Forks: v.forks, ListsParts: true, Conversions: slices.Clone(v.conversions)}
 		for _, part := range w.live {
 			if part.outer == v {
-				p.Parts = append(p.Parts, Part{Path: part.name, Share: part.share, Snapshot: origins[part]})
+				p.Parts = append(p.Parts, w.entryOf(part, origins[part]))
 			}
 		}
 		w.receive(Snapshot{Origin: origins[v], Share: v.share, Lineage: v.lineage, Name: v.name, Condition: Intact, Provenance: p}, v.files)
@@ -241,16 +305,14 @@ func (w *convertWorld) isListed(s Snapshot) bool {
 // pruneOne deletes a snapshot that nothing keeps, and reports whether there was one.
 func (w *convertWorld) pruneOne() bool {
 	holdings := NewHoldings()
-	origins := map[btrfs.UUID]bool{}
 	for _, history := range w.place {
 		for _, s := range history {
-			holdings.Add(s.Share, s.Lineage, s.Provenance)
-			origins[s.Origin] = true
+			holdings.Add(s)
 		}
 	}
 	for at, history := range w.place {
 		isNewest := func(i int) bool { return i == len(history)-1 }
-		kept := holdings.KeptForMovedFiles(history, isNewest, func(p Part) bool { return origins[p.Snapshot] })
+		kept := holdings.KeptForMovedFiles(history, isNewest)
 		for i, s := range history {
 			if !isNewest(i) && !slices.Contains(kept, i) && !w.isListed(s) {
 				w.note("    prune %d of %d of %s", i+1, len(history), s.Name)

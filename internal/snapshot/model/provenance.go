@@ -79,6 +79,8 @@ type Part struct {
 	// Paused means that it is Excluded because the owner disabled its tasks. A restore of the newest state
 	// uses its last copy, if it has one.
 	Paused bool `json:"paused,omitempty"`
+	// Sequence is the state that a Paused part was in. It is zero if that is unknown, or if the part has parts itself.
+	Sequence uint64 `json:"sequence,omitempty"`
 	// Elsewhere means that it is Excluded only from this copy, and that other places get it.
 	Elsewhere bool `json:"elsewhere,omitempty"`
 	// ExcludedAt lists the places whose copies have it as Elsewhere. Only the source's own record has the list.

@@ -59,17 +59,18 @@ func (o *Order) movedFiles(c Choice, part nesting.Part) EarlierFiles {
 		return EarlierFiles{}
 	}
 	if outer, recorded, found := c.recordOf(part.Path); found {
-		return o.beforeDrift(outer, recorded)
+		return o.beforeDrift(outer, part, recorded)
 	}
 	return EarlierFiles{}
 }
 
 // beforeDrift returns the newer of outer and its part, as it was when both were last copied together.
-func (o *Order) beforeDrift(outer nesting.Part, recorded model.Part) EarlierFiles {
-	history := seq.Filter(o.Finder.History(outer.Snapshot, recorded), model.Snapshot.IsIntact)
-	indexOf := func(p model.Part) int {
-		return slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == p.Snapshot })
+func (o *Order) beforeDrift(outer, part nesting.Part, recorded model.Part) EarlierFiles {
+	if recorded.Sequence != 0 && recorded.Sequence == part.Snapshot.Provenance.Sequence {
+		return EarlierFiles{} // the part had not changed since
 	}
+	history := seq.Filter(o.Finder.History(outer.Snapshot, recorded), model.Snapshot.IsIntact)
+	indexOf := func(p model.Part) int { return slices.IndexFunc(history, p.IsReachedBy) }
 	if i := indexOf(recorded); i >= 0 {
 		return o.earlierFiles(path.Join(outer.Path, recorded.Path), history[i])
 	}

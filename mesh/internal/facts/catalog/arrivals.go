@@ -11,15 +11,14 @@ import (
 
 // arrivals indexes the unmodified snapshots that one source has sent.
 type arrivals struct {
-	origins    map[btrfs.UUID]bool
-	subvolumes map[btrfs.UUID]bool                  // that have any snapshot, and their lineages
-	enclosed   map[btrfs.UUID]bool                  // the origins that a snapshot requires as its parts
-	fileless   map[btrfs.UUID]model.CopiedSubvolume // the filtered snapshots without a file, by origin
+	origins  map[btrfs.UUID]bool
+	enclosed map[btrfs.UUID]bool                  // the origins that a snapshot requires as its parts
+	fileless map[btrfs.UUID]model.CopiedSubvolume // the filtered snapshots without a file, by origin
 }
 
 func newArrivals() *arrivals {
 	return &arrivals{
-		origins: map[btrfs.UUID]bool{}, subvolumes: map[btrfs.UUID]bool{}, enclosed: map[btrfs.UUID]bool{},
+		origins: map[btrfs.UUID]bool{}, enclosed: map[btrfs.UUID]bool{},
 		fileless: map[btrfs.UUID]model.CopiedSubvolume{},
 	}
 }
@@ -33,16 +32,6 @@ func (a *arrivals) add(got receive.Received, provenance model.Provenance) {
 		a.enclosed[origin] = true
 	}
 	a.origins[got.Snapshot] = true
-	a.subvolumes[got.Lineage] = true
-	a.subvolumes[got.ShareUUID] = true
-}
-
-// hasPart implements model.HasPart. Any copy counts for a part that was not snapshotted together with the share around it.
-func (a *arrivals) hasPart(part model.Part) bool {
-	if part.Snapshot.IsZero() {
-		return !part.Share.IsZero() && a.subvolumes[part.Share]
-	}
-	return a.origins[part.Snapshot]
 }
 
 // lastWithFiles returns the index of the last intact snapshot with files and the rule that keeps it, if the newest cannot

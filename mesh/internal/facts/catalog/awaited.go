@@ -10,24 +10,25 @@ import (
 // awaited is the newest snapshot of a replica whose pruning has to be repeated once its parts have arrived. A restart
 // leaves that to the next run.
 type awaited struct {
-	outer    btrfs.UUID // its origin
-	parts    []model.Part
-	isListed bool // parts has only those that the pool lacks
+	outer    btrfs.UUID   // its origin
+	parts    []btrfs.UUID // the origins that the pool lacks, once isListed
+	early    []btrfs.UUID // the origins that arrived before that
+	isListed bool
 }
 
 // awaitParts must precede the listing of the pool, so that no arrival is missed. The caller passes that listing to listed.
-func (c *cache) awaitParts(newest model.Snapshot) (listed func(*arrivals)) {
-	w := &awaited{outer: newest.Origin, parts: newest.Provenance.RequiredParts()}
+func (c *cache) awaitParts(newest model.Snapshot) (listed func(*model.Holdings)) {
+	w := &awaited{outer: newest.Origin}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.awaited[newest.Share] = w
-	return func(received *arrivals) {
-		isDue := func(part model.Part) bool { return !part.Snapshot.IsZero() && !received.hasPart(part) }
+	return func(place *model.Holdings) {
+		parts := place.Awaited(newest)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		w.parts = slices.DeleteFunc(w.parts, func(part model.Part) bool { return !isDue(part) })
+		w.parts = slices.DeleteFunc(parts, func(origin btrfs.UUID) bool { return slices.Contains(w.early, origin) })
 		w.isListed = true
-		if c.awaited[newest.Share] == w && !slices.ContainsFunc(newest.Provenance.RequiredParts(), isDue) {
+		if c.awaited[newest.Share] == w && len(parts) == 0 {
 			delete(c.awaited, newest.Share)
 		}
 	}
@@ -45,7 +46,10 @@ func (p *Pool) PruneNext(deleted []Entry, arrived btrfs.UUID) map[btrfs.UUID]boo
 	p.cache.mu.Lock()
 	defer p.cache.mu.Unlock()
 	for share, w := range p.cache.awaited {
-		w.parts = slices.DeleteFunc(w.parts, func(part model.Part) bool { return part.Snapshot == arrived })
+		w.parts = slices.DeleteFunc(w.parts, func(origin btrfs.UUID) bool { return origin == arrived })
+		if !w.isListed {
+			w.early = append(w.early, arrived)
+		}
 		if w.isListed && len(w.parts) == 0 {
 			origins[w.outer] = true
 			delete(p.cache.awaited, share)

@@ -56,7 +56,8 @@ func (r reading) sourceNesting(all []btrfs.Snapshot) (nesting, error) {
 		list[i] = nested{local: snap.UUID, origin: snap.Origin, set: setOf[snap.ShareUUID], taken: snap.Time}
 		if stored := r.stored.of(snap.UUID); stored.Provenance != nil {
 			list[i].parts = stored.Provenance.Parts
-			holdings.Add(snap.ShareUUID, lineageOf[snap.ShareUUID], *stored.Provenance)
+			lineage := lineageOf[snap.ShareUUID]
+			holdings.Add(model.Snapshot{Origin: snap.Origin, Share: snap.ShareUUID, Lineage: lineage, Provenance: *stored.Provenance})
 		}
 	}
 	n := relate(list)
@@ -129,7 +130,7 @@ func (r reading) replicaNesting(ctx context.Context, source string) (nesting, er
 			list = append(list, nested{got.UUID, got.Snapshot, facts.provenance.Parts, got.Set, got.Taken})
 			if got.Problem == "" {
 				received.add(got, facts.provenance)
-				holdings.Add(got.ShareUUID, got.Lineage, facts.provenance)
+				holdings.Add(model.Snapshot{Origin: got.Snapshot, Share: got.ShareUUID, Lineage: got.Lineage, Provenance: facts.provenance})
 			}
 		}
 	}

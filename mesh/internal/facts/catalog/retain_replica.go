@@ -78,9 +78,10 @@ func (p *Pool) PlanPruning(ctx context.Context, all []Pruning) ([]Plan, error) {
 		listed := p.cache.awaitParts(entries[len(entries)-1].Snapshot)
 		protected, err := readProtections()
 		if err != nil {
+			listed(model.NewHoldings()) // as if all parts were missing
 			return nil, err
 		}
-		listed(protected.nesting.received)
+		listed(protected.nesting.holdings)
 		plans[i] = replicaRetention(entries, one.Keep, one.Base, protected, r.clock)
 		plans[i].replica = &one.Replica
 	}
@@ -174,7 +175,7 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 		rules[i] = append(rules[i], ruleIgnoredFiles)
 	}
 	if received := protections.nesting.received; received != nil {
-		for _, i := range protections.nesting.holdings.KeptForMovedFiles(history, retainedBy(rules), received.hasPart) {
+		for _, i := range protections.nesting.holdings.KeptForMovedFiles(history, retainedBy(rules)) {
 			rules[i] = append(rules[i], ruleMissingPart)
 		}
 		if i, rule := received.lastWithFiles(history); i >= 0 && !slices.Contains(rules[i], rule) {

@@ -130,11 +130,11 @@ func (p *Pool) readAround(ctx context.Context, t state.Task, snapshots []btrfs.S
 	if len(r.pins) > 0 { // a pin also protects the snapshots that were taken with it
 		return p.readSource(ctx)
 	}
-	hasConversions := func(snap btrfs.Snapshot) bool {
+	hasHeirs := func(snap btrfs.Snapshot) bool {
 		recorded := r.stored.of(snap.UUID).Provenance
-		return recorded != nil && len(recorded.Conversions) > 0
+		return recorded != nil && (len(recorded.Conversions) > 0 || slices.ContainsFunc(recorded.Parts, model.Part.IsWanted))
 	}
-	if t.LocalOnly && slices.ContainsFunc(snapshots, hasConversions) { // the snapshots of the new subvolumes decide
+	if t.LocalOnly && slices.ContainsFunc(snapshots, hasHeirs) { // the snapshots of those subvolumes decide
 		return p.readSource(ctx)
 	}
 	enclosing, err := r.enclosing(snapshots)
@@ -252,11 +252,7 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 		}
 	}
 	if t.LocalOnly { // otherwise the target keeps the history
-		wasTaken := func(part model.Part) bool { return !part.Snapshot.IsZero() }
-		kept := model.KeptForMissingParts(history, retainedBy(rules), wasTaken)
-		kept = append(kept, model.KeptForConversions(history, protections.nesting.holdings)...)
-		slices.Sort(kept)
-		for _, i := range slices.Compact(kept) {
+		for _, i := range protections.nesting.holdings.KeptForMovedFiles(history, retainedBy(rules)) {
 			rules[i] = append(rules[i], ruleMissingPart)
 		}
 	}

@@ -101,7 +101,10 @@ func (svc *Service) provenanceOf(
 	for _, part := range parts {
 		part.Snapshot = taken[part.Share]
 		if part.Snapshot.IsZero() && !part.Excluded {
-			part.Snapshot = unchangedSnapshot(ctx, pool, part.subvolume)
+			part.Snapshot = unchangedSnapshot(ctx, pool, part.subvolume).Origin
+		}
+		if part.Paused {
+			part.Sequence = svc.presentSequence(ctx, pool, part.subvolume)
 		}
 		provenance.Parts = append(provenance.Parts, part.Part)
 	}
@@ -224,25 +227,42 @@ func withFrozenParts(ctx context.Context, pool *pools.Pool, share btrfs.Share, n
 	return nested, nil
 }
 
-// unchangedSnapshot returns the origin of a snapshot that still equals a share, or zero if none is known.
-func unchangedSnapshot(ctx context.Context, pool *pools.Pool, share btrfs.Share) btrfs.UUID {
+// unchangedSnapshot returns a snapshot that still equals a share, or zero if none is known.
+func unchangedSnapshot(ctx context.Context, pool *pools.Pool, share btrfs.Share) btrfs.Snapshot {
 	if share.UUID.IsZero() || len(share.Nested) > 0 { // its own parts may have changed
-		return btrfs.UUID{}
+		return btrfs.Snapshot{}
 	}
 	changed, err := pool.Generation(ctx, share)
 	if err != nil {
-		return btrfs.UUID{}
+		return btrfs.Snapshot{}
 	}
 	all, err := pool.Snapshots.Snapshots(ctx)
 	if err != nil {
-		return btrfs.UUID{}
+		return btrfs.Snapshot{}
 	}
 	for _, snap := range slices.Backward(all) {
 		if snap.ShareUUID == share.UUID && changed <= snap.OTransID {
-			return snap.Origin
+			return snap
 		}
 	}
-	return btrfs.UUID{}
+	return btrfs.Snapshot{}
+}
+
+// presentSequence returns [model.Part.Sequence] for a live part.
+func (svc *Service) presentSequence(ctx context.Context, pool *pools.Pool, share btrfs.Share) uint64 {
+	if share.UUID.IsZero() || len(share.Nested) > 0 {
+		return 0
+	}
+	if snap := unchangedSnapshot(ctx, pool, share); !snap.UUID.IsZero() { // after a restart, Generation is too high
+		if recorded, err := svc.Catalog.In(pool).ProvenanceOf(snap); err == nil {
+			return recorded.Sequence
+		}
+	}
+	changed, err := pool.Generation(ctx, share)
+	if err != nil {
+		return 0
+	}
+	return changed
 }
 
 // isRecordOutdated reports whether the newest snapshot of the task misdescribes the history or the nested subvolumes of

@@ -1,0 +1,128 @@
+package protect
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/mesh/control"
+)
+
+// hasCopyOf reports whether a snapshot of a share on b has a file.
+func hasCopyOf(a, b *meshtest.Member, share, file string) bool {
+	return slices.ContainsFunc(b.Committed(a, share), func(got receive.Received) bool {
+		files, err := b.Fake.FilesOf(got.UUID)
+		b.Check(err)
+		return files[file] != ""
+	})
+}
+
+// keepWorking changes a share three times, and waits for each run.
+func keepWorking(a *meshtest.Member, share string) {
+	for i := range 3 {
+		a.Write(share, map[string]string{"log": strconv.Itoa(i)})
+		time.Sleep(2 * time.Minute)
+	}
+}
+
+func TestRetention_KeepsFilesThatMovedIntoAPausedPart(t *testing.T) {
+	for name, c := range map[string]struct {
+		part      string
+		isNewer   bool // the file is written during the pause
+		isDeleted bool // the pause ends with the deletion of the part
+	}{
+		"part":         {part: "photos/raw"},
+		"newer file":   {part: "photos/raw", isNewer: true},
+		"inner part":   {part: "photos/raw/2026"},
+		"part deleted": {part: "photos/raw/2026", isDeleted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+				if c.part != "photos/raw" {
+					a.NewShare(c.part, map[string]string{"version": "1"})
+				}
+				tasks := map[string]string{}
+				for _, share := range slices.Compact([]string{"photos", "photos/raw", c.part}) {
+					tasks[share] = a.Add(share, b, 60)
+					a.Set(tasks[share], `{"keep_source":1,"keep_target":"1"}`)
+				}
+				if !c.isNewer {
+					a.Write("photos", map[string]string{"moved": "only copy"})
+				}
+				keepWorking(a, "photos")
+				meshtest.DisableTask(a, tasks[c.part])
+				if c.isNewer {
+					keepWorking(a, "photos")
+					a.Write("photos", map[string]string{"moved": "only copy"})
+					keepWorking(a, "photos")
+				}
+				if n := len(b.Committed(a, "photos")); n != 1 {
+					a.T.Errorf("%d snapshots stay for a part that has not changed", n)
+				}
+
+				a.Write(c.part, map[string]string{"moved": "only copy"})
+				a.Check(a.Fake.RemoveFile("photos", "moved"))
+				keepWorking(a, "photos")
+				if n := len(b.Committed(a, "photos")); n != 2 || !hasCopyOf(a, b, "photos", "moved") {
+					a.T.Fatalf("%d snapshots stay, want the newest and the last with the file: %s", n, a.KeptBy("photos"))
+				}
+				if kept := a.KeptBy("photos"); !strings.Contains(kept, "part not copied") {
+					a.T.Errorf("the snapshots are kept by %s", kept)
+				}
+
+				if c.isDeleted {
+					a.DeleteShares(c.part)
+					keepWorking(a, "photos")
+				} else {
+					_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: tasks[c.part]})
+					a.Check(err)
+				}
+				time.Sleep(5 * time.Minute)
+				if kept := a.KeptBy("photos"); strings.Contains(kept, "part not copied") {
+					a.T.Errorf("after the pause, the snapshots are kept by %s", kept)
+				}
+				keepWorking(a, "photos")
+				if n := len(b.Committed(a, "photos")); n != 1 || hasCopyOf(a, b, c.part, "moved") == c.isDeleted {
+					a.T.Errorf("%d snapshots stay after the pause: %s", n, a.KeptBy("photos"))
+				}
+			})
+		})
+	}
+}
+
+// To delete a part that was made by hand is to delete its files. The guard and retention must treat both alike.
+func TestRetention_DeletedPartMadeByHandEqualsDeletedFiles(t *testing.T) {
+	for name, throughPart := range map[string]bool{"deleted files": false, "deleted part": true} {
+		for lost, isMassChange := range map[int]bool{4: false, 50: true} {
+			t.Run(name+"/"+strconv.Itoa(lost), func(t *testing.T) {
+				meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+					a.NewShare("docs", meshtest.NumberedFiles(0, 2*lost, "good"))
+					a.Set(a.Add("docs", b, 60), `{"keep_source":1,"keep_target":"1"}`)
+					keepWorking(a, "docs")
+					files := meshtest.NumberedFiles(0, lost, "good")
+					var one string
+					for one = range files {
+						a.Check(a.Fake.RemoveFile("docs", one))
+					}
+					if throughPart {
+						a.NewShare("docs/raw", files)
+						keepWorking(a, "docs")
+						if !hasCopyOf(a, b, "docs", one) {
+							a.T.Fatal("the files have no copy while the part exists")
+						}
+						a.DeleteShares("docs/raw")
+					}
+					keepWorking(a, "docs")
+					isKept, hasAlarm := hasCopyOf(a, b, "docs", one), len(a.Alarms()) > 0
+					if isKept != isMassChange || hasAlarm != isMassChange {
+						a.T.Errorf("kept is %t and the alarm %t, want both %t: %s", isKept, hasAlarm, isMassChange, a.KeptBy("docs"))
+					}
+				})
+			})
+		}
+	}
+}
