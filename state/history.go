@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -111,6 +112,20 @@ func (tx *Tx) LastRun(task string) (Run, bool, error) {
 		return Run{}, false, err
 	}
 	return runs[0], true, nil
+}
+
+// LastEndedRun is like LastRun for the runs that have ended.
+func (tx *Tx) LastEndedRun(task string) (Run, bool, error) {
+	last, err := tx.cache.lastEnded.get(tx, task, func() (Run, error) {
+		newest, err := tx.Runs(RunFilter{Side: Send, Task: task, Limit: 3}) // the newest two may be unfinished
+		if i := slices.IndexFunc(newest, func(r Run) bool { return r.State.Final() }); i >= 0 {
+			return newest[i], err
+		}
+		return Run{}, err
+	})
+	last.Args = maps.Clone(last.Args)
+	last.Hints = slices.Clone(last.Hints)
+	return last, last.State.Final(), err
 }
 
 // TrimRuns trims the history of each task, outgoing or incoming, to its newest keep runs. It never

@@ -201,14 +201,8 @@ func (tx *Tx) PutTask(t Task) error {
 
 // Tasks returns all tasks by name. See [Tx] for corrupt entries.
 func (tx *Tx) Tasks() ([]Task, error) {
-	var all []Task
-	isCommitted := !tx.writes
-	if known := tx.cache.listed.Load(); isCommitted && known != nil && known.version == tx.txn.ReadTs() {
-		return slices.Clone(known.tasks), nil
-	}
-	all, err := appendList(slices.Grow(all, tx.cache.size()), tx, []byte{kindTask})
-	if isCommitted && err == nil {
-		tx.cache.listed.Store(&listedTasks{version: tx.txn.ReadTs(), tasks: slices.Clone(all)})
-	}
-	return all, err
+	all, err := tx.cache.list.get(tx, struct{}{}, func() ([]Task, error) {
+		return appendList(make([]Task, 0, tx.cache.size()), tx, []byte{kindTask})
+	})
+	return slices.Clone(all), err
 }

@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"sync"
-	"sync/atomic"
 )
 
 // taskCache keeps the last decoded value of each task, because most commands and every scan list all
@@ -13,13 +12,8 @@ type taskCache struct {
 	mu    sync.Mutex
 	byKey map[string]*decodedTask
 
-	listed atomic.Pointer[listedTasks] // the last list, which an idle appliance reads again and again
-}
-
-// listedTasks is immutable.
-type listedTasks struct {
-	version uint64 // of the whole store, which every commit raises
-	tasks   []Task
+	list      memo[struct{}, []Task]
+	lastEnded memo[string, Run] // by task
 }
 
 // decodedTask is immutable.

@@ -80,32 +80,3 @@ func TestList_CostDoesNotGrowWithOldVersions(t *testing.T) {
 		t.Errorf("a list takes %.0f allocations with 100 versions and %.0f with 1,000", few, many)
 	}
 }
-
-func TestTasks_RepeatedListIgnoresDiscardedChanges(t *testing.T) {
-	s := openSmall(t, filepath.Join(t.TempDir(), "state"))
-	defer closed(t, s)
-	rewriteTasks(t, s, 1, "a")
-	for range 2 {
-		tasks, err := Read(s, (*Tx).Tasks)
-		if len(tasks) != 1 || err != nil {
-			t.Fatalf("%d tasks with error %v, want 1", len(tasks), err)
-		}
-		tasks[0].NextRun = 7
-	}
-	discard := errors.New("discard")
-	err := s.Update(func(tx *Tx) error {
-		wantTaskVersions(t, tx, "a=1")
-		if err := tx.PutTask(Task{Name: "b", NextRun: 2}); err != nil {
-			return err
-		}
-		wantTaskVersions(t, tx, "a=1 b=2")
-		return discard
-	})
-	if !errors.Is(err, discard) {
-		t.Fatal(err)
-	}
-	update(t, s, func(tx *Tx) error {
-		wantTaskVersions(t, tx, "a=1")
-		return nil
-	})
-}

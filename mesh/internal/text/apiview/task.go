@@ -206,17 +206,17 @@ func replacedHints(t inventory.Task) []string {
 
 // lastEnded returns the newest finished run of a task, or nil.
 func (svc *Service) lastEnded(t state.Task) *state.Run {
-	newest, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Run, error) {
-		return tx.Runs(state.RunFilter{Side: state.Send, Task: t.Name, Limit: 3}) // the newest two may be unfinished
+	last, err := state.Read(svc.Store, func(tx *state.Tx) (*state.Run, error) {
+		last, found, err := tx.LastEndedRun(t.Name)
+		if !found {
+			return nil, err
+		}
+		return &last, err
 	})
 	if err != nil {
 		svc.Log.Error("last run not read", "task", t.Name, "err", err)
 	}
-	i := slices.IndexFunc(newest, func(r state.Run) bool { return r.State.Final() })
-	if i < 0 {
-		return nil
-	}
-	return &newest[i]
+	return last
 }
 
 // TaskState returns the state of a task and its reason. A current obstacle takes precedence
