@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"path"
 	"slices"
 )
 
@@ -26,6 +27,10 @@ type CountRequest struct {
 
 	// Moved, if not nil, lists directories of Before whose files do not count as deleted.
 	Moved *Directories
+
+	// Folder, if not empty, is a directory that stands for all of Before. The paths in Moved are then relative to it, and
+	// files are matched by path. A missing directory counts as empty.
+	Folder string
 }
 
 // Directories lists paths in a subvolume.
@@ -59,16 +64,18 @@ func (p *Pool) CountChanges(ctx context.Context, r CountRequest) (_ Changes, err
 	defer before.Close() //nolint:errcheck // opened for reading
 
 	c := counter{before: fileTree{before, beforeInfo.ID}, after: fileTree{after, afterInfo.ID}, seen: map[uint64]bool{}}
-	if err := c.passOver(ctx, r.Moved); err != nil {
+	if err := c.passOver(ctx, r.Folder, r.Moved); err != nil {
 		return Changes{}, err
 	}
-	oldRoot, oldErr := c.before.inode(rootInode)
+	oldRoot, oldErr := c.before.inodeAt(cmp.Or(r.Folder, "."))
 	newRoot, newErr := c.after.inode(rootInode)
 	switch {
 	case oldErr != nil || newErr != nil:
 		err = cmp.Or(oldErr, newErr)
-	case !oldRoot.isSame(newRoot):
-		err = c.byPath(ctx)
+	case !oldRoot.isDir():
+		return countFiles(ctx, after)
+	case r.Folder != "" || !oldRoot.isSame(newRoot):
+		err = c.byPath(ctx, oldRoot.number)
 	case r.Incremental:
 		err = c.byInode(ctx, beforeInfo.RTransID+1)
 	default:
@@ -98,14 +105,14 @@ type counter struct {
 	seen          map[uint64]bool // the hard-linked files of before that were visited, and those to pass over
 }
 
-// passOver marks the files in some directories of the old tree as visited.
-func (c *counter) passOver(ctx context.Context, dirs *Directories) error {
+// passOver marks the files in some directories below a folder of the old tree as visited.
+func (c *counter) passOver(ctx context.Context, folder string, dirs *Directories) error {
 	if dirs == nil {
 		return nil
 	}
 	var pending []folderEntry
 	for _, at := range dirs.Paths {
-		top, err := c.before.inodeAt(at)
+		top, err := c.before.inodeAt(path.Join(folder, at))
 		if err != nil {
 			return err
 		}
@@ -136,12 +143,12 @@ func (c *counter) firstVisit(old fileInode) bool {
 	return true
 }
 
-// byPath compares trees whose inode numbers are unrelated.
-func (c *counter) byPath(ctx context.Context) (err error) {
+// byPath compares a directory of the old tree with a new tree whose inode numbers are unrelated.
+func (c *counter) byPath(ctx context.Context, oldDir uint64) (err error) {
 	if c.Changes, err = countFiles(ctx, c.after.root); err != nil {
 		return err
 	}
-	return c.matchDirectory(ctx, rootInode, rootInode, map[uint64]bool{})
+	return c.matchDirectory(ctx, oldDir, rootInode, map[uint64]bool{})
 }
 
 // matchDirectory looks for each file below oldDir at the same path below newDir, which is 0 if it is

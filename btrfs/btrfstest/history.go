@@ -5,6 +5,7 @@ import (
 	"context"
 	"io/fs"
 	"maps"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -22,7 +23,7 @@ func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Ch
 	if err == nil && !r.Before.IsZero() {
 		before, err = f.FilesOf(r.Before)
 	}
-	before = maps.Clone(before)
+	before = before.below(r.Folder)
 	maps.DeleteFunc(before, func(name, _ string) bool { return r.Moved.Contains(name) })
 	for name, content := range after {
 		switch old, existed := before[name]; {
@@ -37,6 +38,17 @@ func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Ch
 	}
 	c.Deleted = int64(len(before)-len(after)) + c.Added
 	return c, err
+}
+
+// below returns a copy of the files in a folder, by their paths in it. "" is the top.
+func (all files) below(folder string) files {
+	inside := files{}
+	for name, content := range all {
+		if rel, isInside := strings.CutPrefix(name, folder+"/"); isInside || folder == "" {
+			inside[rel] = content
+		}
+	}
+	return inside
 }
 
 // ReadNote mirrors [receive.Target.ReadNote].

@@ -51,6 +51,15 @@ func Open(ctx context.Context, blobs Blobs, root format.ID, path string) (*Tree,
 // Root returns the node of the directory ".".
 func (t *Tree) Root() Node { return t.root }
 
+// Subtree returns the directory at a path as a tree, or nil if there is none.
+func (t *Tree) Subtree(ctx context.Context, name string) (*Tree, error) {
+	dir, err := t.findDir(ctx, name)
+	if dir == nil {
+		return nil, err
+	}
+	return &Tree{blobs: t.blobs, root: *dir}, nil
+}
+
 // Stat describes one path. The error is [ErrNoEntry] if the tree does not contain it.
 func (t *Tree) Stat(ctx context.Context, name string) (filetree.Entry, error) {
 	n, err := t.find(ctx, name, (*Node).isHidden)

@@ -59,14 +59,57 @@ func New(d Deps) *Service {
 
 // outcome is the result of a review.
 type outcome struct {
-	newest btrfs.UUID // local UUID of the last snapshot that it covered
-	err    error
+	newest  btrfs.UUID   // local UUID of the last snapshot that it covered
+	share   btrfs.UUID   // the subvolume of that snapshot
+	awaited []btrfs.UUID // the converted parts that had no copy
+	err     error
 }
 
 // Review examines the snapshots of a replica that are new and writes the pins that they call for. It
 // returns the replica as reviewed, without snapshots if it does not exist. Retention may run only on
 // that listing, and not after an error.
 func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.ReplicaID) (receive.Replica, error) {
+	replica, err := svc.reviewOne(ctx, pool, id)
+	if err != nil {
+		return receive.Replica{}, err
+	}
+	isTried := map[btrfs.UUID]bool{}
+	for {
+		outer, part, found := svc.nextArrival(id, isTried)
+		if !found {
+			return replica, nil
+		}
+		isTried[part] = true
+		if _, err := svc.reviewOne(ctx, pool, outer); err != nil { // CatchUp repeats it
+			svc.Log.Warn("converted folder not compared", "share", outer.Key, "err", err)
+		}
+	}
+}
+
+// nextArrival returns a replica beside id whose last review lacked a part that has now been reviewed itself.
+func (svc *Service) nextArrival(id inventory.ReplicaID, skip map[btrfs.UUID]bool) (outer inventory.ReplicaID, part btrfs.UUID, found bool) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	awaitedBy := map[btrfs.UUID]inventory.ReplicaID{}
+	var reviewed []btrfs.UUID
+	for other, last := range svc.last {
+		if other.Source != id.Source || other.Pool != id.Pool {
+			continue
+		}
+		reviewed = append(reviewed, last.share)
+		for _, share := range last.awaited {
+			awaitedBy[share] = other
+		}
+	}
+	for _, share := range reviewed {
+		if outer, isAwaited := awaitedBy[share]; isAwaited && !skip[share] {
+			return outer, share, true
+		}
+	}
+	return inventory.ReplicaID{}, btrfs.UUID{}, false
+}
+
+func (svc *Service) reviewOne(ctx context.Context, pool *pools.Pool, id inventory.ReplicaID) (receive.Replica, error) {
 	waiting, cancel := context.WithTimeoutCause(ctx, maxWait, errors.New("the guard is still checking an earlier snapshot"))
 	defer cancel()
 	key := sha256.Sum256(slices.Concat(id.Source[:], id.Pool[:], []byte(id.Key)))
@@ -88,15 +131,21 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 		return receive.Replica{}, err
 	}
 	replica, err = withForeignParent(ctx, pool, replica)
+	r := review{Deps: svc.Deps, pool: pool, replica: replica, threshold: setting.Threshold, rotating: setting.Rotating}
 	if err == nil {
-		err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: setting.Threshold, rotating: setting.Rotating}.run(ctx)
+		err = r.run(ctx)
+	}
+	var awaited []btrfs.UUID
+	if err == nil {
+		awaited, err = r.compareFolders(ctx)
 	}
 	if err != nil && setting.Off {
 		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
 		err = nil
 	}
 	if ctx.Err() == nil {
-		svc.remember(id, outcome{replica.Snapshots[len(replica.Snapshots)-1].UUID, err})
+		newest := replica.Snapshots[len(replica.Snapshots)-1]
+		svc.remember(id, outcome{newest.UUID, newest.ShareUUID, awaited, err})
 	}
 	if err != nil {
 		return receive.Replica{}, fmt.Errorf("check %s for mass changes: %w", id.Key, err)

@@ -39,12 +39,16 @@ func (r review) run(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("snapshot %s: %w", intact[i].Dir, err)
 		}
-		if err := writeTally(r.pool, r.replica, intact[i], t); err != nil {
-			// The pins are in place, and a full pool needs retention to run.
-			r.Log.Warn("change counts not stored", "share", r.replica.Share, "err", err)
-		}
+		r.store(intact[i], t)
 	}
 	return nil
+}
+
+// store writes a tally. It only logs a failure: the pins are in place, and a full pool needs retention to run.
+func (r review) store(snap receive.Received, t tally) {
+	if err := writeTally(r.pool, r.replica, snap, t); err != nil {
+		r.Log.Warn("change counts not stored", "share", r.replica.Share, "err", err)
+	}
 }
 
 // tallyOf returns the stored tally of a snapshot, or else counts it as the first of its replica.
@@ -83,6 +87,7 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 	if r.threshold == 0 {
 		return t, nil
 	}
+	t.Folders = slices.Concat(before.Folders, convertedBetween(previous, snap))
 	t.Lost = map[btrfs.UUID]int64{previous.UUID: lost(changes)}
 	for watched, count := range before.Lost {
 		t.Lost[watched] = count + lost(changes)
@@ -215,12 +220,7 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		if _, exists := byLocal[pin.Snapshot].Pin(pin.Kind); exists { // a review is repeated after a crash
 			continue
 		}
-		stored := pin.seenIn(byLocal[snap.UUID])
-		isOwnShare := r.replica.Source == r.Inventory.Me.String()
-		if isOwnShare && r.Inventory.IsAcknowledged(model.Alarm{PinnedAt: byLocal[pin.Snapshot].Point(), SeenAt: stored.SeenAt}) {
-			stored.Alarm = false // the disk or vault was away at the time
-		}
-		if err := pool.AddPin(pin.Snapshot, stored); err != nil {
+		if err := r.addPin(byLocal[pin.Snapshot], pin.seenIn(byLocal[snap.UUID])); err != nil {
 			return err
 		}
 	}
@@ -233,6 +233,15 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		}
 	}
 	return nil
+}
+
+// addPin pins a snapshot of the replica, without an alarm that the owner has already acknowledged.
+func (r review) addPin(pinned model.Snapshot, pin model.Pin) error {
+	isOwnShare := r.replica.Source == r.Inventory.Me.String()
+	if isOwnShare && r.Inventory.IsAcknowledged(model.Alarm{PinnedAt: pinned.Point(), SeenAt: pin.SeenAt}) {
+		pin.Alarm = false // the disk or vault was away at the time
+	}
+	return r.Catalog.In(r.pool).AddPin(pinned.Local, pin)
 }
 
 func countAlarms(history []catalog.Entry) (count int) {

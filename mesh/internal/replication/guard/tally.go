@@ -22,6 +22,8 @@ type tally struct {
 	Chain btrfs.UUID `json:"chain"`
 	// Lost holds baseline.lost by the baseline's local UUID.
 	Lost map[btrfs.UUID]int64 `json:"lost,omitempty"`
+	// Folders lists the converted folders whose parts have had no copy to compare them with.
+	Folders []convertedFolder `json:"folders,omitempty"`
 }
 
 // readTally returns nil if the snapshot has not been reviewed.

@@ -49,6 +49,11 @@ func (v *Vault) countBetween(ctx context.Context, r *repo.Reader, req btrfs.Coun
 	if err != nil {
 		return btrfs.Changes{}, err
 	}
+	if req.Folder != "" {
+		if old, err = old.Subtree(ctx, req.Folder); err != nil {
+			return btrfs.Changes{}, err
+		}
+	}
 	now, err := v.openTree(ctx, r, req.After)
 	if err != nil {
 		return btrfs.Changes{}, err

@@ -1,0 +1,73 @@
+//go:build root
+
+package restore
+
+import (
+	"strings"
+	"testing"
+
+	"btrmesh/test/internal/lab"
+)
+
+func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
+	t.Parallel()
+	const (
+		attack = `for f in photos/raw/2026/*; do echo encrypted >$f; done`
+		work   = `echo edited >photos/raw/2026/1; rm photos/raw/2026/2; chmod -R g+w photos/raw`
+	)
+	one := []string{"photos/raw"}
+	nested := []string{"photos/raw", "photos/raw/2026"}
+	for name, c := range map[string]struct {
+		place  string
+		parts  []string
+		change string
+	}{
+		"attack":            {"nas-b", one, attack},
+		"nested attack":     {"nas-b", nested, attack},
+		"attack in a vault": {"usb", one, attack},
+		"work":              {"nas-b", nested, work},
+		"work in a vault":   {"usb", nested, work},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := lab.NewMesh(t, 2).Nodes
+			a := nodes[0]
+			a.InPool(`btrfs subvolume create photos; cd photos; mkdir -p raw/2026
+				for i in {1..30}; do seq $i 999 | tee $i >raw/2026/$i; done; cp -a . ../good`)
+			if c.place == "usb" {
+				a.Must("vault", "add", c.place, t.TempDir()+"/vault", "--key-file", t.TempDir()+"/key", "--yes")
+			}
+			a.Must("task", "add", "photos", "--to", c.place, "--every", "1h", "--keep-target", "1")
+			a.Must("sync")
+			for _, part := range c.parts {
+				a.Must("share", "convert", part)
+			}
+			a.Run("sync") // it reports the parts
+			a.InPool(c.change)
+			for _, part := range c.parts {
+				a.Must("task", "add", part, "--to", c.place, "--every", "1h", "--keep-target", "1")
+			}
+			a.Run("sync")
+			if c.change != attack {
+				a.InPool(`echo more | tee photos/log >photos/raw/log`)
+				a.Must("sync") // it follows the reviews of the first copies
+			}
+			hasAlarm := func() bool {
+				status, _, _ := a.Run("status", "--json")
+				return strings.Contains(status, "guard.mass_change")
+			}
+			if c.change == attack {
+				a.Eventually(lab.Patience, "the guard raises the alarm", hasAlarm)
+				a.Must("rollback", "tank:photos", "--before-alarm", "--yes")
+				a.InPool(`diff -r good photos`)
+				a.Must("sync")
+				holder := map[string]*lab.Appliance{"usb": a, "nas-b": nodes[1]}[c.place]
+				holder.Must("replica", "acknowledge", "photos@nas-a")
+				a.Must("sync")
+			}
+			if hasAlarm() {
+				t.Errorf("an alarm remains:\n%s", a.Must("status"))
+			}
+		})
+	}
+}
