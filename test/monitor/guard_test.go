@@ -91,7 +91,7 @@ func TestGuard_NoRetentionUntilPinIsWritten(t *testing.T) {
 		b.Crash()
 		b.Fake.Heal()
 		b.Start()
-		time.Sleep(2 * time.Minute)
+		time.Sleep(time.Second) // the start repeats the review
 		wantGuarded(b, a, 100)
 		b.WantCondition("guard.failed", false)
 	})
