@@ -60,20 +60,54 @@ func (f Filter) WidenExceptions(dir string, isMissing func(share string) bool) F
 	return f
 }
 
-// RelocateExceptions returns f with the exceptions for the share of that name in any other directory applied to this share.
-// Its pool may only have been mounted elsewhere. A pattern stays as it is if it starts with a folder of the share.
-func (f Filter) RelocateExceptions(share string, isFolder func(dir string) bool) Filter {
-	list := f.Patterns.List()
-	for i, pattern := range list {
-		body, isException := strings.CutPrefix(pattern, "!")
-		dir, rest, hasShare := strings.Cut(body, "/"+Literal(share)+"/")
-		isFullPath := hasShare && path.IsAbs(dir) && !strings.ContainsAny(dir, `*?[\`) && rest != ""
-		if isException && isFullPath && !isFolder(dir) {
-			list[i] = "!/" + rest
+// Whereabouts describes the present surroundings of a share.
+type Whereabouts struct {
+	Name      string                // the last element of its path
+	HasFolder func(dir string) bool // dir starts at the top of the share
+	Exists    func(dir string) bool // dir starts at the root of the machine
+}
+
+// mayHaveBeenAt reports whether dir may be a former path of the share, if a pattern continues with the given element.
+func (w Whereabouts) mayHaveBeenAt(dir, next string) bool {
+	if w.HasFolder(dir) { // the pattern starts at the top of the share
+		return false
+	}
+	return path.Base(dir) == w.Name || (w.HasFolder("/"+next) && !w.Exists(dir))
+}
+
+// RelocateExceptions returns f with the exceptions applied to a share that may start with a former path of it. The share or
+// its pool may have moved. An exception that can be read in several ways applies in each.
+func (f Filter) RelocateExceptions(share Whereabouts) Filter {
+	var list []string
+	for _, pattern := range f.Patterns.List() {
+		readings := share.readingsOf(pattern)
+		if len(readings) == 0 {
+			readings = []string{pattern}
 		}
+		list = append(list, readings...)
 	}
 	f.Patterns = Patterns(strings.Join(list, "\n"))
 	return f
+}
+
+// readingsOf returns an exception without each beginning that may be a former path of the share.
+func (w Whereabouts) readingsOf(pattern string) (readings []string) {
+	const minDepth = 2 // a pool and a share
+	body, isFullException := strings.CutPrefix(pattern, "!/")
+	if !isFullException {
+		return nil
+	}
+	elements := strings.Split(path.Clean(body), "/")
+	for depth := minDepth; depth < len(elements); depth++ {
+		dir := "/" + path.Join(elements[:depth]...)
+		if dir != Literal(dir) { // it has a wildcard
+			break
+		}
+		if w.mayHaveBeenAt(dir, elements[depth]) {
+			readings = append(readings, "!/"+path.Join(elements[depth:]...))
+		}
+	}
+	return readings
 }
 
 // ID identifies a Filter. That of a whole copy is empty.

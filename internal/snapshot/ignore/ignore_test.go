@@ -2,6 +2,7 @@ package ignore
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -39,19 +40,26 @@ func TestFilter_PatternFor(t *testing.T) {
 }
 
 func TestFilter_RelocateExceptions(t *testing.T) {
+	share := Whereabouts{
+		Name:      "photos",
+		HasFolder: func(dir string) bool { return slices.Contains([]string{"/raw", "/archive", "/archive/photos"}, dir) },
+		Exists:    func(dir string) bool { return slices.Contains([]string{"/srv/tank", "/srv/tank/docs"}, dir) },
+	}
 	for pattern, want := range map[Patterns]Patterns{
-		"!/mnt/tank/photos/raw/*.iso": "!/raw/*.iso",
-		"!/mnt/tank/photos/photos/a":  "!/photos/a",
-		"/mnt/tank/photos/cache":      "", // it would leave out more
-		"!/mnt/tank/photos2/a":        "",
-		"!/archive/photos/a":          "",
-		"!/photos/a":                  "",
-		"!/*/photos/a":                "",
-		"!tank/photos/a":              "",
+		"!/mnt/tank/photos/*.iso":    "!/*.iso",
+		"!/mnt/tank/old/raw/*.iso":   "!/raw/*.iso",
+		"!/mnt/photos/photos/a":      "!/photos/a\n!/a",
+		"!/srv/tank/docs/raw/*.iso":  "", // it is about another share
+		"/mnt/tank/photos/raw/*.iso": "", // it would leave out more
+		"!/mnt/tank/photos2/a":       "",
+		"!/archive/photos/a":         "",
+		"!/photos/a":                 "",
+		"!/*/photos/a":               "",
+		"!tank/photos/a":             "",
 	} {
-		got := Filter{Patterns: pattern}.RelocateExceptions("photos", func(dir string) bool { return dir == "/archive" })
+		got := Filter{Patterns: pattern}.RelocateExceptions(share)
 		if want = cmp.Or(want, pattern); got.Patterns != want {
-			t.Errorf("%s became %s, want %s", pattern, got.Patterns, want)
+			t.Errorf("%s became %q, want %q", pattern, got.Patterns, want)
 		}
 	}
 }

@@ -31,7 +31,11 @@ func FilterOf(ctx context.Context, pool *pools.Pool, settings task.Settings, sub
 	for _, at := range paths {
 		filter = filter.WidenExceptions(path.Dir(at), func(name string) bool { return isMissingSibling(ctx, pool, top, path.Dir(at), name) })
 	}
-	filter = filter.RelocateExceptions(top.Name, func(dir string) bool { return hasFolder(pool, top, dir) })
+	filter = filter.RelocateExceptions(ignore.Whereabouts{
+		Name:      path.Base(top.Name),
+		HasFolder: func(dir string) bool { return exists(pool, path.Join(top.Path, dir)) },
+		Exists:    func(dir string) bool { return exists(pool, dir) },
+	})
 	if part, isPart := strings.CutPrefix(subvolume.Name, top.Name+"/"); isPart {
 		filter.Part = part
 	}
@@ -44,11 +48,11 @@ func isMissingSibling(ctx context.Context, pool *pools.Pool, top btrfs.Share, di
 	if err == nil || name == pool.Name { // Rockstor mounts the pool beside its shares
 		return false
 	}
-	return !hasFolder(pool, top, dir) // a share in the pool /data may have a folder "data"
+	return !exists(pool, path.Join(top.Path, dir)) // a share in the pool /data may have a folder "data"
 }
 
-func hasFolder(pool *pools.Pool, share btrfs.Share, dir string) bool {
-	_, err := pools.Read(pool, func() (fs.FileInfo, error) { return os.Lstat(path.Join(share.Path, dir)) })
+func exists(pool *pools.Pool, name string) bool {
+	_, err := pools.Read(pool, func() (fs.FileInfo, error) { return os.Lstat(name) })
 	return err == nil
 }
 
