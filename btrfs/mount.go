@@ -31,12 +31,7 @@ type Mount struct {
 	Gone      bool   // the device node is missing; a reconnected disk gets a new name
 	Duplicate bool   // another file system with this UUID was mounted first, as happens with a cloned disk
 	Err       error  // an *UnmountedError, a *ForeignError or another failure
-
-	statID uint32 // the half of the ID in statfs(2) that does not depend on the subvolume
 }
-
-// HasStatID reports whether the field f_fsid of statvfs(3) belongs to any subvolume of the mounted btrfs.
-func (m Mount) HasStatID(id uint64) bool { return m.statID != 0 && m.statID == uint32(id) }
 
 // IsForeign reports whether an appliance other than the one with the given ID last used the pool.
 func (m Mount) IsForeign(id string) bool { return m.Owner != "" && m.Owner != id }
@@ -49,7 +44,6 @@ func MountAt(path string) Mount {
 	}
 	defer p.Close() //nolint:errcheck // opened for reading
 	m := Mount{Path: path, ID: p.MountID(), Label: p.label, UUID: p.uuid, ReadOnly: p.ReadOnly(), Duplicate: p.fsid != p.uuid}
-	m.statID = p.statID()
 	if m.Owner, m.Used, m.Err = p.owner(); m.Err != nil {
 		return m
 	}

@@ -88,17 +88,6 @@ func (p *Pool) ReadOnly() bool {
 	return err == nil && fs.Flags&unix.ST_RDONLY != 0
 }
 
-// statID returns Mount.statID, or zero if it is unknown.
-func (p *Pool) statID() uint32 {
-	var fs unix.Statfs_t
-	err := unix.Fstatfs(int(p.dir.Fd()), &fs)
-	runtime.KeepAlive(p)
-	if err != nil {
-		return 0
-	}
-	return uint32(fs.Fsid.Val[0])
-}
-
 // sysfsDir returns the directory in which the kernel describes the mounted file system.
 func (p *Pool) sysfsDir() string { return "/sys/fs/btrfs/" + p.fsid.String() }
 

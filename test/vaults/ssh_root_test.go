@@ -124,33 +124,41 @@ func TestSSH_FullServerIsPruned(t *testing.T) {
 }
 
 //test:full
-func TestSSH_ServerOnThisMachineCountsOnlyOutsideThePool(t *testing.T) {
+func TestSSH_ServerOnThisMachineCountsOnlyOnAnotherDisk(t *testing.T) {
 	t.Parallel()
-	l := lab.New(t, "nas-a")
-	a := l.Nodes[0]
-	home := a.Pool.Path() + "/home"
-	lab.MustRun(t, "btrfs", "subvolume", "create", home)
-	outside, inside := l.StartSSHServer(t.TempDir()), l.StartSSHServer(home)
-	add := func(server sftptest.Running) {
-		a.Must("vault", "add", "box", sftptest.Location(server.Address, "vault"), "--key-file", a.Dir+"/key",
-			"--host-key", server.Fingerprint, "--ssh-key", server.KeyFile)
+	for warning, c := range map[string]struct{ state, makeHome string }{
+		"vault.on_source": {"no_copy", `btrfs subvolume create "$0/home" && mount --bind "$0/home" "$1"`},
+		"place.same_disk": {"no_copy", `truncate -s 64M "$0/image" && mkfs.ext4 -q "$0/image" && mount -o loop "$0/image" "$1"`},
+		"vault.in_memory": {"offline", `mount -t tmpfs tmpfs "$1"`},
+	} {
+		t.Run(warning, func(t *testing.T) {
+			l := lab.New(t, "nas-a")
+			a, home := l.Nodes[0], t.TempDir()
+			lab.MustRun(t, "sh", "-c", c.makeHome, a.Pool.Path(), home)
+			defer lab.MustRun(t, "umount", "--lazy", home)
+			good, bad := l.StartSSHServer(t.TempDir()), l.StartSSHServer(home)
+			moveTo := func(server sftptest.Running) {
+				a.Must("vault", "add", "box", sftptest.Location(server.Address, "vault"), "--key-file", a.Dir+"/key",
+					"--host-key", server.Fingerprint, "--ssh-key", server.KeyFile)
+				a.Must("vault", "check", "box")
+			}
+			startWithPhotos(t, a)
+			defer a.Kill(syscall.SIGTERM)
+			moveTo(good)
+			a.Must("protect", "photos", "--to", "box", "--yes")
+			a.Must("sync")
+			lab.WantShares("safe safe", a)
+
+			lab.MustRun(t, "cp", "-a", good.Home+"/vault", home)
+			moveTo(bad)
+			a.AwaitWarning(warning)
+			lab.WantShares(c.state+" "+c.state, a)
+
+			moveTo(good)
+			a.Must("sync")
+			lab.WantShares("safe safe", a)
+		})
 	}
-	startWithPhotos(t, a)
-	add(outside)
-	a.Must("protect", "photos", "--to", "box", "--yes")
-	a.Must("sync")
-	lab.WantShares("safe safe", a)
-
-	lab.MustRun(t, "cp", "-a", outside.Home+"/vault", home)
-	add(inside)
-	a.Must("vault", "check", "box")
-	a.AwaitWarning("vault.on_source")
-	lab.WantShares("no_copy no_copy", a)
-
-	add(outside)
-	a.Must("vault", "check", "box")
-	a.Must("sync")
-	lab.WantShares("safe safe", a)
 }
 
 //test:full

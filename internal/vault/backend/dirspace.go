@@ -81,6 +81,13 @@ func IsInMemory(path string) bool {
 	return unix.Statfs(path, &stat) == nil && (stat.Type == unix.TMPFS_MAGIC || stat.Type == unix.RAMFS_MAGIC)
 }
 
+// HasID reports whether a path exists on the file system with an ID from statvfs(3). It compares only the first half,
+// because the other differs between the subvolumes of a btrfs.
+func HasID(path string, id uint64) bool {
+	var stat unix.Statfs_t
+	return unix.Statfs(path, &stat) == nil && uint32(stat.Fsid.Val[0]) == uint32(id)
+}
+
 // IsReadOnly reports whether a path exists on a file system that is mounted read-only.
 func IsReadOnly(path string) bool {
 	var stat unix.Statfs_t

@@ -163,7 +163,7 @@ func New(a Appliance) *Set {
 	mountAt := func(path string) *stall.Mount { return a.Pools.Mounts.At(path) }
 	s.Vaults = vaultpool.New(vaultpool.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
-		Dial: a.DialBucket, DialHost: a.Net.DialHost, MountAt: mountAt, Pools: a.Pools.List,
+		Dial: a.DialBucket, DialHost: a.Net.DialHost, MountAt: mountAt,
 	})
 	s.VaultJobs = vaultjobs.New(vaultjobs.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,

@@ -2,18 +2,21 @@ package vaultpool
 
 import (
 	"context"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/blockdev"
+	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/vault/backend"
 )
 
 // findDisk updates State.StoredOn, and the facts about the mount in Status. It follows measureSpace.
 func (v *Vault) findDisk(ctx context.Context) error {
-	storedOn := v.set.poolWithID(v.Status().localID)
+	var storedOn btrfs.UUID
 	var isAutomounted bool
 	var mountPoint string
 	var beneath blockdev.Disk
-	err := v.InDirectory(ctx, func(path string) (err error) {
+	err := v.inLocalFileSystem(ctx, v.Status().serverMount, func(path string) (err error) {
 		if disk, notBtrfs := btrfs.OpenPool(path); notBtrfs == nil {
 			defer disk.Close() //nolint:errcheck // opened for reading
 			storedOn = disk.UUID()
@@ -41,16 +44,37 @@ func (v *Vault) findDisk(ctx context.Context) error {
 	return v.Update(func(s *State) { s.StoredOn = storedOn })
 }
 
-// poolWithID returns the pool that a server on this machine has named by an ID from statvfs(3), or zero. The server's
-// paths say nothing, because it may run in a chroot or a container.
-func (s *Set) poolWithID(id uint64) btrfs.UUID {
-	if id == 0 || !s.isAppliance() {
-		return btrfs.UUID{}
+// inLocalFileSystem is like InDirectory, but uses serverMount unless that is empty.
+func (v *Vault) inLocalFileSystem(ctx context.Context, serverMount string, work func(path string) error) error {
+	if serverMount == "" {
+		return v.InDirectory(ctx, work)
 	}
-	for _, pool := range s.Pools() {
-		if pool.There.HasStatID(id) {
-			return pool.There.UUID
+	return v.set.MountAt(serverMount).Run(ctx, func() error { return work(serverMount) })
+}
+
+// mountWithID returns a mount point of the file system that a server on this machine has named by its ID, or "". The
+// server's paths say nothing, because it may run in a chroot or a container.
+func (s *Set) mountWithID(ctx context.Context, id uint64) (string, error) {
+	if id == 0 {
+		return "", nil
+	}
+	table, err := mounts.Read()
+	if err != nil {
+		return "", err
+	}
+	for _, m := range table {
+		isLocal := strings.HasPrefix(m.Source, "/dev/") || m.Type == "tmpfs"
+		if !isLocal || m.Automatic { // a look would keep an automatic mount from expiring
+			continue
+		}
+		var hasID bool
+		err := s.MountAt(m.Path).Run(ctx, func() error {
+			hasID = backend.HasID(m.Path, id)
+			return nil
+		})
+		if err == nil && hasID { // the server has answered, so a mount that hangs is another one
+			return m.Path, nil
 		}
 	}
-	return btrfs.UUID{}
+	return "", context.Cause(ctx)
 }

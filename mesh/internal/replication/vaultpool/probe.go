@@ -167,27 +167,32 @@ func (v *Vault) contact(ctx context.Context) (string, error) {
 	return strings.Join(names, " "), v.findDisk(ctx)
 }
 
-// measureSpace updates Space, InMemory and localID in Status. It fails only if the storage hangs or cannot be reached.
+// measureSpace updates Space, InMemory and serverMount in Status. It fails only if the storage hangs or cannot be reached.
 func (v *Vault) measureSpace(ctx context.Context) error {
 	terms, _ := v.Terms() // zero unless the vault is at a friend's
 	space := SpaceAtFriend(terms)
 	inMemory := terms.InMemory
-	var localID uint64
+	var serverMount string
 	if server, isSSH := impatient(v.storage).(*sftp.Client); isSSH {
 		measured, err := server.FileSystem(ctx)
 		if err != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
 		space = Space{Free: measured.Free, Total: measured.Total}
-		localID = measured.LocalID
+		if serverMount, err = v.set.mountWithID(ctx, measured.LocalID); err != nil {
+			return err
+		}
 	}
-	err := v.InDirectory(ctx, func(path string) error {
+	err := v.inLocalFileSystem(ctx, serverMount, func(path string) error {
+		inMemory = backend.IsInMemory(path)
+		if path == serverMount { // the server has measured it
+			return nil
+		}
 		free, total, err := backend.NewDir(path).Space(ctx)
 		if err != nil {
 			v.set.Log.Debug("space not measured", "vault", v.name, "err", err)
 		}
 		space = Space{Free: free, Total: total}
-		inMemory = backend.IsInMemory(path)
 		return nil
 	})
 	if err != nil {
@@ -196,7 +201,7 @@ func (v *Vault) measureSpace(ctx context.Context) error {
 	v.changeStatus(func(s *Status) {
 		s.Space = space
 		s.InMemory = inMemory
-		s.localID = localID
+		s.serverMount = serverMount
 	})
 	return nil
 }

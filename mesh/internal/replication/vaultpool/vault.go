@@ -72,9 +72,10 @@ type Status struct {
 	AnsweredAt    time.Time // by the wall clock; when a probe or a session last succeeded
 	IsAutomounted bool      // its directory is mounted on demand
 
-	mountPoint string            // of its directory
+	serverMount string // of the file system in which an SSH server on this machine keeps it
+
+	mountPoint string            // of its directory or of that file system
 	disk       blockdev.Disk     // beneath that
-	localID    uint64            // as in sftp.FileSystem
 	lock       *repo.LockedError // that kept the last probe from reading the vault, or nil
 
 	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe

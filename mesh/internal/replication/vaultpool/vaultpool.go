@@ -58,7 +58,6 @@ type Deps struct {
 	Now   func() time.Time // the wall clock
 
 	MountAt func(path string) *stall.Mount
-	Pools   func() []pools.View // the btrfs pools; nil in a program that makes a single visit
 	// Changed is called when a vault has become available or unavailable. It must not block.
 	Changed func()
 	Dial    s3.Dialer // opens the connections to buckets and servers; nil outside simulations
