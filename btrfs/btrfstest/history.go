@@ -41,9 +41,9 @@ func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Ch
 }
 
 // below returns a copy of the files in a folder, by their paths in it. "" is the top.
-func (all files) below(folder string) files {
+func (f files) below(folder string) files {
 	inside := files{}
-	for name, content := range all {
+	for name, content := range f {
 		if rel, isInside := strings.CutPrefix(name, folder+"/"); isInside || folder == "" {
 			inside[rel] = content
 		}
