@@ -88,6 +88,8 @@ const (
 	historyShort      trouble = "history-short"
 	partsBehind       trouble = "parts-behind"
 	olderDiskFirst    trouble = "older-disk-first"
+	wipedBetweenTools trouble = "wiped-between-tools"
+	newPartAttacked   trouble = "new-part-attacked"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -105,7 +107,7 @@ var (
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 		historyShort,
-		partsBehind, olderDiskFirst,
+		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked,
 	}
 )
 
@@ -181,6 +183,16 @@ var impossibilities = []impossibility{
 		setups:   []setup{quickStart, threeTwoOne, vaultDisk, btrfsDisk, relay, rockstor, mutual, namesakes},
 		troubles: []trouble{olderDiskFirst},
 		reason:   "no disks take turns",
+	},
+	{
+		setups:   []setup{threeTwoOne, vaultDisk, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes},
+		troubles: []trouble{wipedBetweenTools},
+		reason:   "the script imitates another tool for the only place of the quick start",
+	},
+	{
+		setups:   []setup{quickStart, threeTwoOne, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes},
+		troubles: []trouble{newPartAttacked},
+		reason:   "the script removes the only policy, that of a vault, so that a new part gets no copy",
 	},
 }
 

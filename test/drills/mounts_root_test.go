@@ -22,6 +22,7 @@ func (d *drill) useMounts() {
 	if only := d.places[0]; len(d.places) == 1 && only.kind == usbVault {
 		d.mountIgnoredFolder()
 		d.putVaultOnSource(only)
+		d.serveVaultFromSource(only)
 	}
 }
 

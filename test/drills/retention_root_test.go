@@ -20,7 +20,37 @@ func (d *drill) shortenHistory() {
 	d.do(d.live, "policy", "edit", firstVault, "--keep-target", "last=1")
 	d.ignoreEverything(p, share)
 	d.pinBeforeDeleting(p, share)
+	d.moveIntoPausedPart(p, share)
 	d.loseUncopiedParts(p, share)
+	d.renameExceptedShare(p)
+}
+
+// moveIntoPausedPart moves a file into a part whose task is disabled, so that no later snapshot in the vault has it.
+func (d *drill) moveIntoPausedPart(p *place, share string) {
+	part := share + "/done"
+	d.live.createSubvolume(part)
+	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{part}})
+	page := d.backUpPage(share + "/chapter")
+	task := "thesis-done-" + p.disk.label
+	d.do(d.live, "task", "disable", task)
+	d.system("mv", d.live.path(share+"/chapter"), d.live.path(part))
+	d.wantKeptIn(p, page)
+	d.must(os.RemoveAll(d.live.path(part + "/chapter"))) // the final checks know only the files of the clients
+	d.do(d.live, "task", "enable", task)
+}
+
+// renameExceptedShare renames a share that an exception of the patterns names by its full path.
+func (d *drill) renameExceptedShare(p *place) {
+	const before, after = "wedding", "family"
+	d.live.createSubvolume(before)
+	exception := "!" + d.live.path(before+"/keep/page")
+	d.do(d.live, "policy", "edit", firstVault, "--ignore", cmp.Or(d.ignored, "*.tmp"), "--ignore", "page", "--ignore", exception)
+	d.sync()
+	d.must(os.Rename(d.live.path(before), d.live.path(after)))
+	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{after, before}})
+	d.wantKeptIn(p, d.backUpPage(after+"/keep"))
+	d.must(os.RemoveAll(d.live.path(after + "/keep")))
+	d.do(d.live, "policy", "edit", firstVault, "--ignore", cmp.Or(d.ignored, "off"))
 }
 
 // pinBeforeDeleting pins the share's last snapshot with a file, which must then outlast the retention of the vault.
@@ -45,11 +75,18 @@ func (d *drill) ignoreEverything(p *place, share string) {
 // loseUncopiedParts converts folders while no policy gives the parts tasks, and then deletes them by mistake. Each folder is
 // newer than the snapshots that stay for the others.
 func (d *drill) loseUncopiedParts(p *place, share string) {
+	d.withoutPolicy(firstVault, func() {
+		d.deleteRenamedPart(p, share+"/notes")
+		d.deleteInnerPart(p, share+"/figures")
+	})
+}
+
+// withoutPolicy removes a policy for the duration of work. Its tasks keep running, but new subvolumes get none.
+func (d *drill) withoutPolicy(name string, work func()) {
 	settings := d.newDir("export") + "/settings"
 	d.must(os.WriteFile(settings, []byte(d.live.mustRun("export").stdout), 0o600))
-	d.do(d.live, "policy", "remove", firstVault, "--keep-tasks")
-	d.deleteRenamedPart(p, share+"/notes")
-	d.deleteInnerPart(p, share+"/figures")
+	d.do(d.live, "policy", "remove", name, "--keep-tasks")
+	work()
 	d.do(d.live, "apply", settings)
 }
 

@@ -3,10 +3,31 @@
 package drills
 
 import (
+	"os"
 	"strings"
 
 	"btrmesh/internal/vault/sftp/sftptest"
 )
+
+// serveVaultFromSource moves a vault to an SSH server on the source, which stores it on the disk of the shares, and back.
+func (d *drill) serveVaultFromSource(p *place) {
+	beneath := d.source.path(".server")
+	home := d.newDir("home")
+	d.must(os.MkdirAll(beneath+"/backups", 0o755)) // too deep for the daemon, which looks for its vault on local disks
+	d.system("mount", "--bind", beneath, home)
+	server := sftptest.Start(d.t, home)
+	d.copyVault(p, vaultIn(home+"/backups"))
+	d.system("chown", "-R", "--reference", home, home)
+	location := sftptest.Location(server.Address, vaultIn("backups"))
+	d.do(d.source, "vault", "add", p.disk.label, location, "--host-key", server.Fingerprint, "--ssh-key", server.KeyFile)
+	d.awaitUnsafe(d.shares()[0], "vault.on_source")
+
+	d.do(d.source, "vault", "add", p.disk.label, vaultIn(p.disk.dir))
+	server.Disconnect()
+	d.system("umount", "--lazy", home)
+	d.must(os.RemoveAll(beneath))
+	d.sync()
+}
 
 // reinstallServer moves the disk of a vault into an SSH server, which later gets a new host key.
 // At the end, the vault returns to its usual path, where the checks look for it.

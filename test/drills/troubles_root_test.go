@@ -57,6 +57,8 @@ var troubleScripts = map[trouble]func(*drill){
 	historyShort:      (*drill).shortenHistory,
 	partsBehind:       (*drill).loseDiskWithPartsBehind,
 	olderDiskFirst:    (*drill).recoverFromOlderDisk,
+	wipedBetweenTools: (*drill).wipeBetweenTools,
+	newPartAttacked:   (*drill).attackNewPart,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
