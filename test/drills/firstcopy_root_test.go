@@ -40,7 +40,7 @@ func (d *drill) attackNewPart() {
 	d.createSubvolumes(share)
 	d.createFolder(part)
 	attacked := d.subvolume(part)
-	for range initialFiles {
+	for range 2 * initialFiles { // enough for the guard, even if the vault ignores some
 		d.must(d.save(attacked))
 	}
 	d.sync()
@@ -50,6 +50,7 @@ func (d *drill) attackNewPart() {
 		for _, file := range attacked.files {
 			d.must(os.WriteFile(d.live.path(part+"/"+file), []byte(contentOf("encrypted "+file)), 0o644))
 		}
+		d.writeOffLosses()
 	})
 	d.sync()
 	d.awaitAlarms([]*subvolume{d.subvolume(share)}, d.places...)

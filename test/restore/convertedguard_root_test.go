@@ -21,12 +21,18 @@ func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
 		place  string
 		parts  []string
 		change string
+
+		sharePattern, partPattern string
 	}{
-		"attack":            {"nas-b", one, attack},
-		"nested attack":     {"nas-b", nested, attack},
-		"attack in a vault": {"usb", one, attack},
-		"work":              {"nas-b", nested, work},
-		"work in a vault":   {"usb", nested, work},
+		"attack":                      {"nas-b", one, attack, "", ""},
+		"nested attack":               {"nas-b", nested, attack, "", ""},
+		"attack in a vault":           {"usb", one, attack, "", ""},
+		"attack with patterns":        {"usb", one, attack, "*.tmp", "*.tmp"},
+		"nested attack with patterns": {"usb", nested, attack, "*.tmp", "*.tmp"},
+		"work":                        {"nas-b", nested, work, "", ""},
+		"work in a vault":             {"usb", nested, work, "", ""},
+		"work with patterns":          {"usb", nested, work, "1*", "1*"},
+		"work with new patterns":      {"usb", one, work, "*.tmp", "[12]?"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -37,7 +43,14 @@ func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
 			if c.place == "usb" {
 				a.Must("vault", "add", c.place, t.TempDir()+"/vault", "--key-file", t.TempDir()+"/key", "--yes")
 			}
-			a.Must("task", "add", "photos", "--to", c.place, "--every", "1h", "--keep-target", "1")
+			addTask := func(share, pattern string) {
+				args := []string{"task", "add", share, "--to", c.place, "--every", "1h", "--keep-target", "1"}
+				if pattern != "" {
+					args = append(args, "--ignore", pattern)
+				}
+				a.Must(args...)
+			}
+			addTask("photos", c.sharePattern)
 			a.Must("sync")
 			for _, part := range c.parts {
 				a.Must("share", "convert", part)
@@ -45,7 +58,7 @@ func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
 			a.Run("sync") // it reports the parts
 			a.InPool(c.change)
 			for _, part := range c.parts {
-				a.Must("task", "add", part, "--to", c.place, "--every", "1h", "--keep-target", "1")
+				addTask(part, c.partPattern)
 			}
 			a.Run("sync")
 			if c.change != attack {

@@ -22,6 +22,12 @@ type convertedFolder struct {
 	Snapshot btrfs.UUID `json:"snapshot"` // local UUID
 }
 
+// asPartIn returns outer with the filter that the same patterns give the folder once it is a part.
+func (f convertedFolder) asPartIn(outer model.Snapshot) model.Snapshot {
+	outer.Provenance.Ignored.Part = path.Join(outer.Provenance.Ignored.Part, f.Folder)
+	return outer
+}
+
 // convertedBetween returns the conversions that snap records and previous does not. An unreadable record lists none.
 func convertedBetween(previous, snap receive.Received) (folders []convertedFolder) {
 	then, _ := model.ParseProvenance(previous.Provenance)
@@ -109,7 +115,7 @@ func (r review) compareFolder(ctx context.Context, folder convertedFolder, part 
 		return err
 	}
 	i := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == folder.Snapshot })
-	if i < 0 || part.MayOmitFilesOf(entries[i].Snapshot) || countAlarms(entries) >= model.MaxAlarms {
+	if i < 0 || part.MayOmitFilesOf(folder.asPartIn(entries[i].Snapshot)) || countAlarms(entries) >= model.MaxAlarms {
 		return nil
 	}
 	if pin, _ := entries[i].Pin(model.PinGuard); pin.Alarm {
