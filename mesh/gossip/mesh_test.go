@@ -72,12 +72,13 @@ func cpuTime(t *testing.T) time.Duration {
 
 func measure(t *testing.T, size int) measurement {
 	t.Helper()
-	const idle = 2 * time.Minute // the state exchange interval with 256 members
+	const idle = 2 * time.Minute
 	s := newMesh(t, size)
 	r := measurement{members: size}
 	r.converged = s.until(2*time.Minute, s.converged)
-	// Let the initial burst of liveness messages drain; they take priority over records.
-	time.Sleep(max(20*time.Second, time.Duration(size)*time.Second/4))
+	// Let the initial burst of liveness messages drain; they take priority over records. Each member
+	// passes on the arrival of every other one, which takes about one round of gossip for each.
+	time.Sleep(max(20*time.Second, time.Duration(size)*gossipInterval*5/4))
 	r.known = s.spread(size/2, "a record", time.Minute)
 	time.Sleep(10 * time.Second)
 	packets, packetBytes, streamBytes := s.sent()
