@@ -15,6 +15,10 @@ import (
 // StateDir is the state directory of the packaged unit.
 const StateDir = "/var/lib/btrmesh"
 
+// hostDir has the mounts of the checkout, the program and the daemon's directory. At their own paths, they could be inside
+// a share such as /var or /home, and the daemon would rightly report that they have no copy.
+const hostDir = "/host"
+
 const diskSize = 400 << 20 // smaller than any data pool
 
 // System is an installed Layout, which a daemon enters with chroot. Its programs are those of the test's machine.
@@ -42,7 +46,7 @@ func Install(tb testing.TB, layout Layout, c daemon.Config) *System {
 
 	s.format(layout)
 	s.Bind(s.Top(layout.Root), "/")
-	s.borrow("/usr")
+	s.borrow("/usr", "/usr")
 	for _, sub := range layout.Subvolumes {
 		if sub.MountedAt != "" {
 			s.Bind(s.Top(sub.Path), sub.MountedAt)
@@ -57,10 +61,14 @@ func Install(tb testing.TB, layout Layout, c daemon.Config) *System {
 	s.run("mount", "-t", "proc", "proc", s.Path("/proc"))
 	source, err := daemon.SourceRoot()
 	s.must(err)
-	for _, dir := range []string{"/dev", "/sys", source, filepath.Dir(c.Program)} {
-		s.borrow(dir)
+	s.borrow("/dev", "/dev")
+	s.borrow("/sys", "/sys")
+	for _, dir := range []string{source, filepath.Dir(c.Program)} {
+		s.borrow(dir, hostDir+dir)
+		s.linkToHost(dir)
 	}
-	s.Bind(c.Dir, c.Dir)
+	s.Bind(c.Dir, hostDir+c.Dir)
+	s.linkToHost(c.Dir)
 	return s
 }
 
@@ -92,9 +100,21 @@ func (s *System) Shell(line string) (string, error) {
 }
 
 // borrow shows a directory of the test's machine read-only.
-func (s *System) borrow(dir string) {
-	s.mkdir(s.Path(dir))
-	s.run("mount", "--bind", "--make-private", "-o", "ro", dir, s.Path(dir))
+func (s *System) borrow(dir, at string) {
+	s.mkdir(s.Path(at))
+	s.run("mount", "--bind", "--make-private", "-o", "ro", dir, s.Path(at))
+}
+
+// linkToHost makes the path of a directory of the test's machine lead to its mount below hostDir.
+func (s *System) linkToHost(dir string) {
+	if _, err := os.Stat(s.Path(dir)); err == nil { // it is inside another borrowed directory
+		return
+	}
+	parent := filepath.Dir(dir)
+	target, err := filepath.Rel(parent, hostDir+dir) // so that the link also works outside the system
+	s.must(err)
+	s.mkdir(s.Path(parent))
+	s.must(os.Symlink(target, s.Path(dir)))
 }
 
 func (s *System) format(layout Layout) {
