@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # The environment of the test scripts. They share Go's build cache only if they use the same flags.
-export PATH="$PATH:/usr/local/go/bin:/usr/lib/go/bin:/usr/sbin:/sbin" # sudo resets PATH
+source "$(dirname "${BASH_SOURCE[0]}")/go.sh"
+export PATH="$PATH:/usr/sbin:/sbin"
 # With -trimpath, all clones share compiled packages. .ci/lint runs vet once. Omitting debug
 # information makes compilation a quarter faster.
 export GOFLAGS="-trimpath -vet=off -gcflags=all=-dwarf=false"
@@ -11,7 +12,8 @@ use_restic() {
   local dir=${XDG_CACHE_HOME:-$HOME/.cache}/btrmesh-tools/restic-$version
   if [ ! -x "$dir/restic" ]; then
     echo "Compiling restic $version"
-    GOBIN=$dir go install "github.com/restic/restic/cmd/restic@$version"
+    # As in restic's own releases, the tag leaves out gRPC modules that take long to compile.
+    GOBIN=$dir go install -tags disable_grpc_modules "github.com/restic/restic/cmd/restic@$version"
   fi
   export PATH="$dir:$PATH"
 }

@@ -30,7 +30,6 @@ vm_install() {
 # vm_create builds the guest's files, including btrmesh, in $vm_root. It sets traps that remove them.
 vm_create() {
   local program
-  command -v go >/dev/null || die "Go is not installed; see https://go.dev/doc/install"
   command -v apt-get >/dev/null || die "the virtual machine needs a Debian host, whose apt mirror provides the kernel"
   [ "$(uname -m)" = x86_64 ] || die "the virtual machine needs an x86-64 host, because it runs the host's programs"
   vm_install qemu-system-x86_64:qemu-system-x86 busybox:busybox-static btrfs:btrfs-progs cpio:cpio chattr:e2fsprogs modprobe:kmod
