@@ -151,14 +151,15 @@ var layers = map[string][]string{
 
 	"test/internal/daemon":     {},
 	"test/internal/distro":     {"btrfs/image", "test/internal/daemon"},
-	"test/internal/runner":     {"internal/testkit/testimage", "test/internal/daemon"},
+	"test/internal/runner":     {"internal/testkit/testimage", "internal/testkit/testtier", "test/internal/daemon"},
 	"test/internal/formats":    {},
 	"test/internal/manual":     {},
 	"internal/testkit/ptytest": {},
 
+	"internal/testkit/testtier":  {},
 	"internal/testkit/testimage": {"btrfs/image"},
 	"test/internal/ownersim": {
-		"btrfs", "btrfs/btrfstest", "mesh/control",
+		"btrfs", "btrfs/btrfstest", "internal/testkit/testtier", "mesh/control",
 		"internal/vault/backend", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo", "internal/vault/tree",
 	},
 

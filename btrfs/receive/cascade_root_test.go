@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/testkit/testtier"
 )
 
 // TestReceive_Cascade replicates a share from A to B, and B's replica to C.
@@ -19,7 +20,7 @@ func TestReceive_Cascade(t *testing.T) {
 			a := newSite(t, compressed("zstd"), compressed("zstd"))
 			b := a.onward(t)
 			var parent, relayed btrfs.Snapshot
-			for round := range uint64(inLongForm(5, 50)) {
+			for round := range uint64(testtier.Choose(5, 50)) {
 				must(t, btrfstest.Mutate(a.dir(), 40+round, 200))
 				snap := a.snapshot(t)
 				got := a.receive(t, f, snap, parent)

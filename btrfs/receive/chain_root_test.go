@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/testkit/testtier"
 )
 
 var chainSeed = flag.Uint64("chain.seed", 0, "the one chain that TestReceive_MatchesSource runs; 0: several")
@@ -24,7 +25,7 @@ var chainSeed = flag.Uint64("chain.seed", 0, "the one chain that TestReceive_Mat
 //
 //test:full
 func TestReceive_MatchesSource(t *testing.T) {
-	first, count := uint64(1), inLongForm(4, 200)
+	first, count := uint64(1), testtier.Choose(4, 200)
 	if *chainSeed != 0 {
 		first, count = *chainSeed, 1
 	}

@@ -16,6 +16,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/testkit/testtier"
 )
 
 // formatPlain is formatV2 without compression.
@@ -55,7 +56,7 @@ func (c *chain) add(t *testing.T, stream []byte) string {
 //test:full
 func TestApply_CompressedMatchesPlain(t *testing.T) {
 	for _, algorithm := range []string{"zstd", "lzo", "zlib"} {
-		for seed := range uint64(inLongForm(2, 40)) {
+		for seed := range uint64(testtier.Choose(2, 40)) {
 			t.Run(fmt.Sprint(algorithm, seed), func(t *testing.T) { compareFormats(t, algorithm, seed) })
 		}
 	}
@@ -102,14 +103,6 @@ func (s *site) compare(t *testing.T, snap, parent btrfs.Snapshot, plain, packed 
 		}
 	}
 	return b
-}
-
-// inLongForm returns long under test/run -long, and short otherwise.
-func inLongForm(short, long int) int {
-	if os.Getenv("BTRMESH_TEST_LONG") != "" {
-		return long
-	}
-	return short
 }
 
 // tail creates a one-block file whose extent ends within the block, followed by implicit

@@ -19,6 +19,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/testkit/testtier"
 )
 
 // receiveInto runs the test binary as a child that receives standard input until it is killed.
@@ -88,7 +89,7 @@ func TestResume_AfterKill(t *testing.T) {
 		t.Run(f.name, func(t *testing.T) {
 			s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
 			rng := rand.New(rand.NewPCG(2, uint64(f.version)))
-			s.interrupted(t, f, inLongForm(2, 13), func(snap, parent btrfs.Snapshot) {
+			s.interrupted(t, f, testtier.Choose(2, 13), func(snap, parent btrfs.Snapshot) {
 				s.kill(t, f, snap, parent, rng)
 				s.shuffleExtents(t)
 				s.kill(t, f, snap, parent, rng)

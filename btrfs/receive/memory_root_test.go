@@ -16,6 +16,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/testkit/testtier"
 )
 
 var (
@@ -46,7 +47,7 @@ func TestApply_BoundedMemory(t *testing.T) {
 //
 //test:full
 func TestApply_HugeTreeUnder100MiB(t *testing.T) {
-	files := inLongForm(100_000, 1_000_000)
+	files := testtier.Choose(100_000, 1_000_000)
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestApply_BoundedMemory$",
 		fmt.Sprintf("-memory.files=%d", files), fmt.Sprintf("-memory.peak=%d", 100<<20))
 	out, err := child.CombinedOutput()

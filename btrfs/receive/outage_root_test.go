@@ -17,6 +17,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/image"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/testkit/testtier"
 )
 
 // mount uses an image as the target while f runs. A copy of an image can be mounted only after
@@ -77,7 +78,7 @@ func TestResume_AfterPowerLoss(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {
 			o := newOutage(t, f)
-			for i := range inLongForm(2, 10) {
+			for i := range testtier.Choose(2, 10) {
 				copyImage(t, o.file("before"), o.file("live"))
 				o.mount(t, o.file("live"), func() { o.cutPower(t) })
 				o.mount(t, o.file("cut"), func() { o.resume(t) })

@@ -19,6 +19,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/testkit/testtier"
 )
 
 // often is a checkpoint interval, in bytes, that yields many checkpoints for small trees.
@@ -121,7 +122,7 @@ func TestResume_RepeatedInterruptions(t *testing.T) {
 				s.target.SetPace(often, 0)
 				rng := rand.New(rand.NewPCG(1, uint64(f.version)))
 				s.interrupted(t, f, 3, func(snap, parent btrfs.Snapshot) {
-					for range inLongForm(2, 8) {
+					for range testtier.Choose(2, 8) {
 						s.cut(t, f, snap, parent, rng)
 						s.shuffleExtents(t)
 					}

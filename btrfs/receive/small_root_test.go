@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/image"
+	"btrmesh/internal/testkit/testtier"
 )
 
 // A small increment must survive a power failure immediately after its commit.
@@ -26,7 +27,7 @@ func TestCommit_SmallIncrementSurvivesPowerLoss(t *testing.T) {
 			live := filepath.Join(dir, "live")
 			must(t, image.Create(live, 1<<30, "live"))
 			s.mount(t, live, func() { s.receive(t, f, first, btrfs.Snapshot{}) })
-			for seed := range uint64(inLongForm(3, 30)) {
+			for seed := range uint64(testtier.Choose(3, 30)) {
 				must(t, btrfstest.Mutate(s.dir(), 100+seed, 1+int(seed)*2))
 				err := os.Truncate(filepath.Join(s.dir(), "shrinks"), 199_999-3000*int64(seed))
 				if err != nil && !errors.Is(err, os.ErrNotExist) { // a mutation may have removed the file

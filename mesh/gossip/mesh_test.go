@@ -8,9 +8,11 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"btrmesh/internal/testkit/testtier"
 )
 
-var large = flag.Bool("mesh.large", false, "simulate meshes of 256 and 1000 members as well, and loss for an hour")
+var large = flag.Bool("mesh.large", false, "also measure a mesh of 1000 members, which takes about 40 minutes")
 
 // measurement holds the results for one mesh size.
 type measurement struct {
@@ -25,11 +27,13 @@ type measurement struct {
 //test:full
 func TestGossip_CostScalesLogarithmically(t *testing.T) {
 	sizes := []int{4, 16, 64}
-	if testing.Short() || raceEnabled {
-		sizes = sizes[:2]
-	}
-	if *large {
+	switch {
+	case *large:
 		sizes = append(sizes, 256, 1000)
+	case testing.Short() || raceEnabled:
+		sizes = sizes[:2]
+	case testtier.IsLong():
+		sizes = append(sizes, 256)
 	}
 	var table strings.Builder
 	fmt.Fprintln(&table, "members | converged | record known to all | "+

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/test/internal/lab"
 	"btrmesh/test/shaper"
 )
@@ -48,10 +49,10 @@ func TestRun_SucceedsOverBadLinks(t *testing.T) {
 	s := lab.NewShapedPair(t)
 	for _, line := range badLinks() {
 		s.Shape(line.profile)
-		lab.Fill(t, s.Share, "big", line.size*lab.InLongForm(1, 8)<<20)
+		lab.Fill(t, s.Share, "big", line.size*testtier.Choose(1, 8)<<20)
 		start := time.Now()
 		s.A.Must("task", "run", s.Task, "--wait")
-		t.Logf("%s: %d MiB in %v", line.name, line.size*lab.InLongForm(1, 8), time.Since(start).Round(time.Millisecond))
+		t.Logf("%s: %d MiB in %v", line.name, line.size*testtier.Choose(1, 8), time.Since(start).Round(time.Millisecond))
 		lab.WantEqual(s.A, s.B, s.Task, "photos")
 	}
 	for _, outcome := range lab.Outcomes(s.A, s.B, s.Task, "photos@nas-a") {
@@ -180,7 +181,7 @@ func TestDaemon_BoundsMemoryWithFourRuns(t *testing.T) {
 	a, b := l.Nodes[0], l.Nodes[1]
 	a.Must("pool", "allow", "tank", b.Name)
 	directions := [][2]*lab.Appliance{{a, b}, {b, a}}
-	size := lab.InLongForm(64, 1024) << 20
+	size := testtier.Choose(64, 1024) << 20
 	for i := range 2 {
 		for _, direction := range directions {
 			from, to := direction[0], direction[1]

@@ -21,6 +21,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -195,7 +196,7 @@ func TestRun_SurvivesHandshakeFlood(t *testing.T) {
 	attacker := l.Namespace("attacker")
 	l.Plug("attacker", 66, "10.77.0.66")
 	task, share := a.Replicates("photos", b)
-	size := lab.InLongForm(200, 1500) << 20
+	size := testtier.Choose(200, 1500) << 20
 	measure(l, a, b, task, share, size/3) // warm up, to exclude one-time allocations
 
 	baseline := measure(l, a, b, task, share, size)
@@ -212,7 +213,7 @@ func TestRun_SurvivesHandshakeFlood(t *testing.T) {
 	if len(flooded.offline) > 0 {
 		t.Errorf("offline under the flood: %q", flooded.offline)
 	}
-	if os.Getenv("BTRMESH_TEST_LONG") != "" && flooded.speed < baseline.speed/2 {
+	if testtier.IsLong() && flooded.speed < baseline.speed/2 {
 		t.Error("the flood reduced throughput by more than half")
 	}
 }

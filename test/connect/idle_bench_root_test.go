@@ -31,31 +31,48 @@ func counter(a *lab.Appliance, name string) int64 {
 	return lab.Number(a.T, lab.ReadText(a.T, filepath.Join("/sys/class/net", a.Wire, "statistics", name)))
 }
 
-// BenchmarkIdleMesh measures the traffic and CPU time of the busiest of five idle appliances.
-// It needs an idle machine.
+// BenchmarkIdleMesh measures the busiest of five idle appliances: its traffic, and its CPU time beside that of the previous release.
 func BenchmarkIdleMesh(b *testing.B) {
-	const maxBytesPerSecond, maxCPUPercent = 700, 0.45
-	l := lab.NewMesh(b, 5)
+	const maxBytesPerSecond = 700
+	previous := startIdleMesh(b, lab.PreviousRelease().Binary(b))
+	current := startIdleMesh(b, lab.Program(b))
+	time.Sleep(2 * time.Second) // exclude the cleanup after the first runs
+	previousPeak := meterBusiest(previous)
+	currentPeak := meterBusiest(current)
+	for b.Loop() {
+		time.Sleep(4 * time.Minute) // Go collects the garbage of an idle process every two minutes
+	}
+	used := currentPeak()
+	lab.CompareCPU(b, used.processor, previousPeak().processor)
+	sent := float64(used.sent) / b.Elapsed().Seconds()
+	b.ReportMetric(sent, "B/s")
+	if sent > maxBytesPerSecond {
+		b.Errorf("idle: %.0f B/s, want at most %d", sent, maxBytesPerSecond)
+	}
+}
+
+func startIdleMesh(b *testing.B, program string) *lab.Lab {
+	b.Helper()
+	l := lab.NewMeshOf(b, program, 5)
 	for i, a := range l.Nodes[:4] {
 		a.Replicates("share-"+a.Name, l.Nodes[i+1])
 	}
-	time.Sleep(2 * time.Second) // exclude the cleanup after the first runs
+	return l
+}
+
+// meterBusiest returns a function that gives the most that any appliance has used of each resource since this call.
+func meterBusiest(l *lab.Lab) func() usage {
 	var before []usage
 	for _, a := range l.Nodes {
 		before = append(before, usageOf(a))
 	}
-	for b.Loop() {
-		time.Sleep(time.Minute)
-	}
-	var sent, cpu float64
-	for i, a := range l.Nodes {
-		after := usageOf(a)
-		sent = max(sent, float64(after.sent-before[i].sent)/b.Elapsed().Seconds())
-		cpu = max(cpu, 100*float64(after.processor-before[i].processor)/float64(b.Elapsed()))
-	}
-	b.ReportMetric(sent, "B/s")
-	b.ReportMetric(cpu, "%-CPU")
-	if sent > maxBytesPerSecond || cpu > maxCPUPercent {
-		b.Errorf("idle: %.0f B/s and %.2f%% CPU, want at most %d and %.2f%%", sent, cpu, maxBytesPerSecond, maxCPUPercent)
+	return func() usage {
+		var most usage
+		for i, a := range l.Nodes {
+			after := usageOf(a)
+			most.sent = max(most.sent, after.sent-before[i].sent)
+			most.processor = max(most.processor, after.processor-before[i].processor)
+		}
+		return most
 	}
 }

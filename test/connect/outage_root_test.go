@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -47,7 +48,7 @@ func wantPartitionHeals(t *testing.T, l *lab.Lab) {
 	apart := l.WaitFor("each side sees the other offline", func() string {
 		return l.Missing(far, control.Offline, near...) + l.Missing(near, control.Offline, far...)
 	})
-	time.Sleep(lab.Lasting(0, 90*time.Second)) // with -long, wait until every connection has timed out
+	time.Sleep(testtier.Choose(0, 90*time.Second)) // with -long, wait until every connection has timed out
 	l.WaitFor("all are online within one side", func() string {
 		return l.Missing(near, control.Online, near...) + l.Missing(far, control.Online, far...)
 	})
@@ -91,7 +92,7 @@ func TestMesh_StaysOnlineWithPacketLoss(t *testing.T) {
 	for _, a := range l.Nodes {
 		a.Rules("table ip loss {\nchain in { type filter hook input priority 0; udp dport 7945 numgen random mod 100 < 20 drop; }\n}")
 	}
-	l.WantOnlineFor(lab.Lasting(20*time.Second, time.Minute))
+	l.WantOnlineFor(testtier.Choose(20*time.Second, time.Minute))
 }
 
 //test:full
@@ -101,7 +102,7 @@ func TestMesh_StaysOnlineDuringTransfers(t *testing.T) {
 	var tasks []string
 	for i, a := range senders {
 		task, share := a.Replicates("photos", l.Nodes[2*i+1])
-		lab.Fill(t, share, "big", lab.InLongForm(250, 2000)<<20)
+		lab.Fill(t, share, "big", testtier.Choose(250, 2000)<<20)
 		tasks = append(tasks, task)
 	}
 	start := time.Now()

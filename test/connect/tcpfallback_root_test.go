@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -32,7 +33,7 @@ func TestMesh_FallsBackToTCP(t *testing.T) {
 	if out := a.Must("ping", b.Name, "--count", "1"); !strings.Contains(out, "over tcp") {
 		t.Errorf("ping: %s", out)
 	}
-	l.WantOnlineFor(lab.Lasting(10*time.Second, time.Minute))
+	l.WantOnlineFor(testtier.Choose(10*time.Second, time.Minute))
 	b.Kill(syscall.SIGTERM)
 	b.Start()
 	again := l.WaitFor("it is online again", func() string { return notOver(l, control.TCP) })

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/test/internal/daemon"
 )
 
@@ -17,17 +18,15 @@ var (
 	patience = flag.Duration("drills.patience", hangTimeout, "how long the owner waits for an alarm to appear or a warning to end")
 )
 
+//test:split
 func TestDrills(t *testing.T) { runDrills(t, defaultDrills) }
 
-// The full drills are two tests, because the runner limits the time of each.
-//
 //test:full
-func TestDrills_FullFirstHalf(t *testing.T) { runDrills(t, fullDrills[:len(fullDrills)/2]) }
-
-//test:full
-func TestDrills_FullSecondHalf(t *testing.T) { runDrills(t, fullDrills[len(fullDrills)/2:]) }
+//test:split
+func TestDrills_Full(t *testing.T) { runDrills(t, fullDrills) }
 
 //test:long
+//test:split
 func TestDrills_Rest(t *testing.T) { runDrills(t, longDrills()) }
 
 func runDrills(t *testing.T, drills []combination) {
@@ -36,23 +35,22 @@ func runDrills(t *testing.T, drills []combination) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range drills {
-		t.Run(c.String(), func(t *testing.T) {
-			t.Parallel()
-			d := &drill{lab: newLab(t, program), found: findings{}, pasted: map[*appliance][]string{}, audited: map[string]bool{}}
-			if *release == "" {
-				d.known = knownFailuresOf(c)
-			}
-			d.perform(c)
-			faults, surprises := judge(d.found, d.known)
-			if len(surprises) > 0 {
-				t.Fatal(strings.Join(surprises, "\n"))
-			}
-			if len(faults) > 0 {
-				t.Skip("known failure: " + strings.Join(faults, " "))
-			}
-		})
-	}
+	testtier.Split(t, drills, func(t *testing.T, c combination) {
+		t.Helper()
+		t.Parallel()
+		d := &drill{lab: newLab(t, program), found: findings{}, pasted: map[*appliance][]string{}, audited: map[string]bool{}}
+		if *release == "" {
+			d.known = knownFailuresOf(c)
+		}
+		d.perform(c)
+		faults, surprises := judge(d.found, d.known)
+		if len(surprises) > 0 {
+			t.Fatal(strings.Join(surprises, "\n"))
+		}
+		if len(faults) > 0 {
+			t.Skip("known failure: " + strings.Join(faults, " "))
+		}
+	})
 }
 
 func buildProgram(ctx context.Context) (string, error) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -40,7 +41,7 @@ func twoTargets(t *testing.T) (l *lab.Lab, share string, tasks []string) {
 func TestFanout_SharesSnapshotAndStream(t *testing.T) {
 	l, share, tasks := twoTargets(t)
 	a := l.Nodes[0]
-	for round := range uint64(lab.InLongForm(3, 20)) {
+	for round := range uint64(testtier.Choose(3, 20)) {
 		if round > 0 {
 			lab.Mutate(t, share, round, 60)
 			for _, task := range tasks {

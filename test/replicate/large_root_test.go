@@ -10,13 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/test/internal/lab"
 )
 
-// startIdlePair gives a many tasks to b and a long history, and waits until a has written nothing for the time quiet.
-func startIdlePair(a, b *lab.Appliance, tasks, rows int, quiet time.Duration) {
+// startIdlePair gives a many tasks to b and a long history.
+func startIdlePair(a, b *lab.Appliance, tasks, rows int) {
 	a.T.Helper()
 	a.Start()
 	b.Start()
@@ -34,28 +35,42 @@ func startIdlePair(a, b *lab.Appliance, tasks, rows int, quiet time.Duration) {
 	a.Kill(syscall.SIGTERM)
 	seedHistory(a, tasks, rows)
 	a.Start()
-	a.Eventually(10*lab.Patience, "startup and the first health check have finished", func() bool {
-		written := bytesWritten(a)
+}
+
+// awaitQuiet waits until the appliances have written nothing for the given time.
+func awaitQuiet(quiet time.Duration, appliances ...*lab.Appliance) {
+	written := func() (sum int64) {
+		for _, a := range appliances {
+			sum += bytesWritten(a)
+		}
+		return sum
+	}
+	appliances[0].Eventually(10*lab.Patience, "startup and the first health check have finished", func() bool {
+		before := written()
 		time.Sleep(quiet)
-		return bytesWritten(a) == written
+		return written() == before
 	})
 }
 
-// BenchmarkIdleTasks measures the CPU time of an appliance with 200 tasks that are not due. It needs an idle machine.
+// BenchmarkIdleTasks compares the CPU time of an appliance with 200 tasks that are not due with that of the previous release.
 func BenchmarkIdleTasks(b *testing.B) {
-	const maxCPUPercent = 0.3
-	l := lab.NewWithPoolSize(b, 8<<30, "nas-a", "nas-b")
-	source := l.Nodes[0]
-	startIdlePair(source, l.Nodes[1], 200, 5000, 70*time.Second)
-	before := source.ProcessorTime()
+	start := func(program string) *lab.Appliance {
+		l := lab.NewWithPoolSize(b, 8<<30, "nas-a", "nas-b")
+		for _, a := range l.Nodes {
+			a.Binary = program
+		}
+		startIdlePair(l.Nodes[0], l.Nodes[1], 200, 5000)
+		return l.Nodes[0]
+	}
+	previous := start(lab.PreviousRelease().Binary(b))
+	current := start(lab.Program(b))
+	awaitQuiet(70*time.Second, previous, current)
+	currentBefore := current.ProcessorTime()
+	previousBefore := previous.ProcessorTime()
 	for b.Loop() {
-		time.Sleep(time.Minute)
+		time.Sleep(4 * time.Minute) // Go collects the garbage of an idle process every two minutes
 	}
-	cpu := 100 * float64(source.ProcessorTime()-before) / float64(b.Elapsed())
-	b.ReportMetric(cpu, "%-CPU")
-	if cpu > maxCPUPercent {
-		b.Errorf("idle: %.2f%% CPU, want at most %.2f%%", cpu, maxCPUPercent)
-	}
+	lab.CompareCPU(b, current.ProcessorTime()-currentBefore, previous.ProcessorTime()-previousBefore)
 }
 
 // An idle appliance must use few resources, even with many tasks and a long history. This test shares the machine with
@@ -63,17 +78,18 @@ func BenchmarkIdleTasks(b *testing.B) {
 //
 //test:full
 func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
-	tasks, rows := lab.InLongForm(10, 200), lab.InLongForm(500, 5000)
+	tasks, rows := testtier.Choose(10, 200), testtier.Choose(500, 5000)
 	names := []string{"nas-a", "nas-b"}
-	for i := range lab.InLongForm(1, 10) {
+	for i := range testtier.Choose(1, 10) {
 		names = append(names, fmt.Sprintf("nas-%02d", i+3))
 	}
 	l := lab.NewWithPoolSize(t, 8<<30, names...)
 	a, b, others := l.Nodes[0], l.Nodes[1], l.Nodes[2:]
-	startIdlePair(a, b, tasks, rows, lab.Lasting(2*time.Second, 70*time.Second))
+	startIdlePair(a, b, tasks, rows)
+	awaitQuiet(testtier.Choose(2*time.Second, 70*time.Second), a)
 
 	was, written := a.ProcessorTime(), bytesWritten(a)
-	idle := lab.Lasting(5*time.Second, time.Minute)
+	idle := testtier.Choose(5*time.Second, time.Minute)
 	time.Sleep(idle)
 	share, resident, writes := float64(a.ProcessorTime()-was)/float64(idle), a.Resident(), bytesWritten(a)-written
 	t.Logf("%d tasks, up to %d runs each: %.2f %% of a core, %d MiB resident, %d bytes written in %s",
@@ -104,7 +120,7 @@ func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
 	}
 	lab.MustRun(t, "ip", "link", "set", others[0].Wire, "down")
 	slowest := time.Duration(0)
-	for end := time.Now().Add(lab.Lasting(5*time.Second, 30*time.Second)); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(testtier.Choose(5*time.Second, 30*time.Second)); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		_, took := a.Overview()
 		slowest = max(slowest, took)
 	}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -24,7 +25,7 @@ func TestRun_ReplicaEqualsShare(t *testing.T) {
 		return len(runs) == 1 && runs[0].Result == control.ResultOK
 	})
 	lab.WantEqual(a, b, "photos-nas-b", "photos")
-	rounds := lab.InLongForm(3, 60)
+	rounds := testtier.Choose(3, 60)
 	for round := range rounds {
 		lab.Mutate(t, share, uint64(round)+2, 300)
 		a.Must("task", "run", "photos-nas-b", "--wait")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -106,7 +107,7 @@ func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	t.Parallel()
 	a, b, mount := newInPlaceLab(t)
 	k := killer{a, map[string]time.Duration{}}
-	for round := range uint64(lab.InLongForm(5, 40)) {
+	for round := range uint64(testtier.Choose(5, 40)) {
 		good := runTree(a, "photos-nas-b")
 		before := lab.DigestOf(t, mount)
 		for run := range round % 4 { // after three runs, only nas-b has the snapshot
@@ -135,7 +136,7 @@ func TestFailback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	a.Must("pool", "allow", "tank", "nas-b")
 	k := killer{a, map[string]time.Duration{}}
 	away := filepath.Join(b.Pool.Path(), "photos")
-	for round := range uint64(lab.InLongForm(4, 30)) {
+	for round := range uint64(testtier.Choose(4, 30)) {
 		mutateTree(a, 100*round+10) // this never reaches nas-b
 		b.Must("failover", "--all", "--from", "nas-a", "--yes")
 		mutateTree(b, 100*round+20)

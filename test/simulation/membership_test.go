@@ -13,44 +13,50 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 )
 
 var (
-	simulationSeeds = flag.Int("mesh.seeds", 8, "number of simulations to run; a quarter with the race detector")
+	simulationSeeds = flag.Uint64("mesh.seeds", testtier.Choose[uint64](8, 800), "number of simulations to run without the race detector")
 	simulationSeed  = flag.Int("mesh.seed", -1, "run only the simulation with this seed")
 )
+
+// seeds returns the first n seeds, or the one that -mesh.seed selects.
+func seeds(n uint64) []uint64 {
+	if *simulationSeed >= 0 {
+		return []uint64{uint64(*simulationSeed)}
+	}
+	return testtier.Seeds(n)
+}
 
 // Each seed applies random faults and operator actions to a mesh, which must then converge.
 //
 //test:full
 //test:race
+//test:split
 func TestSimulation_MeshConverges(t *testing.T) {
-	first, end := 0, *simulationSeeds
+	count := *simulationSeeds
 	if meshtest.RaceEnabled {
-		end /= 4
+		count = 2
 	}
-	if *simulationSeed >= 0 {
-		first, end = *simulationSeed, *simulationSeed+1
-	}
-	for seed := first; seed < end; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			random := rand.New(rand.NewPCG(uint64(seed), 1))
-			n := 3 + random.IntN(4)
-			if seed%40 == 39 {
-				n = 16
+	testtier.Split(t, seeds(count), func(t *testing.T, seed uint64) {
+		t.Helper()
+		random := rand.New(rand.NewPCG(seed, 1))
+		n := 3 + random.IntN(4)
+		if seed%40 == 39 {
+			n = 16
+		}
+		meshtest.WithUncheckedCluster(t, n, func(f *meshtest.Cluster) {
+			s := &simulation{
+				Cluster: f, random: random, cut: map[way]bool{}, granted: map[way][]span{},
+				orphans: map[*meshtest.Member]bool{}, sponsor: map[*meshtest.Member]*meshtest.Member{},
 			}
-			meshtest.WithUncheckedCluster(t, n, func(f *meshtest.Cluster) {
-				s := &simulation{
-					Cluster: f, random: random, cut: map[way]bool{}, granted: map[way][]span{},
-					orphans: map[*meshtest.Member]bool{}, sponsor: map[*meshtest.Member]*meshtest.Member{},
-				}
-				f.T.Cleanup(func() { s.report(t) }) // t would keep the cluster in memory until all seeds have run
-				s.runSteps(8 + random.IntN(12))
-				s.checkConvergence()
-			})
+			f.T.Cleanup(func() { s.report(t) }) // t would keep the cluster in memory until all seeds have run
+			s.runSteps(8 + random.IntN(12))
+			s.checkConvergence()
 		})
-	}
+	})
 }
 
 // simulation is one seeded simulation of faults and operator actions.

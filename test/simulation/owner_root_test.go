@@ -31,6 +31,7 @@ import (
 var realOwnerSeeds = flag.Uint64("owner.real-seeds", 2, "number of owner simulations on real daemons; select one with -run")
 
 //test:full
+//test:split
 func TestOwnerSimulation_RealDaemons(t *testing.T) {
 	t.Parallel()
 	const command = "sudo unshare --mount go test -tags root ./test/simulation -timeout 2h"

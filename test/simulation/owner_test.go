@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/ownersim"
 )
@@ -17,8 +18,10 @@ import (
 // testCommand starts the commands that repeat a failed simulation.
 const testCommand = "go test ./test/simulation"
 
-var ownerSeeds = flag.Uint64("owner.seeds", 12, "number of owner simulations; select one with -run")
+var ownerSeeds = flag.Uint64("owner.seeds", testtier.Choose[uint64](12, 200), "number of owner simulations; select one with -run")
 
+//test:full
+//test:split
 func TestOwnerSimulation(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	t.Parallel()

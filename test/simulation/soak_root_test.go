@@ -15,12 +15,13 @@ import (
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
 
 var (
-	soakKills = flag.Int("soak.kills", 0, "number of kills (default 20, or 2000 with test/run -long)")
+	soakKills = flag.Int("soak.kills", testtier.Choose(20, 250), "number of kills in each soak")
 	soakSeed  = flag.Uint64("soak.seed", 0, "seed of the soak test (default random)")
 )
 
@@ -40,11 +41,17 @@ type soak struct {
 const soakTask, soakReplica = "photos-nas-b", "photos@nas-a"
 
 //test:full
+//test:split
 func TestSoak_RecoversFromRandomKills(t *testing.T) {
-	kills := cmp.Or(*soakKills, lab.InLongForm(20, 2000))
+	testtier.Split(t, testtier.Seeds(testtier.Choose[uint64](1, 8)), runSoak)
+}
+
+func runSoak(t *testing.T, _ uint64) {
+	t.Helper()
+	kills := *soakKills
 	seed := cmp.Or(*soakSeed, rand.Uint64())
-	t.Logf("%d kills, seed %d: go test -tags root ./test/simulation -run %s -soak.kills %d -soak.seed %d",
-		kills, seed, t.Name(), kills, seed)
+	t.Logf("%d kills, seed %d: go test -tags root ./test/simulation -run TestSoak -soak.kills %d -soak.seed %d",
+		kills, seed, kills, seed)
 	s := newSoak(t, seed)
 	for s.kills < kills {
 		for range 1 + s.rng.IntN(6) {

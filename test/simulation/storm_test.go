@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -19,29 +20,25 @@ import (
 // appliances, with faults in between, and checks the invariants after every step.
 //
 //test:full
+//test:split
 func TestSimulation_FaultsLoseNoData(t *testing.T) {
 	meshtest.SkipIfRace(t)
-	first, end := 0, *simulationSeeds/4
-	if *simulationSeed >= 0 {
-		first, end = *simulationSeed, *simulationSeed+1
-	}
-	for seed := first; seed < end; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
-				s := &simulation{Cluster: f, random: rand.New(rand.NewPCG(uint64(seed), 2)), cut: map[way]bool{}, joined: len(f.Nodes)}
-				o := &owners{
-					simulation: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{},
-					common: map[string]time.Time{},
-				}
-				f.T.Cleanup(func() { s.report(t) }) // t would keep the cluster in memory until all seeds have run
-				o.begin()
-				for range 60 {
-					o.step()
-				}
-				o.rest()
-			})
+	testtier.Split(t, seeds(*simulationSeeds/4), func(t *testing.T, seed uint64) {
+		t.Helper()
+		meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+			s := &simulation{Cluster: f, random: rand.New(rand.NewPCG(seed, 2)), cut: map[way]bool{}, joined: len(f.Nodes)}
+			o := &owners{
+				simulation: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{},
+				common: map[string]time.Time{},
+			}
+			f.T.Cleanup(func() { s.report(t) }) // t would keep the cluster in memory until all seeds have run
+			o.begin()
+			for range 60 {
+				o.step()
+			}
+			o.rest()
 		})
-	}
+	})
 }
 
 // owners adds operator actions to the fault simulation.

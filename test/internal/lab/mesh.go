@@ -16,8 +16,15 @@ import (
 // NewMesh returns a lab of n running appliances. Each one invites the next and may write to its pool.
 func NewMesh(tb testing.TB, n int) *Lab {
 	tb.Helper()
+	return NewMeshOf(tb, Program(tb), n)
+}
+
+// NewMeshOf is like NewMesh, with the given program.
+func NewMeshOf(tb testing.TB, program string, n int) *Lab {
+	tb.Helper()
 	l := New(tb, []string{"nas-a", "nas-b", "nas-c", "nas-d", "nas-e"}[:n]...)
 	for _, a := range l.Nodes {
+		a.Binary = program
 		a.Start()
 	}
 	for i := range n - 1 {

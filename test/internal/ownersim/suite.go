@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/internal/text/shell"
 )
 
@@ -51,17 +52,16 @@ func (s Suite) runSeeds(t *testing.T) {
 	test := t.Name()
 	tally := new(Tally)
 	t.Cleanup(func() { t.Log(tally) })
-	for seed := range s.Seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			script := &Script{Seed: seed}
-			t.Cleanup(func() {
-				if t.Failed() {
-					t.Logf("%s\nAdd -owner.shrink to shorten it.", s.save(t, test, *script))
-				}
-			})
-			s.Drive(t, Config{Script: script, Tally: tally})
+	testtier.Split(t, testtier.Seeds(s.Seeds), func(t *testing.T, seed uint64) {
+		t.Helper()
+		script := &Script{Seed: seed}
+		t.Cleanup(func() {
+			if t.Failed() {
+				t.Logf("%s\nAdd -owner.shrink to shorten it.", s.save(t, test, *script))
+			}
 		})
-	}
+		s.Drive(t, Config{Script: script, Tally: tally})
+	})
 }
 
 // saveShorter shrinks a failing script, and fails with the result.

@@ -14,8 +14,8 @@ import (
 // program returns the path of a job's test program below the build directory.
 func (j job) program(buildDir string) string {
 	kind := "tests"
-	if j.mode == raceMode {
-		kind = "race"
+	if j.mode == raceMode || j.mode == fuzzMode {
+		kind = string(j.mode)
 	}
 	return filepath.Join(buildDir, kind, strconv.Itoa(j.namesakes), filepath.Base(j.dir)+".test")
 }
@@ -24,6 +24,8 @@ func (j job) program(buildDir string) string {
 // Only packages of the same name need separate calls. Few large calls keep all cores busy.
 type compilation struct {
 	module, outputDir, flag string
+
+	fuzzed string // Go instruments only one package per call
 }
 
 // compile builds the test programs of jobs. No test runs meanwhile, because the compiler occupies every core.
@@ -34,6 +36,10 @@ func compile(ctx context.Context, jobs []job, buildDir string, progress io.Write
 		c := compilation{module: ".", outputDir: filepath.Dir(j.program(buildDir)), flag: "-tags=root"}
 		if j.mode == raceMode {
 			c.flag = "-race"
+		}
+		if j.mode == fuzzMode {
+			c.flag = "-fuzz=."
+			c.fuzzed = j.dir
 		}
 		if _, err := os.Stat(filepath.Join(j.dir, "go.mod")); err == nil {
 			c.module = j.dir

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -22,20 +21,29 @@ const (
 	longTier    tier = "long"
 )
 
-// tierDirective, followed by "full" or "long" in a test's comment, takes the test out of the default tier.
-const tierDirective = "//test:"
+// Directives are lines in the comment of a test.
+const (
+	directivePrefix = "//test:"
 
-// raceDirective in the comment of a scenario repeats it under the race detector in the full tier, instead of the long one.
-const raceDirective = "//test:race"
+	fullDirective  = "//test:full"  // moves the test to the full tier
+	longDirective  = "//test:long"  // moves the test to the long tier
+	raceDirective  = "//test:race"  // repeats a scenario under the race detector in the full tier, instead of the long one
+	splitDirective = "//test:split" // each case that the test passes to testtier.Split counts as a test
+)
 
-// test is a top-level test, fuzz target or example.
+// test is a top-level test, fuzz target, example or benchmark.
 type test struct {
 	name         string
 	tier         tier
 	needsRoot    bool // its file has the build tag root
 	allowsRace   bool // its file is built with the race detector and without the tag root
 	isRaceSample bool // it has the raceDirective
+	isSplit      bool // it has the splitDirective
 }
+
+func (t test) isBenchmark() bool { return strings.HasPrefix(t.name, "Benchmark") }
+
+func (t test) isFuzzTarget() bool { return strings.HasPrefix(t.name, "Fuzz") }
 
 // suite is the tests of one package.
 type suite struct {
@@ -44,7 +52,7 @@ type suite struct {
 	tests   []test
 }
 
-var testName = regexp.MustCompile(`^(Test|Fuzz|Example)([^a-z]|$)`)
+var testName = regexp.MustCompile(`^(Test|Fuzz|Example|Benchmark)([^a-z]|$)`)
 
 // discover returns the tests of all packages below the working directory, including those of nested modules.
 func discover() ([]suite, error) {
@@ -103,12 +111,13 @@ func testsOf(path string, file *ast.File) ([]test, error) {
 		if !ok || !isTest(fn) {
 			continue
 		}
-		level, err := tierOf(fn.Doc)
+		t, err := parseTest(fn)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", fn.Name, err)
 		}
-		isRaceSample := fn.Doc != nil && slices.ContainsFunc(fn.Doc.List, func(c *ast.Comment) bool { return c.Text == raceDirective })
-		tests = append(tests, test{name: fn.Name.Name, tier: level, needsRoot: !isPlain, allowsRace: allowsRace, isRaceSample: isRaceSample})
+		t.needsRoot = !isPlain
+		t.allowsRace = allowsRace
+		tests = append(tests, t)
 	}
 	return tests, nil
 }
@@ -124,19 +133,27 @@ func isBuilt(path string, tags ...string) (bool, error) {
 	return context.MatchFile(filepath.Split(path))
 }
 
-func tierOf(doc *ast.CommentGroup) (tier, error) {
-	if doc == nil {
-		return defaultTier, nil
+// parseTest reads the name and the directives of a test.
+func parseTest(fn *ast.FuncDecl) (test, error) {
+	t := test{name: fn.Name.Name, tier: defaultTier}
+	if fn.Doc == nil {
+		return t, nil
 	}
-	for _, comment := range doc.List {
-		name, found := strings.CutPrefix(comment.Text, tierDirective)
-		if !found || comment.Text == raceDirective {
-			continue
+	for _, comment := range fn.Doc.List {
+		switch comment.Text {
+		case fullDirective:
+			t.tier = fullTier
+		case longDirective:
+			t.tier = longTier
+		case raceDirective:
+			t.isRaceSample = true
+		case splitDirective:
+			t.isSplit = true
+		default:
+			if strings.HasPrefix(comment.Text, directivePrefix) {
+				return test{}, fmt.Errorf("unknown directive %s", comment.Text)
+			}
 		}
-		if !slices.Contains([]tier{fullTier, longTier}, tier(name)) {
-			return "", fmt.Errorf("unknown directive %s", comment.Text)
-		}
-		return tier(name), nil
 	}
-	return defaultTier, nil
+	return t, nil
 }

@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -19,6 +19,9 @@ var isolation = []string{
 	"unshare", "--mount", "--net", "--pid", "--kill-child", "--mount-proc",
 	"sh", "-c", `ip link set lo up && mkdir -p /run/netns && mount -t tmpfs netns /run/netns && "$@"; exit $?`, "sh",
 }
+
+// ownDevices follows isolation. It makes /sys show the network devices of the namespace, whose counters benchmarks read.
+var ownDevices = []string{"sh", "-c", `mount -t sysfs sysfs /sys && exec "$@"`, "sh"}
 
 // imagesInMemory follows isolation. It mounts a tmpfs for disk images on its first argument, and runs the others.
 var imagesInMemory = []string{"sh", "-c", `mount -t tmpfs images "$0" && exec env ` + testimage.DirVariable + `="$0" "$@"`}
@@ -33,6 +36,9 @@ func hasMemoryForImages(cores int) (bool, error) {
 	return int64(info.Totalram)*int64(info.Unit) >= int64(cores)*maxJobsPerCore*bytesPerJob, nil
 }
 
+// fuzzTime is a number of inputs, because Go sometimes reports a time limit that expires during an input as a failure.
+const fuzzTime = "1000000x"
+
 // executor runs jobs.
 type executor struct {
 	buildDir  string
@@ -46,39 +52,73 @@ type executor struct {
 type result struct {
 	job
 	outcomes []outcome
-	cpu      time.Duration // including child processes
+	figures  []string // the result lines of a benchmark
+	took     time.Duration
 }
 
 func (e executor) execute(ctx context.Context, j job) result {
-	line := []string{
-		j.program(e.buildDir), "-test.v=test2json", "-test.paniconexit0", "-test.shuffle=on", "-test.timeout=" + e.timeout.String(),
-		"-test.run=^(" + strings.Join(j.tests, "|") + ")$",
+	started := time.Now()
+	events, cpu, exit := e.runProgram(ctx, j)
+	r := result{job: j, took: time.Since(started)}
+	if j.mode == benchMode {
+		var o outcome
+		o, r.figures = judgeBenchmark(j.tests[0], events, exit)
+		o.seconds = r.took.Seconds()
+		r.outcomes = []outcome{o}
+	} else {
+		r.outcomes = judge(j, events, exit)
 	}
-	if j.oneCPU {
-		line = append(line, "-test.cpu=1", "-test.parallel=1")
-	}
-	if j.mode == rootMode {
-		if e.imageDir != "" {
-			line = slices.Concat(imagesInMemory, []string{e.imageDir}, line)
-		}
-		line = slices.Concat(isolation, line)
-	}
+	apportion(cpu, r.outcomes)
+	return r
+}
+
+// runProgram runs the test program of a job with further environment variables. The CPU time includes child processes.
+func (e executor) runProgram(ctx context.Context, j job, env ...string) (events []event, cpu time.Duration, exit error) {
+	line := slices.Concat(e.wrapper(j), []string{j.program(e.buildDir)}, e.flags(j))
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Dir = j.dir
-	cmd.Env = append(cmd.Environ(), e.env...)
-	cmd.WaitDelay = time.Minute // a leaked process may keep the output open
+	cmd.Env = slices.Concat(cmd.Environ(), e.env, env)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // a killed runner leaves no job behind
+	cmd.WaitDelay = time.Minute                                        // a leaked process may keep the output open
 	output, exit := cmd.CombinedOutput()
-
-	r := result{job: j}
 	if cmd.ProcessState != nil {
-		r.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+		cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
 	events, err := e.convert(ctx, output)
 	if err != nil {
-		exit = fmt.Errorf("convert the output: %w\n%s", err, output)
+		return nil, cpu, fmt.Errorf("convert the output: %w\n%s", err, output)
 	}
-	r.outcomes = judge(j, events, exit)
-	return r
+	return events, cpu, exit
+}
+
+// wrapper returns the command that runs a job's program in its namespaces, or nil.
+func (e executor) wrapper(j job) []string {
+	switch {
+	case !j.needsRoot():
+		return nil
+	case j.mode == benchMode:
+		return slices.Concat(isolation, ownDevices)
+	case e.imageDir != "":
+		return slices.Concat(isolation, imagesInMemory, []string{e.imageDir})
+	default:
+		return isolation
+	}
+}
+
+func (e executor) flags(j job) []string {
+	flags := []string{"-test.v=test2json", "-test.paniconexit0", "-test.timeout=" + e.timeout.String()}
+	if j.oneCPU {
+		flags = append(flags, "-test.cpu=1", "-test.parallel=1")
+	}
+	switch j.mode {
+	case benchMode:
+		return append(flags, "-test.run=^$", "-test.bench="+j.pattern())
+	case fuzzMode:
+		return append(flags, "-test.run=^$", "-test.fuzz="+j.pattern(), "-test.fuzztime="+fuzzTime, "-test.fuzzminimizetime=10x",
+			"-test.parallel=1", "-test.fuzzcachedir="+filepath.Join(e.buildDir, "corpus", j.dir))
+	default:
+		return append(flags, "-test.shuffle=on", "-test.run="+j.pattern())
+	}
 }
 
 func (e executor) convert(ctx context.Context, output []byte) ([]event, error) {

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // event is a line of test2json.
@@ -38,11 +40,12 @@ const (
 // knownFailureMark starts the message with which a test skips itself after it has reproduced a listed fault.
 const knownFailureMark = "known failure: "
 
-// outcome is the verdict on a top-level test.
+// outcome is the verdict on a top-level test, or on a case of a split one.
 type outcome struct {
 	name    string
 	verdict verdict
 	seconds float64
+	cpu     time.Duration
 	output  string   // of a failed test
 	faults  []string // its known failures
 }
@@ -57,6 +60,9 @@ func judge(j job, events []event, exit error) []outcome {
 	if exit != nil {
 		blamed := &outcomes[max(i, 0)] // a process can also fail outside its tests
 		blamed.verdict = failed
+		if top, _, isCase := strings.Cut(blamed.name, "/"); isCase {
+			blamed.output += outputOf(top, events)
+		}
 		blamed.output += fmt.Sprintf("%sThe test program failed: %v\n", outputOf("", events), exit)
 	}
 	return outcomes
@@ -67,7 +73,8 @@ func judgeTest(name string, m mode, events []event) outcome {
 	o := outcome{name: name, verdict: failed}
 	var problems []string // tests and subtests whose output explains a failure
 	for _, e := range events {
-		if top, _, _ := strings.Cut(e.Test, "/"); top != name {
+		subtest, isSubtest := strings.CutPrefix(e.Test, name+"/")
+		if e.Test != name && !isSubtest {
 			continue
 		}
 		if e.Action == "run" {
@@ -86,7 +93,7 @@ func judgeTest(name string, m mode, events []event) outcome {
 		if e.Test == name {
 			o.verdict = v
 			o.seconds = max(o.seconds, e.Elapsed)
-		} else if strings.Count(e.Test, "/") == 1 {
+		} else if !strings.Contains(subtest, "/") {
 			o.seconds += e.Elapsed // the time of a test omits its parallel subtests
 		}
 	}
@@ -101,6 +108,28 @@ func judgeTest(name string, m mode, events []event) outcome {
 		o.output = "The test did not start.\n"
 	}
 	return o
+}
+
+// figure matches the result line of a benchmark.
+var figure = regexp.MustCompile(`(?m)^Benchmark\S+[ \t]+\d+\t.*`)
+
+// judgeBenchmark fails a benchmark that skips anything or reports nothing. It reads the output, because no event ends a benchmark.
+func judgeBenchmark(name string, events []event, exit error) (o outcome, figures []string) {
+	var text strings.Builder
+	for _, e := range events {
+		text.WriteString(e.Output)
+	}
+	output := text.String()
+	figures = figure.FindAllString(output, -1)
+	switch {
+	case exit != nil:
+		output += fmt.Sprintf("The test program failed: %v\n", exit)
+	case len(figures) == 0 || strings.Contains(output, "--- SKIP"):
+		output += "A result is missing.\n"
+	default:
+		return outcome{name: name, verdict: passed}, figures
+	}
+	return outcome{name: name, verdict: failed, output: output}, figures
 }
 
 // verdictOf interprets the event that ends a test or subtest. It also returns the description of a known failure.

@@ -2,7 +2,7 @@ package main
 
 import (
 	"errors"
-	"io"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -61,10 +61,52 @@ func TestReport_Summary(t *testing.T) {
 		{outcome{verdict: passed}, []job{{dir: "btrfs", tests: []string{"TestSend"}}}, false, "(no loop device):\n    1 in btrfs"},
 	} {
 		var out strings.Builder
-		r := newReport(&out, io.Discard, time.Now(), nil)
+		r := newReport(&out, time.Now(), []job{{tests: []string{c.outcome.name}}})
 		r.add(result{outcomes: []outcome{c.outcome}})
 		if ok := r.summarize(c.impossible, "no loop device"); ok != c.ok || !strings.Contains(out.String(), c.shows) {
 			t.Errorf("passed = %t, want %t and %q in:\n%s", ok, c.ok, c.shows, &out)
 		}
+	}
+}
+
+func TestJudgeBenchmark(t *testing.T) {
+	const line = "BenchmarkIdle-2   \t       1\t 1.01 CPU/release\n"
+	for _, c := range []struct {
+		output string
+		exit   error
+		want   verdict
+	}{
+		{line, nil, passed},
+		{line, errors.New("exit status 1"), failed},
+		{line + "--- SKIP: BenchmarkIdle/large\n", nil, failed},
+		{"BenchmarkIdle\nPASS\n", nil, failed},
+	} {
+		if got, _ := judgeBenchmark("BenchmarkIdle", []event{{Output: c.output}}, c.exit); got.verdict != c.want {
+			t.Errorf("%q with %v has %s, want %s", c.output, c.exit, got.verdict, c.want)
+		}
+	}
+}
+
+func TestReport_CostsOverBudgetFailNothing(t *testing.T) {
+	done := result{job: job{dir: "p", mode: plainMode}}
+	for seconds := 1.0; seconds <= 11; seconds++ {
+		name := fmt.Sprint("Test", seconds)
+		done.tests = append(done.tests, name)
+		done.outcomes = append(done.outcomes, outcome{name: name, verdict: passed, seconds: seconds})
+	}
+	apportion(132*time.Second, done.outcomes)
+	var out strings.Builder
+	var spent costs
+	spent.add(done)
+	r := newReport(&out, time.Now(), []job{done.job})
+	r.add(done)
+	r.printCosts(&spent, time.Minute)
+	for _, want := range []string{"CPU time:\n    22.0 s  p.Test11 (plain)", "4.0 s  p.Test2 (plain)\n\n", "220% of the budget"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing from:\n%s", want, &out)
+		}
+	}
+	if !r.summarize(nil, "") {
+		t.Errorf("the run failed:\n%s", &out)
 	}
 }

@@ -8,28 +8,6 @@ import (
 	"strings"
 )
 
-// A mode is a way to run tests.
-type mode string
-
-const (
-	plainMode mode = "plain"
-	rootMode  mode = "root" // in private namespaces
-	raceMode  mode = "race" // under the race detector
-)
-
-// job is one run of a package's test program.
-type job struct {
-	dir    string
-	mode   mode
-	tests  []string
-	oneCPU bool
-
-	namesakes int // earlier packages whose directories have the same name
-}
-
-// maxBatch limits the tests of one job, so that no core idles while another finishes a large package.
-const maxBatch = 25
-
 // withoutRace lists sequential code, test tools, and simulations that take too long under the race detector.
 var withoutRace = []string{
 	"btrfs/btrfstest", "btrfs/sendstream", "certs", "cmd/btrmesh", "cmd/btrmesh/demo", "mesh/gossip", "mesh/plan",
@@ -41,22 +19,34 @@ var withoutRace = []string{
 type selection struct {
 	tiers   []tier
 	pattern *regexp.Regexp // matches a label
+	shard   shard
 }
 
-// label names a test in one mode, as in "test/restore.TestName (race)".
-func label(dir, name string, m mode) string {
-	return dir + "." + name + " (" + string(m) + ")"
-}
+// isLong reports whether the tests run in their long forms.
+func (s selection) isLong() bool { return slices.Contains(s.tiers, longTier) }
 
-// includes reports whether the run has a test in mode m.
+// includes reports whether the run has a test in mode m, or may have some of its cases.
 func (s selection) includes(in suite, t test, m mode) bool {
-	return runsIn(in.dir, t, m) && slices.Contains(s.tiers, in.tierIn(t, m)) && s.pattern.MatchString(label(in.dir, t.name, m))
+	if !runsIn(in.dir, t, m) || !slices.Contains(s.tiers, in.tierIn(t, m)) {
+		return false
+	}
+	namesACase := t.isSplit && strings.Contains(s.pattern.String(), t.name+"/")
+	return namesACase || s.pattern.MatchString(label(in.dir, t.name, m))
+}
+
+// includesCase reports whether the run has a test or case of a planned job.
+func (s selection) includesCase(j job, name string) bool {
+	top, _, _ := strings.Cut(name, "/")
+	matches := s.pattern.MatchString(j.label(name)) || s.pattern.MatchString(j.label(top))
+	return matches && s.shard.has(j.label(name))
 }
 
 // tierIn returns the tier that runs a test in mode m. Under the race detector, the full tier has
 // the unit tests and a sample of the scenarios, and the long tier has the others.
 func (s suite) tierIn(t test, m mode) tier {
 	switch {
+	case m == fuzzMode || m == benchMode:
+		return longTier
 	case m != raceMode || t.tier == longTier:
 		return t.tier
 	case s.hasScenarios() && !t.isRaceSample:
@@ -74,7 +64,14 @@ func (s suite) simulates() bool {
 func (s suite) hasScenarios() bool { return strings.HasPrefix(s.dir, "test/") && s.simulates() }
 
 func runsIn(dir string, t test, m mode) bool {
+	if t.isBenchmark() { // those of single packages are run by hand
+		return m == benchMode && strings.HasPrefix(dir, "test/")
+	}
 	switch m {
+	case benchMode:
+		return false
+	case fuzzMode:
+		return t.isFuzzTarget()
 	case rootMode:
 		return t.needsRoot
 	case raceMode:
@@ -91,24 +88,31 @@ func plan(suites []suite, selected selection) []job {
 	for _, s := range suites {
 		namesakes := seen[filepath.Base(s.dir)]
 		seen[filepath.Base(s.dir)]++
-		for _, m := range []mode{plainMode, rootMode, raceMode} {
-			var names []string
-			for _, t := range s.tests {
-				if selected.includes(s, t, m) {
-					names = append(names, t.name)
-				}
-			}
-			size := maxBatch
-			if m == rootMode {
-				size = 1 // no daemon may discover the pools of another test
-			}
-			for batch := range slices.Chunk(names, size) {
-				jobs = append(jobs, job{dir: s.dir, mode: m, tests: batch, oneCPU: s.needsOneCPU(m), namesakes: namesakes})
-			}
+		for _, m := range []mode{plainMode, rootMode, raceMode, fuzzMode, benchMode} {
+			jobs = append(jobs, s.jobs(job{dir: s.dir, mode: m, oneCPU: s.needsOneCPU(m), namesakes: namesakes}, selected)...)
 		}
 	}
 	slices.SortStableFunc(jobs, func(a, b job) int { return cmp.Compare(a.rank(), b.rank()) })
 	return jobs
+}
+
+// jobs distributes the selected tests of the suite over copies of an empty job.
+func (s suite) jobs(empty job, selected selection) []job {
+	var jobs []job
+	var short []string
+	for _, t := range s.tests {
+		switch {
+		case !selected.includes(s, t, empty.mode):
+		case t.isSplit || t.tier == longTier:
+			own := empty
+			own.tests = []string{t.name}
+			own.needsSplit = t.isSplit
+			jobs = append(jobs, own)
+		default:
+			short = append(short, t.name)
+		}
+	}
+	return append(jobs, empty.batches(short)...)
 }
 
 // needsOneCPU reports whether the suite's tests run one after another on one CPU. Simulated appliances never
@@ -125,13 +129,15 @@ func (s suite) needsOneCPU(m mode) bool {
 	}
 }
 
-// slowest lists the packages in which a single test on real btrfs takes many minutes.
+// slowest lists the packages in which a single test on real btrfs can take minutes.
 var slowest = []string{"test/drills", "test/simulation", "test/upgrade"}
 
 // rank puts the jobs first that take long or mostly wait, so that the others can use the idle cores.
 func (j job) rank() int {
 	isScenario := strings.HasPrefix(j.dir, "test/")
 	switch {
+	case j.needsIdleMachine():
+		return 4
 	case j.mode == rootMode && slices.Contains(slowest, j.dir):
 		return -1
 	case j.mode == rootMode && isScenario:

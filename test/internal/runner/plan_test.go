@@ -23,11 +23,11 @@ func source(lines ...string) *fstest.MapFile {
 func TestPlan_TiersRunEachTestOnce(t *testing.T) {
 	useTree(t, fstest.MapFS{
 		"p/a_test.go": source("package p", "func TestMain() {}", "func Testable() {}", "func TestA() {}", "//test:full", "func FuzzB() {}"),
-		"p/b_test.go": source("//go:build !race", "", "package p", "func TestBulk() {}"),
+		"p/b_test.go": source("//go:build !race", "", "package p", "func TestBulk() {}", "func BenchmarkByHand() {}"),
 		"p/c_test.go": source("//go:build root", "", "package p", "func TestC() {}", "func TestD() {}", "//test:long", "func TestE() {}"),
 
 		"test/p/a_test.go": source("package p", `import "btrmesh/internal/testkit/meshtest"`,
-			"func TestF() {}", "//test:race", "func TestG() {}"),
+			"func TestF() {}", "//test:race", "func TestG() {}", "func BenchmarkH() {}"),
 		"p/testdata/x_test.go": source("package x", "func TestFixture() {}"),
 	})
 	suites, err := discover()
@@ -37,7 +37,7 @@ func TestPlan_TiersRunEachTestOnce(t *testing.T) {
 	for level, want := range map[string][]string{
 		"default": {"root TestC", "root TestD", "plain TestF TestG", "plain TestA TestBulk"},
 		"full":    {"race TestG", "plain FuzzB", "race TestA FuzzB"},
-		"long":    {"root TestE", "race TestF"},
+		"long":    {"root TestE", "race TestF", "fuzz FuzzB", "bench BenchmarkH"},
 	} {
 		selected, err := parseSelection(level, "")
 		if err != nil {

@@ -16,23 +16,23 @@ const progressInterval = 10 * time.Second
 // report prints progress and failures as jobs end, and a summary at the end.
 type report struct {
 	out     io.Writer
-	table   io.Writer // tab-separated, with a line per test
 	started time.Time
 	total   int // tests
 
 	ended        int
+	resumed      int // tests that an earlier run has completed
 	counts       map[verdict]int
 	failures     []string
 	faults       []string
+	figures      []string
 	lastProgress time.Time
 }
 
-func newReport(out, table io.Writer, started time.Time, jobs []job) *report {
-	r := &report{out: out, table: table, started: started, counts: map[verdict]int{}}
+func newReport(out io.Writer, started time.Time, jobs []job) *report {
+	r := &report{out: out, started: started, counts: map[verdict]int{}}
 	for _, j := range jobs {
 		r.total += len(j.tests)
 	}
-	_, _ = io.WriteString(table, "seconds\tCPU seconds of its process\tverdict\ttest\n")
 	return r
 }
 
@@ -40,13 +40,21 @@ func (r *report) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.out, 
 
 func (r *report) elapsed() time.Duration { return time.Since(r.started).Round(time.Second) }
 
+// addEarlier counts the verdicts of earlier runs.
+func (r *report) addEarlier(verdicts []verdict) {
+	for _, v := range verdicts {
+		r.resumed++
+		r.counts[v]++
+	}
+}
+
 func (r *report) add(done result) {
+	r.figures = append(r.figures, done.figures...)
 	for _, o := range done.outcomes {
-		name := label(done.dir, o.name, done.mode)
+		name := done.label(o.name)
 		r.ended++
 		r.counts[o.verdict]++
 		r.faults = append(r.faults, o.faults...)
-		_, _ = fmt.Fprintf(r.table, "%.2f\t%.2f\t%s\t%s\n", o.seconds, done.cpu.Seconds(), o.verdict, name)
 		if o.verdict == failed {
 			r.failures = append(r.failures, name+messagesIn(o.output))
 			r.printf("\nFAILED: %s\n%s\n", name, o.output)
@@ -75,26 +83,33 @@ func (r *report) summarize(impossible []job, reason string) bool {
 	for _, j := range impossible {
 		notRun += len(j.tests)
 		perPackage[j.dir] += len(j.tests)
-		for _, name := range j.tests {
-			_, _ = fmt.Fprintf(r.table, "0\t0\tnot run\t%s\n", label(j.dir, name, j.mode))
-		}
 	}
 	var packages []string
 	for _, dir := range slices.Sorted(maps.Keys(perPackage)) {
 		packages = append(packages, fmt.Sprintf("%3d in %s", perPackage[dir], dir))
 	}
+	r.printList("Benchmarks", r.figures)
 	r.printList("Known failures", r.faults)
 	r.printList("Tests that could not run ("+reason+")", packages)
 	r.printList("Failed tests", r.failures)
 
-	ok := r.counts[failed] == 0 && notRun == 0
+	hasFailed := r.counts[failed] > 0 || notRun > 0
+	remaining := r.total - r.ended
 	word := "PASSED"
-	if !ok {
+	if hasFailed {
 		word = "FAILED"
+	} else if remaining > 0 {
+		word = "UNFINISHED"
 	}
 	r.printf("\n%s in %s. Passed: %d. Failed: %d. Could not run: %d. Known failures: %d.\n",
-		word, r.elapsed(), r.counts[passed], r.counts[failed], notRun, len(r.faults))
-	return ok
+		word, r.elapsed(), r.counts[passed], r.counts[failed], notRun, r.counts[knownFailure])
+	if r.resumed > 0 {
+		r.printf("Results from earlier runs of the same source: %d.\n", r.resumed)
+	}
+	if remaining > 0 {
+		r.printf("Not started before the time limit: %d. To continue, repeat the command with -resume.\n", remaining)
+	}
+	return !hasFailed && remaining == 0
 }
 
 func (r *report) printList(title string, lines []string) {

@@ -13,15 +13,16 @@ const (
 )
 
 // scheduler runs one job per core. Many tests wait for timers and networks, so it starts
-// further jobs, one at a time, while at least a quarter of a core is idle.
+// further jobs, one at a time, while at least a quarter of a core is idle. A benchmark runs alone.
 type scheduler struct {
 	cores    int
+	deadline time.Time                     // no job starts after it; zero means never
 	idleTime func() (time.Duration, error) // of all cores together, since any fixed moment
 	execute  func(context.Context, job) result
 }
 
-// run executes jobs in order and passes each result to done, on the caller's goroutine.
-func (s scheduler) run(ctx context.Context, jobs []job, done func(result)) error {
+// run executes jobs in order and passes each result to done, on the caller's goroutine. An error of done ends the run.
+func (s scheduler) run(ctx context.Context, jobs []job, done func(result) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	results := make(chan result)
 	running := 0
@@ -31,9 +32,21 @@ func (s scheduler) run(ctx context.Context, jobs []job, done func(result)) error
 			<-results
 		}
 	}()
+	var last job // the one that started last
+	canStart := func(limit int) bool {
+		isLate := !s.deadline.IsZero() && time.Now().After(s.deadline)
+		if len(jobs) == 0 || isLate {
+			return false
+		}
+		if last.needsIdleMachine() || jobs[0].needsIdleMachine() {
+			return running == 0
+		}
+		return running < limit
+	}
 	startNext := func() {
 		next := jobs[0]
 		jobs = jobs[1:]
+		last = next
 		running++
 		go func() { results <- s.execute(ctx, next) }()
 	}
@@ -44,16 +57,21 @@ func (s scheduler) run(ctx context.Context, jobs []job, done func(result)) error
 	}
 	sample := time.NewTicker(sampleInterval)
 	defer sample.Stop()
-	for len(jobs) > 0 || running > 0 {
-		for len(jobs) > 0 && running < s.cores {
+	for {
+		for canStart(s.cores) {
 			startNext()
+		}
+		if running == 0 {
+			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case r := <-results:
 			running--
-			done(r)
+			if err := done(r); err != nil {
+				return err
+			}
 		case <-sample.C:
 			idle, err := s.idleTime()
 			if err != nil {
@@ -61,12 +79,11 @@ func (s scheduler) run(ctx context.Context, jobs []job, done func(result)) error
 			}
 			hasIdleCore := idle-idleBefore >= sampleInterval/4
 			idleBefore = idle
-			if hasIdleCore && len(jobs) > 0 && running < maxJobsPerCore*s.cores {
+			if hasIdleCore && canStart(maxJobsPerCore*s.cores) {
 				startNext()
 			}
 		}
 	}
-	return nil
 }
 
 // machineIdleTime returns the time that the cores have been idle or waiting for disks since boot.

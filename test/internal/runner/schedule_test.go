@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -31,7 +32,11 @@ func TestScheduler_AddsJobsOnlyForIdleCores(t *testing.T) {
 					return result{}
 				},
 			}
-			if err := s.run(t.Context(), make([]job, jobs), func(result) { ended++ }); err != nil {
+			record := func(result) error {
+				ended++
+				return nil
+			}
+			if err := s.run(t.Context(), make([]job, jobs), record); err != nil {
 				t.Fatal(err)
 			}
 			if most != want || ended != jobs {
@@ -39,4 +44,28 @@ func TestScheduler_AddsJobsOnlyForIdleCores(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestScheduler_RunsBenchmarksAloneAndStopsAtTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		s := scheduler{
+			cores:    2,
+			deadline: start.Add(210 * time.Second),
+			idleTime: func() (time.Duration, error) { return time.Since(start), nil },
+			execute: func(context.Context, job) result {
+				time.Sleep(time.Minute)
+				return result{}
+			},
+		}
+		var minutes []float64
+		bench := job{mode: benchMode}
+		err := s.run(t.Context(), []job{{}, bench, bench, {}, {}, bench}, func(result) error {
+			minutes = append(minutes, time.Since(start).Minutes())
+			return nil
+		})
+		if want := []float64{1, 2, 3, 4, 4}; err != nil || !slices.Equal(minutes, want) {
+			t.Errorf("jobs ended after %v minutes, want %v; error: %v", minutes, want, err)
+		}
+	})
 }
