@@ -36,7 +36,7 @@ func TestHandover_AfterAPromotionByHandSparesTheOwnShares(t *testing.T) {
 				a.ReplaceDisk()
 				b.Promote("photos@nas-a")
 				b.Write("photos/raw", map[string]string{"two": "away"})
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				const hint = "on nas-b: sudo btrmesh handover photos --to nas-a"
 				plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
 				a.Check(err)
@@ -52,7 +52,7 @@ func TestHandover_AfterAPromotionByHandSparesTheOwnShares(t *testing.T) {
 				a.Succeeds(a.TryFailback(b))
 				a.WantFile("photos/raw", "two", "away")
 				a.WantNoShare("music")
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				a.WantQuiet()
 			})
 		})
@@ -100,7 +100,7 @@ func TestStatus_FailsBackOnlyTheSharesOfItsWarning(t *testing.T) {
 func TestSync_OnANewDiskLeadsToTheRecovery(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.SwapDisk()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		var last control.Sync
 		a.Check(a.Sync(a.Ctx(), control.SyncShares{}, func(progress control.Sync) error {
 			last = progress
@@ -135,7 +135,7 @@ func TestFailback_TellsNamesakesApart(t *testing.T) {
 				own := b.Add("usb:photos", a, 300)
 				b.Succeeds(b.TryFailover(a))
 				b.Write("photos", map[string]string{"one": "away"})
-				time.Sleep(6 * time.Minute)
+				f.Advance(6 * time.Minute)
 
 				const hint = "on nas-b: sudo btrmesh handover tank:photos --to nas-a"
 				a.WantMention(hint)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
@@ -26,7 +25,7 @@ func TestFailback_StaysCompleteAfterTheShareIsDeleted(t *testing.T) {
 		moveAndReturn(a, b)
 		newest := b.NewestName(a, "docs")
 		a.DeleteShares("docs")
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.WantCondition("share.handed_over", false)
 		b.WantCondition("share.handed_over", false)
 		meshtest.WantError(a.T, tryFailback(a, b, "docs").Error, control.CodeReplicaNotFound, "outdated")
@@ -82,7 +81,7 @@ func TestFailover_UsesTheNewNameAfterACleanUp(t *testing.T) {
 		b.DeleteShares("docs")
 		a.Move("docs", "letters")
 		a.Write("letters", map[string]string{"renamed": "yes"})
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.Succeeds(b.TryFailover(a))
 		b.WantFile("letters", "renamed", "yes")
 	})

@@ -22,7 +22,7 @@ func withWorkOnStandIn(t *testing.T, test func(a, b *meshtest.Member)) {
 		time.Sleep(time.Minute)
 		b.Succeeds(b.TryFailover(a))
 		writeWork(b, "good")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		test(a, b)
 	})
 }
@@ -45,7 +45,7 @@ func wantWork(m *meshtest.Member, root, content string) {
 func encrypt(m *meshtest.Member, share string) {
 	m.Write(share, meshtest.NumberedFiles(0, 20, "encrypted"))
 	m.Write(share, map[string]string{"work": "encrypted"})
-	time.Sleep(11 * time.Minute)
+	m.Cluster.Advance(11 * time.Minute)
 }
 
 func returnHome(a, b *meshtest.Member) {
@@ -74,7 +74,7 @@ func TestRollback_AfterAFailbackReturnsTheGoodStateOfTheStandIn(t *testing.T) {
 				wantWork(a, "photos", "good")
 
 				writeWork(a, "later")
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				if hints := a.HintsWith("--before-alarm"); len(hints) > 0 {
 					a.T.Errorf("after the rollback, the hints are still %q", hints)
 				}
@@ -100,7 +100,7 @@ func TestFailback_BringsPinsHome(t *testing.T) {
 	withWorkOnStandIn(t, func(a, b *meshtest.Member) {
 		b.Pin("photos", 0) // the guard on nas-a keeps this first one anyway
 		writeWork(b, "pinned")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		pinned := b.Pin("photos", 0)
 		for _, task := range []string{"photos-nas-a", "photos-raw-nas-a"} {
 			b.SetKeep(task, 1, "1")

@@ -23,7 +23,7 @@ func TestStatus_CountsWholeSharesWhileAPartHasDiverged(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
-		time.Sleep(2 * settling)
+		a.Cluster.Advance(2 * settling)
 		for _, m := range []*meshtest.Member{a, b} {
 			var names []string
 			for _, rows := range sharecount.Assessed(m.Overview().Protection) {

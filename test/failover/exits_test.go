@@ -34,7 +34,7 @@ func withFailover(t *testing.T, test func(a, b, spare *meshtest.Member)) {
 func wantProtected(source, target *meshtest.Member) {
 	source.T.Helper()
 	source.Write("photos/raw", map[string]string{"last": source.Name})
-	time.Sleep(settling)
+	source.Cluster.Advance(settling)
 	target.WantFile(target.NewestPath("photos/raw@"+source.Name), "last", source.Name)
 	source.WantQuiet()
 	target.WantQuiet()
@@ -58,7 +58,7 @@ func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
 				if isGranted {
 					a.Grant(b)
 				}
-				time.Sleep(settling)
+				a.Cluster.Advance(settling)
 				undone := b.Succeeds(b.TryUndoFailover(a)).Shares[0]
 				if len(undone.Warnings) != 1 || !strings.Contains(undone.Warnings[0], "1 file") {
 					b.T.Errorf("the work on the stand-in is not named: %q", undone.Warnings)
@@ -87,10 +87,10 @@ func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
 func TestFailover_EndsWhenTheStandInIsDeleted(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		a.Start()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.DeleteShares("photos/raw", "photos")
 		a.Write("photos", map[string]string{"one": "changed"})
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "changed")
 		b.WantMention("failover --all --from nas-a --undo")
 		b.Succeeds(b.TryUndoFailover(a))
@@ -101,12 +101,12 @@ func TestFailover_EndsWhenTheStandInIsDeleted(t *testing.T) {
 func TestFailover_ReportsAStandInThatIsRestoredAfterItsEnd(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		a.Start()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		work := b.Pin("photos", 0)
 		b.DeleteShares("photos/raw", "photos")
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.RollBack("photos", work)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.WantMention("photos is live on both nas-a and nas-b")
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
@@ -119,7 +119,7 @@ func TestFailover_StaysForGood(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		a.Start()
 		a.Grant(b)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.DeleteShares("photos/raw", "photos")
 		wantProtected(b, a)
 	})
@@ -128,7 +128,7 @@ func TestFailover_StaysForGood(t *testing.T) {
 func TestFailover_EndsWhenTheStandInIsLost(t *testing.T) {
 	withFailover(t, func(a, b, spare *meshtest.Member) {
 		a.Start()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.Halt()
 		time.Sleep(time.Minute)
 		a.RemoveAs(control.RemoveAppliance{Appliance: b.Name, Lost: true})
@@ -144,7 +144,7 @@ func TestFailback_GivesTheSuccessorTheSharesAndThePolicy(t *testing.T) {
 		first := b.Committed(a, "photos")[0].Dir
 		b.Admit(successor)
 		b.Replace(a.Name, successor)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.HandOverAll(successor)
 		successor.Succeeds(successor.TryFailback(b))
 		successor.WantExactly("photos/raw", map[string]string{"two": "good", "work": "done"})
@@ -159,7 +159,7 @@ func TestFailback_GivesTheSuccessorTheSharesAndThePolicy(t *testing.T) {
 
 func TestRollback_ReachesTheHistoryFromBeforeAFailover(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.RollBack("photos", b.NewestName(a, "photos"))
 		b.WantExactly("photos/raw", map[string]string{"two": "good"})
 	})
@@ -171,7 +171,7 @@ func TestRollback_ReversesAnAttackFromBeforeAFailover(t *testing.T) {
 		a.WantSynced()
 		a.Write("docs", meshtest.NumberedFiles(0, 30, "locked"))
 		a.Write("docs", map[string]string{"letter": "locked"})
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.Crash()
 		time.Sleep(time.Minute)
 		b.Succeeds(b.TryFailover(a))
@@ -190,7 +190,7 @@ func TestStatus_NamesTheTaskToTheStandInOfADivergedShare(t *testing.T) {
 		a.Write("photos", map[string]string{"stray": "new"})
 		a.Trigger("photos-nas-b", false)
 		a.Trigger("photos-nas-c", false)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.WantMention("task conflicts photos-nas-b")
 	})
 }
@@ -199,11 +199,11 @@ func TestFailback_TakesTheCopiesOfALostStandIn(t *testing.T) {
 	withFailover(t, func(a, b, spare *meshtest.Member) {
 		a.Start()
 		a.Grant(b)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.Halt()
 		time.Sleep(time.Minute)
 		a.RemoveAs(control.RemoveAppliance{Appliance: b.Name, Lost: true})
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.Succeeds(a.TryFailback(b))
 		a.WantFile("photos/raw", "work", "done")
 		meshtest.PairNodes(a, spare)
@@ -217,10 +217,10 @@ func TestFailback_ResumesTheTasksThatThePredecessorHadStopped(t *testing.T) {
 			withFailover(t, func(a, b, successor *meshtest.Member) {
 				a.Start()
 				a.Grant(b)
-				time.Sleep(settling)
+				a.Cluster.Advance(settling)
 				if hasLeft {
 					a.Succeeds(tryLeave(a, b, false))
-					time.Sleep(settling)
+					a.Cluster.Advance(settling)
 				}
 				a.Halt()
 				time.Sleep(time.Minute)
@@ -244,7 +244,7 @@ func TestFailback_WaitsForASlowStandInOnAFreshPool(t *testing.T) {
 		successor.WantRefusal(successor.TryFailback(b), control.CodeNotHandedOver)
 		successor.Restart()
 		b.SwitchService(true)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		successor.Succeeds(successor.TryFailback(b))
 		successor.WantFile("photos/raw", "work", "done")
 	})

@@ -78,7 +78,7 @@ func TestHandover_CompletesAfterInterruption(t *testing.T) {
 				time.Sleep(5 * time.Second)
 				startHandover(a, task, func() { a.Write("photos", map[string]string{"last": "word"}) })
 				cut(a, b)
-				time.Sleep(20 * time.Minute)
+				f.Advance(20 * time.Minute)
 				if shown := a.Shown(task); shown.Enabled {
 					f.T.Errorf("the task is still enabled: %+v", shown)
 				}
@@ -96,19 +96,19 @@ func TestHandover_BacksOffAfterFailure(t *testing.T) {
 			a.Write("photos", map[string]string{"last": "word"})
 			b.Volume.Unmount(syscall.ENOENT)
 		})
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		if runs := len(a.RunLog(task)); runs > 20 {
 			f.T.Errorf("%d runs in 10 minutes", runs)
 		}
 		b.Volume.Unmount(nil)
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		b.WantReplicaOf(a, "photos")
 	})
 }
 
 func TestHandover_UnchangedShare(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, _ *meshtest.Member, task string) {
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		a.MustHandOver(task)
 		if shown := a.Shown(task); shown.Enabled {
 			f.T.Errorf("the task is still enabled: %+v", shown)
@@ -129,7 +129,7 @@ func TestTakeBack_DuringHandover(t *testing.T) {
 		}
 		a.Volume.Slow(0)
 		a.Write("photos", map[string]string{"and": "on"})
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		a.Write("photos", map[string]string{"and": "on and on"})
 		time.Sleep(2 * time.Minute)
 		b.WantReplicaOf(a, "photos")

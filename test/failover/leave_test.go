@@ -49,12 +49,12 @@ func TestLeave_KeepsUnsentWorkAndEndsTheWarnings(t *testing.T) {
 func TestLeave_AllowsALaterFailback(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		a.Start()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.WantRefusal(tryLeave(a, b, false), control.CodeReplicaNotFound)
 		a.Grant(b)
 		b.WantSynced()
 		a.Succeeds(tryLeave(a, b, false))
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
 		a.WantFile("photos/raw", "work", "done")
@@ -66,7 +66,7 @@ func TestLeave_AllowsAFailoverAfterTheLossOfTheStandIn(t *testing.T) {
 	withFailover(t, func(a, b, spare *meshtest.Member) {
 		a.Start()
 		a.Grant(b)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.Succeeds(tryLeave(a, b, false))
 		b.Halt()
 		time.Sleep(time.Minute)
@@ -81,7 +81,7 @@ func TestLeave_AllowsAFailoverAfterTheLossOfTheStandIn(t *testing.T) {
 func TestLeave_RefusesAShareThatWouldBeLiveNowhere(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		a.Start()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.HandOverAll(a)
 		a.WantRefusal(tryLeave(a, b, false), control.CodeShareNotFound)
 		a.Succeeds(a.TryFailback(b))
@@ -95,10 +95,10 @@ func TestLeave_AllowsAFailbackAfterTheOldSharesAreDeleted(t *testing.T) {
 		first := b.Committed(a, "photos")[0].Dir
 		a.Start()
 		a.Grant(b)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.Succeeds(tryLeave(a, b, false))
 		a.DeleteShares("photos/raw", "photos")
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
 		wantProtected(a, b)

@@ -19,7 +19,7 @@ func standIn(a, b *meshtest.Member, work func()) {
 	b.Succeeds(b.TryFailover(a))
 	work()
 	a.Start()
-	time.Sleep(6 * time.Minute)
+	a.Cluster.Advance(6 * time.Minute)
 }
 
 func TestFailback_PlaceholderNeverReplacesData(t *testing.T) {
@@ -55,7 +55,7 @@ func TestFailback_PlaceholderNeverReplacesData(t *testing.T) {
 				}
 				a.WantFile("photos", "one", "away")
 				a.WantExactly("photos/raw", map[string]string{"two": "only copy"})
-				time.Sleep(11 * time.Minute)
+				f.Advance(11 * time.Minute)
 				b.WantQuiet()
 				for _, warning := range a.Overview().Warnings {
 					if warning.Code != "share.left_out" { // the note about the exclusion
@@ -118,7 +118,7 @@ func TestRollback_ReportsWhyASnapshotDoesNotArrive(t *testing.T) {
 func TestFailback_OfAnAttackedShareDoesNotCountAsARollback(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Write("docs", meshtest.NumberedFiles(0, 50, "good"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		standIn(a, b, func() { b.Write("docs", meshtest.NumberedFiles(0, 50, "encrypted")) })
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
@@ -146,7 +146,7 @@ func TestHandover_RepeatedLeavesAnExcludedPartOut(t *testing.T) {
 				a.NewShare("photos/raw/2026", map[string]string{"three": "private"})
 				a.MustProtect(policy)
 				a.HandOverAll(b)
-				time.Sleep(11 * time.Minute)
+				f.Advance(11 * time.Minute)
 				a.HandOverAll(b)
 				if tasks := a.Overview().Send; len(tasks) != 1 {
 					a.T.Errorf("nas-a has %d tasks, want only that of photos", len(tasks))

@@ -186,7 +186,7 @@ func TestReverse_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
 					r.wantSentBack("1")
 
 					r.holder.WriteTree("2")
-					time.Sleep(6 * time.Minute)
+					a.Cluster.Advance(6 * time.Minute)
 					r.wantTasks()
 					r.wantSentBack("2")
 					r.source.WantTree("photos", "1")

@@ -66,7 +66,7 @@ func TestFailback_ShowsItsSearchesAndRepeatsNoneOnTheStandIn(t *testing.T) {
 			return b.HandOverShares(b.Ctx(), control.HandOverShares{All: true, To: a.Name}, send)
 		})
 		searches := b.Fake.Calls(btrfstest.OpSearchOpenFiles)
-		time.Sleep(11 * time.Minute) // its runs fail until the failback grants them
+		a.Cluster.Advance(11 * time.Minute) // its runs fail until the failback grants them
 
 		a.Fake.Inject(longSearch)
 		wantSearchShown(a, func(send func(control.ShareOperation) error) error {
@@ -127,7 +127,7 @@ func TestRollback_FormAndNextRunVisitNoWholeShare(t *testing.T) {
 		}
 
 		a.RollBack("photos", good)
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "good")
 		if again := a.Fake.Calls(btrfstest.OpCountAll) - counts; again != 2 {
 			a.T.Errorf("all files were counted %d times, want only the two sizes in the rollback's result", again)

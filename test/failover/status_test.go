@@ -35,7 +35,7 @@ func TestStatus_LeadsThroughAFailback(t *testing.T) {
 				if isGranted {
 					a.Grant(b)
 				}
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				const failback = "sudo btrmesh failback docs photos --from nas-b"
 				wantCauseHints(a, "share.taken_over",
 					"to fail back, first on nas-b: sudo btrmesh handover docs photos --to nas-a", "then: "+failback)
@@ -58,7 +58,7 @@ func TestStatus_LeadsThroughAFailback(t *testing.T) {
 				a.Check(a.Failback(a.Ctx(), control.TakeOver{Shares: []string{"docs", "photos"}, From: b.Name}, meshtest.LastOf(&last)))
 				a.Succeeds(last)
 				giveUpUnsentWork(a)
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				a.WantQuiet()
 
 				a.HandOverAll(b)
@@ -83,7 +83,7 @@ func TestStatus_NamesAShareAsItIsCalledOnItsStandIn(t *testing.T) {
 		time.Sleep(time.Minute)
 		_, err = b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "docs@nas-a", EverySeconds: 300})
 		b.Check(err)
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		const handover, failback = "on nas-b: sudo btrmesh handover docs-2 --to nas-a", "sudo btrmesh failback docs-2 --from nas-b"
 		wantCauseHints(a, "share.taken_over", "to fail back, first "+handover, "then: "+failback,
 			"or, to keep using the shares here, on nas-b: sudo btrmesh failover docs-2 --from nas-a --undo",
@@ -111,16 +111,16 @@ func TestStatus_IgnoresAFailedBackShareThatARestoreReplaced(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", As: "restored"}))
 		a.Check(a.Fake.RenameShare("docs", "old"))
 		a.Check(a.Fake.RenameShare("restored", "docs"))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.WantCondition("share.no_copy", false)
 
 		a.Fake.HideShare("old")
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.WantQuiet()
 		b.WantQuiet()
 	})

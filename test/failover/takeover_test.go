@@ -44,7 +44,7 @@ func TestFailback_TakesTwoCommandsAndEndsHealthy(t *testing.T) {
 					giveUpUnsentWork(a)
 
 					a.Write("photos/raw", map[string]string{"two": "home"})
-					time.Sleep(11 * time.Minute)
+					a.Cluster.Advance(11 * time.Minute)
 					b.WantExactly(b.NewestPath("photos/raw@nas-a"), map[string]string{"two": "home"})
 					b.WantWritable(false, "photos", "docs")
 					a.WantQuiet()
@@ -77,7 +77,7 @@ func TestFailover_PlannedMoveLosesNoWrite(t *testing.T) {
 			a.T.Errorf("a repeated failover reports %+v", again.Shares)
 		}
 		b.Write("photos", map[string]string{"one": "away"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.WantFile(a.NewestPath("photos@nas-b"), "one", "away")
 		a.WantQuiet()
 
@@ -111,7 +111,7 @@ func TestFailover_KeepsACopyWhileTheSourceIsAway(t *testing.T) {
 		c.Grant(a)
 		a.SetTrust(c, true)
 		a.MustEditPolicy(control.SetPolicy{Name: "everything", Copies: 2})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Crash()
 		time.Sleep(time.Minute)
 		failover := b.Succeeds(b.TryFailover(a))
@@ -125,14 +125,14 @@ func TestFailover_KeepsACopyWhileTheSourceIsAway(t *testing.T) {
 		}
 		share := promoted.Share
 		b.Write(share, map[string]string{"away": "work"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		c.WantFile(c.NewestPath(share+"@nas-b"), "away", "work")
 
 		a.Start()
 		time.Sleep(time.Minute)
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		c.WantFile(c.NewestPath(share+"@nas-a"), "away", "work")
 		for _, m := range []*meshtest.Member{a, b, c} {
 			m.WantQuiet()
@@ -149,7 +149,7 @@ func TestFailback_ResumesAfterACrash(t *testing.T) {
 		b.HandOverAll(a)
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Nth: 2, Late: true, Err: syscall.EIO})
 		a.WantRefusal(a.TryFailback(b), control.CodeRestoreIncomplete)
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "good")
 		if state := a.ProtectionOf("photos").State; state == "safe" {
 			a.T.Error("the half-restored share is called safe")
@@ -157,7 +157,7 @@ func TestFailback_ResumesAfterACrash(t *testing.T) {
 
 		a.Crash()
 		a.Start()
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.WantFile("photos/raw", "two", "away")
 		b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "away")
 		a.WantQuiet()
@@ -175,7 +175,7 @@ func TestFailback_RepeatedAfterACrashNamesItsPins(t *testing.T) {
 		a.Write("photos", map[string]string{"meanwhile": "work"})
 		a.Crash()
 		a.Start()
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 
 		pins := meshtest.SnapshotName.FindAllString(fmt.Sprint(a.Succeeds(a.TryFailback(b)).Shares), -1)
 		if len(pins) != 2 {
@@ -199,7 +199,7 @@ func TestFailback_DoesNotEndALaterFailover(t *testing.T) {
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
 		a.Write("docs", map[string]string{"letter": "stale"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		b.WantFile(b.NewestPath("docs@nas-a"), "letter", "good")
 		a.WantCondition("share.diverged", true)
 	})
@@ -210,11 +210,11 @@ func TestFailback_RecreatesTheSharesOfAReplacedDisk(t *testing.T) {
 		a.DeleteShares("photos/raw", "photos", "docs")
 		b.Succeeds(b.TryFailover(a))
 		b.Write("photos/raw", map[string]string{"two": "away"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
 		a.WantFile("photos/raw", "two", "away")
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.WantTasks("docs-nas-b photos-nas-b photos-raw-nas-b")
 		a.WantQuiet()
 		b.WantQuiet()
@@ -224,7 +224,7 @@ func TestFailback_RecreatesTheSharesOfAReplacedDisk(t *testing.T) {
 func TestFailback_ContinuesTheReplicaOfARenamedShare(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Move("photos", "pictures")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.MustHandOver("photos-nas-b")
 		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", As: "pictures"})
 		b.Check(err)
@@ -238,7 +238,7 @@ func TestFailback_ContinuesTheReplicaOfARenamedShare(t *testing.T) {
 		a.Promote("pictures@nas-b")
 		_, err = a.ReverseReplica(a.Ctx(), control.ReverseReplica{Replica: "pictures@nas-b", EverySeconds: 300})
 		a.Check(err)
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 
 		a.WantTasks("photos-nas-b photos-raw-nas-b")
 		b.WantReplicas("photos photos/raw")

@@ -52,13 +52,13 @@ func TestTidy_DeletesWhatAFailbackLeaves(t *testing.T) {
 				if tidyUp(a).ChangesAnything() || tidyUp(b).ChangesAnything() {
 					t.Error("a repetition has changed something")
 				}
-				time.Sleep(settling)
+				a.Cluster.Advance(settling)
 				a.WantQuiet()
 				b.WantQuiet()
 
 				moveAndReturn(a, b)
 				a.WantFile("photos/raw", "two", "good")
-				time.Sleep(settling)
+				a.Cluster.Advance(settling)
 				a.WantQuiet()
 				b.WantQuiet()
 			})
@@ -92,7 +92,7 @@ func TestTidy_KeepsWorkOfAnUndoneFailoverUnlessNamed(t *testing.T) {
 		b.Succeeds(b.TryFailover(a))
 		b.Write("docs", map[string]string{"test": "only here"})
 		b.Succeeds(b.TryUndoFailover(a))
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.WantSynced()
 
 		if done := tidyUp(b); len(done.Kept) == 0 || !strings.Contains(done.Kept[0].Reason, "nowhere else") {
@@ -120,9 +120,9 @@ func TestTidy_KeepsAShareWithAnUnknownSubvolume(t *testing.T) {
 func TestTidy_NeedsAnAnswerFromTheHome(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		moveAndReturn(a, b)
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		a.Halt()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		if done := tidyUp(b); done.ChangesAnything() || len(done.Kept) != 2 {
 			t.Errorf("the result is %+v", done)
 		}
@@ -133,7 +133,7 @@ func TestTidy_WaitsForTheFailbackAfterAnOutage(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Grant(b)
 		a.Halt()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.Succeeds(b.TryFailover(a))
 		b.Write("docs", map[string]string{"later": "work"})
 		a.Start()

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
@@ -31,7 +30,7 @@ func TestUnpin_ReleasesTheSavedStateOfAllParts(t *testing.T) {
 		a.Crash()
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
 		if !hasPin(a, "photos") || !hasPin(a, "photos/raw") {
@@ -55,7 +54,7 @@ func TestUndoOfFailback_HintsOnlyASnapshotThatExists(t *testing.T) {
 		a.Crash()
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
-		time.Sleep(settling)
+		a.Cluster.Advance(settling)
 		b.HandOverAll(a)
 		saved := a.Succeeds(a.TryFailback(b)).Shares[0].Saved
 		undo := control.Rollback{Shares: []string{"docs"}, Undo: true}

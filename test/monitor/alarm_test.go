@@ -62,7 +62,7 @@ func TestAlarm_KeepsUnsentSnapshotBeforeAMassChange(t *testing.T) {
 					a.Check(err)
 					a.Fake.Resize((space.Total - space.Free) * 101 / 100)
 				}
-				time.Sleep(10 * time.Minute)
+				a.Cluster.Advance(10 * time.Minute)
 				if !a.HasSourceSnapshotWith("thesis", "new work") {
 					a.T.Error("the only snapshot with the new work was deleted")
 				}

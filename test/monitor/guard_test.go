@@ -206,7 +206,7 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 		for _, content := range []string{"good", "encrypted"} {
 			a.Write("photos", meshtest.NumberedFiles(0, 50, content))
 			a.Write("photos/raw", meshtest.NumberedFiles(0, 50, content))
-			time.Sleep(6 * time.Minute)
+			a.Cluster.Advance(6 * time.Minute)
 		}
 		wantHints := []string{"sudo btrmesh rollback --before-alarm", "on nas-b: sudo btrmesh acknowledge --from nas-a"}
 		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints) {
@@ -233,7 +233,7 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 		}
 
 		a.Write("photos", meshtest.NumberedFiles(0, 50, "encrypted again"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.WantCondition("guard.mass_change", true)
 		_, err = b.Acknowledge(b.Ctx(), control.Acknowledge{From: "nas-a"})
 		b.Check(err)
@@ -295,16 +295,16 @@ func TestGuard_RestoredShareRaisesAnAlarmOnlyIfItLacksThePinnedFiles(t *testing.
 		t.Run(content, func(t *testing.T) {
 			meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 				a.NewShare("docs", meshtest.NumberedFiles(0, 50, "good"))
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				good := a.Shown("docs-nas-b").Base
 				a.Write("docs", meshtest.NumberedFiles(0, 50, "encrypted"))
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 
 				a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", Snapshot: good, As: "restored"}))
 				a.Write("restored", meshtest.NumberedFiles(0, 50, content))
 				a.Move("docs", "docs.old")
 				a.Move("restored", "docs")
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				b.WantExactly(b.NewestPath("docs@nas-a"), meshtest.NumberedFiles(0, 50, content))
 				if alarms := b.Alarms(); len(alarms) != wantAlarms {
 					a.T.Errorf("the alarms are %q, want %d", alarms, wantAlarms)
@@ -319,15 +319,15 @@ func TestGuard_RestoredShareRaisesAnAlarmOnlyIfItLacksThePinnedFiles(t *testing.
 func TestGuard_SwapWithARestoredShareReversesTheAlarm(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.NewShare("docs", meshtest.NumberedFiles(0, 50, "good"))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		good := a.Shown("docs-nas-b").Base
 		a.Write("docs", meshtest.NumberedFiles(0, 50, "encrypted"))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", Snapshot: good, As: "restored"}))
 		a.Move("docs", "docs.old")
 		a.Move("restored", "docs")
 		a.Write("docs", map[string]string{"work": "new"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 
 		for _, m := range []*meshtest.Member{a, b} {
 			m.WantMention("have since been rolled back")
@@ -344,16 +344,16 @@ func TestGuard_SwapReversesTheAlarmOfANestedSubvolume(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.NewShare("docs", map[string]string{"one": "good"})
 		a.NewShare("docs/scans", meshtest.NumberedFiles(0, 50, "good"))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		good := a.Shown("docs-nas-b").Base
 		a.Write("docs/scans", meshtest.NumberedFiles(0, 50, "encrypted"))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.WantMention("--before-alarm")
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", Snapshot: good, As: "restored"}))
 		a.Move("docs", "docs.old")
 		a.Move("restored", "docs")
 		a.Write("docs/scans", map[string]string{"work": "new"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 
 		for _, m := range []*meshtest.Member{a, b} {
 			if warnings := fmt.Sprint(m.Overview().Warnings); strings.Contains(warnings, "--before-alarm") {
@@ -369,7 +369,7 @@ func TestAcknowledge_DryRunReportsTheAlarmAsRaised(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		for _, content := range []string{"good", "encrypted"} {
 			a.Write("photos", meshtest.NumberedFiles(0, 50, content))
-			time.Sleep(6 * time.Minute)
+			a.Cluster.Advance(6 * time.Minute)
 		}
 		for _, dry := range []bool{true, false} {
 			done, err := b.Acknowledge(b.Ctx(), control.Acknowledge{Dry: control.Dry{DryRun: dry}})

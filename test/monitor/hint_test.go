@@ -205,7 +205,7 @@ func TestHints_LeadFromARefusedRunToFailback(t *testing.T) {
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
 		a.Write("docs", map[string]string{"letter": "late"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		runs, err := a.TaskHistory(a.Ctx(), control.HistoryRequest{Task: "docs-nas-b", Failed: true})
 		a.Check(err)
 		want := []string{

@@ -185,12 +185,12 @@ func TestIncident_PlanOffersSmallShare(t *testing.T) {
 		for share, files := range map[string]int{"docs": 20, "videos": 9, "notes": 9} {
 			a.NewShare(share, meshtest.NumberedFiles(0, files, "good"))
 		}
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		good := a.Shown("videos-nas-b").Base
 		for share, files := range map[string]int{"docs": 20, "videos": 9, "notes": 2} {
 			a.Write(share, meshtest.NumberedFiles(0, files, "encrypted"))
 		}
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		plan := control.Rollback{BeforeAlarm: true, Dry: control.Dry{DryRun: true}}
 		offers := a.Succeeds(a.TryRollback(plan)).Warnings
 		if len(offers) != 1 || !strings.HasSuffix(offers[0], "sudo btrmesh rollback tank:videos --to "+good) {

@@ -25,10 +25,10 @@ func TestShareCount_AfterAFailover(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		wantCounts(a, " of 3 replicated shares", " of 2 replicated shares")
 		b.DeleteShares("docs", "photos/raw", "photos")
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		wantCounts(a, " of 3 replicated shares", " of 2 replicated shares")
 	})
 }
@@ -63,9 +63,9 @@ func testCountsBetweenRecoveries(t *testing.T, vaultFirst bool) {
 		}
 		reach(vaultFirst)
 		c.MustRecover(control.RecoveryScope{})
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		reach(!vaultFirst)
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		for _, m := range []*meshtest.Member{b, c} {
 			wantCounts(m, " of 3 replicated shares", " of 2 replicated shares")
 			text := fmt.Sprint(m.Overview().Causes)

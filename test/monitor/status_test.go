@@ -81,7 +81,7 @@ func TestStatus_LateTaskEscalatesToCritical(t *testing.T) {
 			t.Errorf("exit code %d, want %d", got, control.ExitCritical)
 		}
 		b.Start()
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 	})
 }
 
@@ -102,7 +102,7 @@ func TestReplica_LateWhenSourceIsOffline(t *testing.T) {
 func TestReplica_NotLateAfterTargetCrash(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
-		time.Sleep(16 * time.Minute)
+		f.Advance(16 * time.Minute)
 		var stored []state.Replica
 		b.View(func(tx *state.Tx) (err error) {
 			stored, err = tx.Replicas()

@@ -45,7 +45,7 @@ func TestStopped_TasksOfAFinishedFailback(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		st := a.Overview()
 		if caveat := say.Caveat(st); st.Verdict.Level != "" || !strings.Contains(caveat, "keep clients away") {
 			a.T.Errorf("the returned appliance says %q", st.Verdict.Text+caveat)

@@ -32,7 +32,7 @@ func TestStatus_SaysThatACopyIsDamaged(t *testing.T) {
 		a.NewTree()
 		a.ProtectAll()
 		a.MustEditPolicy(control.SetPolicy{Copies: 2})
-		time.Sleep(6 * time.Minute)
+		f.Advance(6 * time.Minute)
 		rotPart(b, "/raw/2026")
 		b.Verify(control.VerifyReplica{Replica: "photos/raw/2026@nas-a", Deep: true})
 		time.Sleep(time.Minute)
@@ -62,7 +62,7 @@ func TestFailback_ReportsResumedTaskAndReadOnlyOldShare(t *testing.T) {
 		b.MustHandOver("photos-nas-a")
 		a.Move("photos", "photos.old")
 		reverse(a, "photos@nas-b", true)
-		time.Sleep(6 * time.Minute)
+		f.Advance(6 * time.Minute)
 		const old = "/fake/tank/photos.old"
 		want := "when you no longer need it: sudo btrfs property set -ts " + old + " ro false && " +
 			"sudo btrfs property set -ts " + old + "/raw ro false && " +

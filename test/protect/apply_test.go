@@ -217,7 +217,7 @@ func TestApply_ExportGivesTheSameHolders(t *testing.T) {
 				applyFile(a, document)
 				a.WantApplied(control.Apply{TOML: document}, 0)
 				applyFile(a, strings.Replace(document, "every = '5m'", "every = '4m'", 1))
-				time.Sleep(5 * time.Minute)
+				a.Cluster.Advance(5 * time.Minute)
 				for _, holder := range []*meshtest.Member{b, c} {
 					holds := len(holder.Committed(a, "music")) > 0
 					if holds != strings.Contains(test.want, holder.Name) {
@@ -246,7 +246,7 @@ func TestApply_TrustBelongsToTheKey(t *testing.T) {
 		}
 		const byName = "[[appliance]]\nname = 'nas-c'\ntrusted = true\n"
 		a.WantApplied(control.Apply{TOML: byName, Dry: control.Dry{DryRun: true}}, 1)
-		time.Sleep(5 * time.Minute)
+		a.Cluster.Advance(5 * time.Minute)
 		c.WantNoReplica()
 
 		a.WantApplied(control.Apply{TOML: byName}, 1)
@@ -262,7 +262,7 @@ func TestApply_NewHolderGetsNothingThatTheFileExcludes(t *testing.T) {
 		a.MustEditPolicy(control.SetPolicy{Copies: 2})
 		c.Grant(a)
 		applyFile(a, "[[appliance]]\nname = 'nas-c'\ntrusted = true\n[[policy]]\nname = 'everything'\nexclude = ['private']\n")
-		time.Sleep(5 * time.Minute)
+		a.Cluster.Advance(5 * time.Minute)
 		c.WantReplicaOf(a, "photos")
 		a.View(func(tx *state.Tx) error {
 			if _, existed, err := tx.Task("private-nas-c"); existed || err != nil {
@@ -282,7 +282,7 @@ func TestApply_RecoveredPolicyImpliesNoTrust(t *testing.T) {
 		d.Check(err)
 		forgetConfiguration(d, c)
 		applyFile(d, document)
-		time.Sleep(5 * time.Minute)
+		c.Cluster.Advance(5 * time.Minute)
 		if held := c.Committed(d, "private"); len(held) > 0 {
 			d.T.Errorf("nas-c holds %d snapshots of private", len(held))
 		}

@@ -41,7 +41,7 @@ func TestDisk_ReadOnlyOnAnotherApplianceIsBlocked(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Remote: true, Found: true}, func(r *meshtest.Rotation) {
 		r.Usb1.Remount(true)
 		r.A.Write("photos", map[string]string{"note": "new"})
-		time.Sleep(10 * time.Minute)
+		r.Advance(10 * time.Minute)
 		wantDisks(r, "blocked away")
 		if r.A.Overview().Exit() == control.ExitOK {
 			r.T.Error("the source has no warning")

@@ -32,7 +32,7 @@ func TestPolicy_RollbackWorksAtAnyPace(t *testing.T) {
 					"restore": func() {
 						a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: good, As: "photos-restored"}))
 					},
-					"pause":  func() { time.Sleep(11 * time.Minute) },
+					"pause":  func() { f.Advance(11 * time.Minute) },
 					"aside":  func() { a.Move("photos", "photos-old") },
 					"swap":   func() { a.Move("photos-restored", "photos") },
 					"touch":  func() { a.Write("photos-old", map[string]string{"one": "worse"}) },
@@ -42,7 +42,7 @@ func TestPolicy_RollbackWorksAtAnyPace(t *testing.T) {
 				for step := range strings.FieldsSeq(c.steps) {
 					steps[step]()
 				}
-				time.Sleep(11 * time.Minute)
+				f.Advance(11 * time.Minute)
 
 				b.WantFile(b.NewestPath("photos@nas-a"), "one", "good")
 				b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "good")
@@ -59,7 +59,7 @@ func TestPolicy_RollbackWorksAtAnyPace(t *testing.T) {
 					a.WantMention("photos-old is not replicated: another subvolume has taken its place")
 					meshtest.WantProtection("safe safe", a, b)
 					steps["delete"]()
-					time.Sleep(6 * time.Minute)
+					f.Advance(6 * time.Minute)
 				}
 				meshtest.WantProtection("safe safe", a, b)
 				a.WantQuiet()
@@ -76,9 +76,9 @@ func TestPolicy_RollbackLeavesNewerNestedSubvolumeBehind(t *testing.T) {
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: good, As: "photos-restored"}))
 		a.Move("photos", "photos-old")
 		a.Move("photos-restored", "photos")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.DeleteShares("photos-old/later", "photos-old/raw", "photos-old")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.WantTasks("photos-nas-b photos-raw-nas-b")
 		meshtest.WantProtection("safe safe", a)
 		b.WantFile(b.NewestPath("photos/later@nas-a"), "three", "3")
@@ -88,13 +88,13 @@ func TestPolicy_RollbackLeavesNewerNestedSubvolumeBehind(t *testing.T) {
 func TestTask_StaysWithRenamedShareThatIsInUse(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Move("photos", "pictures")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Write("pictures", map[string]string{"one": "newer"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}))
 		a.Write("pictures", map[string]string{"one": "newest"})
 		a.Write("pictures/raw", map[string]string{"two": "newest"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "newest")
 		b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "newest")
 	})
@@ -125,11 +125,11 @@ func TestPolicy_FailbackWorksAtAnyPace(t *testing.T) {
 				_, err = a.ReverseReplica(a.Ctx(), control.ReverseReplica{Replica: "photos@nas-b", EverySeconds: 300})
 				a.Check(err)
 				a.Write("photos", map[string]string{"one": "back home"})
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 
 				a.DeleteShares("photos.old/raw", "photos.old")
 				b.DeleteShares("photos/raw", "photos")
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				a.WantTasks("photos-nas-b photos-raw-nas-b")
 				b.WantReplicas("photos photos/raw")
 				b.WantFile(b.NewestPath("photos@nas-a"), "one", "back home")
@@ -147,7 +147,7 @@ func TestPolicy_SkipsShortLivedContainer(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantQuiet()
 		a.DeleteShares("photos/.#machine.web7ebd/var", "photos/.#machine.web7ebd")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		b.WantReplicas("photos photos/raw")
 		meshtest.WantProtection("safe safe", a, b)
 	})
@@ -252,7 +252,7 @@ func TestPolicy_DeletingShareThatHasMovedRaisesNothing(t *testing.T) {
 		b.FailOver("photos@nas-a")
 		a.WantTasks("photos-nas-c")
 		a.DeleteShares("photos")
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		meshtest.WantProtection("safe", a, b)
 		f.Nodes[2].WantFile(f.Nodes[2].NewestPath("photos@nas-a"), "one", "1")
 	})

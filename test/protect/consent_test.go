@@ -36,7 +36,7 @@ func TestPolicy_SendsNothingToHolderThatOffersItself(t *testing.T) {
 				a.MustEditPolicy(control.SetPolicy{Enabled: new(false)})
 				a.MustEditPolicy(control.SetPolicy{Enabled: new(true)})
 				loseHolder(a, b, c)
-				time.Sleep(5 * time.Minute)
+				a.Cluster.Advance(5 * time.Minute)
 				c.WantNoReplica()
 			})
 		})
@@ -120,7 +120,7 @@ func TestTrust_EndsShortageAndCanBeWithdrawn(t *testing.T) {
 		a.Write("photos", map[string]string{"one": "secret"})
 		a.MustEditPolicy(control.SetPolicy{Copies: 2})
 		a.Restart()
-		time.Sleep(11 * time.Minute)
+		f.Advance(11 * time.Minute)
 		c.WantFile(c.NewestPath("photos@nas-a"), "one", "1")
 	})
 }

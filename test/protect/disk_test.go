@@ -196,7 +196,7 @@ func passDays(a *meshtest.Member, days int) {
 	a.Halt()
 	time.Sleep(time.Duration(days)*day + 2*time.Hour)
 	a.Start()
-	time.Sleep(10 * time.Minute)
+	a.Cluster.Advance(10 * time.Minute)
 }
 
 func TestAway_OnlyDiskWarnsWhenItIsOverdue(t *testing.T) {

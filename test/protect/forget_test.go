@@ -42,7 +42,7 @@ func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 		}
 		forget(b, "photos@nas-a", false)
 
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		a.WantSynced()
 		a.WantTasks("docs-nas-b docs-usb")
 		a.WantFile("photos/raw", "two", "good")
@@ -98,7 +98,7 @@ func TestForgetShare_SaysThatADeletedShareHasNoOtherCopy(t *testing.T) {
 		if would := forget(b, "docs@nas-a", true); len(would.Deleted) != 1 || !would.Deleted[0].LastCopy {
 			t.Errorf("the dry run is %+v", would)
 		}
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		a.WantQuiet()
 	})
 }

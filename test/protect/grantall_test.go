@@ -124,7 +124,7 @@ func TestAllMembers_RemovedMemberGetsNothing(t *testing.T) {
 		_, err := b.RemoveAppliance(b.Ctx(), control.RemoveAppliance{Appliance: "nas-c"})
 		b.Check(err)
 		c.Write("photos", map[string]string{"note": "after the removal"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		st := b.Overview()
 		if grants := st.Pools[0].ReceivesFrom; len(grants) != 1 || grants[0].Appliance != "nas-a" || *st.Receive[0].Snapshots != 1 {
 			b.T.Errorf("after the removal, the grants are %+v and the replicas %+v", grants, st.Receive)

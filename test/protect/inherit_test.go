@@ -62,7 +62,7 @@ func TestRetention_IsInheritedFromATargetThatWasOffline(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantApplied(control.Apply{TOML: "[[task]]\nname = 'new'\nshare = 'docs'\nto = 'nas-b'\npool = 'tank'\nevery = '1h'\n"}, 1)
 		b.Start()
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		wantAllDrafts(a, b, "docs")
 	})
 }

@@ -29,7 +29,7 @@ func TestProtect_TellsDisksWithOneLabelApart(t *testing.T) {
 			a.AutoPools = true
 			a.USB = disk
 			a.Start()
-			time.Sleep(10 * time.Minute)
+			f.Advance(10 * time.Minute)
 		}
 		first := a.USB
 		for _, disk := range []*meshtest.Volume{first, meshtest.NewVolume(f.NewFake("usb"))} {

@@ -81,7 +81,7 @@ func TestRetention_KeepsFilesThatMovedIntoAPausedPart(t *testing.T) {
 					_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: tasks[c.part]})
 					a.Check(err)
 				}
-				time.Sleep(5 * time.Minute)
+				a.Cluster.Advance(5 * time.Minute)
 				if kept := a.KeptBy("photos"); strings.Contains(kept, "part not copied") {
 					a.T.Errorf("after the pause, the snapshots are kept by %s", kept)
 				}

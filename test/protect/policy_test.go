@@ -42,7 +42,7 @@ func TestPolicy_ReplacesOfflineTargetAndReportsSurplus(t *testing.T) {
 func TestPolicy_CutOffSourceReplacesNothing(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		f.Partition([]*meshtest.Member{a, f.Nodes[3]}, f.Nodes[1:3])
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		a.WantTasks("photos-nas-b photos-nas-c")
 	})
 }

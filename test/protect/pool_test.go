@@ -132,7 +132,7 @@ func TestAdoptPool_SuggestsOneRestoreForAShareWithItsParts(t *testing.T) {
 		a.Check(err)
 		_, err = a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 		a.Check(err)
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		var hints []string
 		for _, cause := range a.Overview().Causes {
 			hints = append(hints, cause.Hints...)

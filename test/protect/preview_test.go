@@ -98,7 +98,7 @@ func TestFirstCopy_IntoAFullPoolSuggestsNoRetention(t *testing.T) {
 		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: meshtest.HourlyTo("nas-b"), Names: []string{"share0"}})
 		a.Check(err)
 		b.Fake.Resize(previewShareBytes / 2)
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		a.WantFailure("share0-nas-b", control.CodeNoSpace, "The first copy of share0 does not fit")
 		if hints := append(a.HintsWith("--keep-target"), a.HintsWith("--when-full")...); len(hints) > 0 {
 			a.T.Errorf("hints: %q", hints)

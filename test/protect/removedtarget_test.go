@@ -40,7 +40,7 @@ func TestHints_LetAPolicyReplaceALostRelay(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		wantHint("sudo btrmesh appliance trust nas-d  # its administrator can then read them")
 		a.SetTrust(successor, true)
-		time.Sleep(6 * time.Minute)
+		f.Advance(6 * time.Minute)
 		a.WantQuiet()
 		successor.WantReplicaOf(a, "photos")
 	})

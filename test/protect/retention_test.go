@@ -131,7 +131,7 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 			t.Errorf("%d snapshots on the target, want %d", there, before)
 		}
 		a.RestartWithRetention(task, 2, "2")
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		if there := len(b.Committed(a, "photos")); there != 2 {
 			t.Errorf("%d snapshots on the target, want 2", there)
 		}

@@ -218,7 +218,7 @@ func TestRotation_RestoresWhileDiskIsAway(t *testing.T) {
 		for _, note := range []string{"bad", "worse", "worst"} {
 			r.A.Write("photos", map[string]string{"note": note})
 			r.A.WantSynced()
-			time.Sleep(6 * time.Minute)
+			r.Advance(6 * time.Minute)
 		}
 		r.A.Check(r.A.RestoreFromTask(control.RestoreTask{Task: "photos-usb1", As: "newest"}))
 		r.A.WantFile("newest", "note", "worst")

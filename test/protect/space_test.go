@@ -33,7 +33,7 @@ func freeBytes(m *meshtest.Member) int64 {
 func rewriteVideo(m *meshtest.Member, letters string) {
 	for _, letter := range letters {
 		m.Write("photos", map[string]string{"video": strings.Repeat(string(letter), 1000)})
-		time.Sleep(6 * time.Minute)
+		m.Cluster.Advance(6 * time.Minute)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestSpace_FullTargetNamesADeletionThatIsEnough(t *testing.T) {
 		rewriteVideo(a, "bcdefgh")
 		b.Fake.Resize(9000) // more than the reserve is free, but too little for the run
 		a.Write("photos", map[string]string{"video": strings.Repeat("z", 2000)})
-		time.Sleep(7 * time.Minute)
+		a.Cluster.Advance(7 * time.Minute)
 		if b.Overview().Exit() == control.ExitOK {
 			t.Error("the status of the full target is fine")
 		}

@@ -87,7 +87,7 @@ func TestResume_SnapshotSurvivesFailedAttempts(t *testing.T) {
 	halfSentWith(t, 600, checkpointed, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		begun := a.Run(state.Send, task, 1).SnapshotUUID
 		b.Crash()
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		if tries := len(a.RunLog(task)); tries < 3 {
 			a.T.Errorf("%d runs while the target was off", tries)
 		}

@@ -203,7 +203,7 @@ func TestRun_ReportsTargetIOError(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Every: true})
 		a.Write("photos", map[string]string{"two": "changed"})
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		a.UntilFailed(task) // a retry may be active, or the last outcome still unknown
 		a.WantFailure(task, "io", "input/output error")
 		if got := len(a.RunLog(task)); got > 20 {

@@ -106,11 +106,11 @@ func TestRelay_FullRunReplacesCopyThatWasMadeWritable(t *testing.T) {
 	meshtest.WithRelay(t, func(f *meshtest.Cluster, a, b, c, _ *meshtest.Member) {
 		const replica = "photos@nas-a@nas-b"
 		c.Check(c.Fake.MakeWritable(strings.TrimPrefix(c.NewestPath(replica), "/fake/tank/")))
-		time.Sleep(20 * time.Minute)
+		f.Advance(20 * time.Minute)
 		relay := b.Overview().Send[0]
 		b.WantFirstHint("sudo btrmesh task run " + relay.Name + " --full")
 		b.Trigger(relay.Name, true)
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		if got := b.Shown(relay.Name); got.State != control.StateOK {
 			f.T.Errorf("the relay is %s: %s", got.State, got.Reason)
 		}
@@ -119,7 +119,7 @@ func TestRelay_FullRunReplacesCopyThatWasMadeWritable(t *testing.T) {
 		c.WantFile("copy", "one", "1")
 
 		a.Write("photos", map[string]string{"one": "later"})
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		c.WantFile(c.NewestPath(replica), "one", "later")
 	})
 }
@@ -137,7 +137,7 @@ func TestRelay_FromASecondPoolWorksBesideADirectTask(t *testing.T) {
 		a.WantSynced()
 		a.Add("photos@nas-a", b, 60)
 		a.Write("photos", map[string]string{"new": "work"})
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		b.WantFile(b.NewestPath("photos@nas-a"), "new", "work")
 		b.WantFile(b.NewestPath("photos@nas-a@nas-a"), "new", "work")
 		a.WantQuiet()

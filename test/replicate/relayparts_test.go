@@ -53,7 +53,7 @@ func TestRelay_FollowsTheParts(t *testing.T) {
 
 		a.DeleteShares("photos/moved")
 		a.MustEditPolicy(control.SetPolicy{Exclude: []string{"photos/raw/2026"}})
-		time.Sleep(7 * time.Minute)
+		a.Cluster.Advance(7 * time.Minute)
 		wantRelaying(b, "photos", "photos/raw")
 		b.WantCondition("replica.incomplete", false)
 		restoreRelayed(c, "smaller")

@@ -42,7 +42,7 @@ func TestReuse_NewAndSlowerPlaceGetsTheExistingTree(t *testing.T) {
 func TestReuse_OldSnapshotIsCurrentInANewPlace(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.NewShare("docs", map[string]string{"one": "1"})
-		time.Sleep(20 * time.Minute)
+		f.Advance(20 * time.Minute)
 		before := len(a.SnapshotsOf())
 		c.Grant(a)
 		task := a.Add("docs", c, 60)

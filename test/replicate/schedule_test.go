@@ -77,7 +77,7 @@ func TestReplicate_RecoversFromPartition(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		f.Cut(a, b)
 		a.Write("photos", map[string]string{"two": "changed"})
-		time.Sleep(long)
+		f.Advance(long)
 		if got := control.Seconds(*a.Shown(task).LagSeconds); got < long || got > long+5*time.Minute {
 			t.Errorf("lag is %s during the partition", got)
 		}
@@ -205,7 +205,7 @@ func TestLag_TaskStaysLateWhileSending(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.Halt()
 		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
-		time.Sleep(20 * time.Minute)
+		f.Advance(20 * time.Minute)
 		a.Volume.Slow(16 << 10)
 		b.Start()
 		time.Sleep(30 * time.Second)

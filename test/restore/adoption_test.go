@@ -25,7 +25,7 @@ func TestRecover_CompletesAnInterruptedAdoption(t *testing.T) {
 						a.Crash()
 						a.Check(a.Volume.Claim(owner))
 						a.Start()
-						time.Sleep(10 * time.Minute)
+						a.Cluster.Advance(10 * time.Minute)
 
 						if command == "pool adopt" {
 							_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})

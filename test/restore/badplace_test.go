@@ -198,7 +198,7 @@ func TestBadPlace_BlocksNoOtherRunAndReturnsByItself(t *testing.T) {
 		p.WantMention(bad.named)
 
 		heal()
-		time.Sleep(10 * time.Minute)
+		p.Cluster.Advance(10 * time.Minute)
 		p.wantRestored("docs@nas-a:vault/cloud/one", "", "new")
 		p.wantRestored("docs@nas-a:usb/one", "", "new")
 		p.other.WantReplicaOf(p.Member, "docs")

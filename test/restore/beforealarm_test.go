@@ -30,7 +30,7 @@ func withUnequalPlaces(t *testing.T, test func(a, b *meshtest.Member, good map[s
 		time.Sleep(time.Minute)
 		maps.Copy(good, meshtest.NumberedFiles(100, 105, "newest work"))
 		a.Write("docs", meshtest.NumberedFiles(100, 105, "newest work"))
-		time.Sleep(6 * time.Minute)
+		f.Advance(6 * time.Minute)
 		test(a, b, good, func() {
 			a.Trigger(slow, false)
 			time.Sleep(time.Minute)
@@ -66,7 +66,7 @@ func TestRollback_BeforeAlarmTakesTheNewestStateBeforeTheAttack(t *testing.T) {
 					case "off":
 						b.Crash()
 					}
-					time.Sleep(6 * time.Minute)
+					a.Cluster.Advance(6 * time.Minute)
 				}
 				for _, pause := range []time.Duration{0, 6 * time.Minute, 0} {
 					a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
@@ -87,11 +87,11 @@ func TestRollback_BeforeAlarmComparesAShareThatWasRolledBack(t *testing.T) {
 			return a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true})).Shares[0]
 		}
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		rollBack()
 		good["later"] = "work"
 		a.Write("docs", map[string]string{"later": "work"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted again"))
 		rollBack()
@@ -110,7 +110,7 @@ func TestRollback_BeforeAlarmNamesTheStateBeforeAFewEarlierChanges(t *testing.T)
 		before := a.Shown("docs-nas-b").Base
 		for _, files := range []int{2, 105} {
 			a.Write("docs", meshtest.NumberedFiles(0, files, "encrypted"))
-			time.Sleep(6 * time.Minute)
+			a.Cluster.Advance(6 * time.Minute)
 		}
 		warnings := fmt.Sprint(a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true})).Warnings)
 		if !strings.Contains(warnings, "2 files") || !strings.Contains(warnings, before) {
@@ -125,7 +125,7 @@ func TestRollback_DoesNotWarnOfTheOlderPinInASlowPlace(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, runSlow func()) {
 		last := a.Shown("docs-nas-b").Base
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		runSlow()
 		if warnings := a.RollBack("docs", last).Warnings; len(warnings) > 0 {
 			a.T.Errorf("the rollback to the last good state warns: %q", warnings)
@@ -156,10 +156,10 @@ func TestRollback_BeforeAlarmReversesAnUndoThatBroughtTheAttackBack(t *testing.T
 func TestRollback_BeforeAlarmNamesTheStateAfterALargerCleanUp(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, _ map[string]string, _ func()) {
 		a.Write("docs", meshtest.NumberedFiles(0, 10, "edited"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		edited := a.Shown("docs-nas-b").Base
 		a.Write("docs", meshtest.NumberedFiles(10, 105, "encrypted"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		if warnings := fmt.Sprint(a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true})).Warnings); !strings.Contains(warnings, edited) {
 			a.T.Errorf("the warnings %s do not name snapshot %s", warnings, edited)
 		}
@@ -173,7 +173,7 @@ func TestRollback_BeforeAlarmNamesTheStateAfterALargerCleanUp(t *testing.T) {
 func rollBackUnderAttack(m *meshtest.Member, files int) control.ShareOperation {
 	m.T.Helper()
 	m.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted"))
-	time.Sleep(6 * time.Minute)
+	m.Cluster.Advance(6 * time.Minute)
 	m.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Pause: time.Minute})
 	var result control.ShareOperation
 	var rollback sync.WaitGroup
@@ -192,7 +192,7 @@ func TestRollback_StopsWhileTheAttackContinues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, _ func()) {
 				a.WantRefusal(rollBackUnderAttack(a, 105), control.CodeRestoreIncomplete)
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been rolled back") {
 					a.T.Errorf("status calls the attack reversed: %s", warnings)
 				}
@@ -229,7 +229,7 @@ func TestRollback_BeforeAlarmReversesAnAttackThatOutlastedARollback(t *testing.T
 func TestRollback_BeforeAlarmReportsFilesThatChangedDuringARollback(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, _ func()) {
 		first := a.Succeeds(rollBackUnderAttack(a, 20)).Shares[0]
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		repeated := a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true})).Shares[0]
 		for _, change := range []control.ShareChange{first, repeated} {
 			warnings := fmt.Sprint(change.Warnings)
@@ -261,7 +261,7 @@ func attackAndStopFastPlace(a, b *meshtest.Member, runSlow func()) string {
 	last := a.Shown("docs-nas-b").Base
 	for i := range 3 {
 		a.Write("docs", meshtest.NumberedFiles(0, 105, fmt.Sprint("encrypted ", i)))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		runSlow()
 		unpinOnSource(a)
 	}
@@ -279,7 +279,7 @@ func TestRollback_BeforeAlarmRefusesWhileANewerPinIsOutOfReach(t *testing.T) {
 			a.T.Errorf("the error does not name snapshot %s and the way around it: %s", last, text)
 		}
 		b.Start()
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		a.WantExactly("docs", good)
 	})
@@ -298,7 +298,7 @@ func TestRollback_BeforeAlarmNamesTheNewerPinThatItPassesOver(t *testing.T) {
 				if warnings := fmt.Sprint(a.Succeeds(a.TryRollback(request)).Warnings); !strings.Contains(warnings, last) {
 					a.T.Errorf("the warnings %s do not name snapshot %s", warnings, last)
 				}
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				a.Succeeds(a.TryRollback(request))
 				a.WantExactly("docs", meshtest.NumberedFiles(0, 100, "good"))
 			})
@@ -309,14 +309,14 @@ func TestRollback_BeforeAlarmNamesTheNewerPinThatItPassesOver(t *testing.T) {
 func TestRollback_BeforeAlarmReversesASlowAttackAfterARollback(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, runSlow func()) {
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		for _, files := range []int{3, 10, 20, 25} { // too few for an alarm
-			time.Sleep(6 * time.Minute)
+			a.Cluster.Advance(6 * time.Minute)
 			a.Write("docs", meshtest.NumberedFiles(0, files, "encrypted again"))
 			runSlow()
 		}
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted once more"))
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		a.WantExactly("docs", good)
@@ -329,7 +329,7 @@ func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
 		for i := range 3 {
 			a.Write("docs", meshtest.NumberedFiles(0, 105, fmt.Sprint("encrypted ", i)))
 			runSlow()
-			time.Sleep(6 * time.Minute)
+			a.Cluster.Advance(6 * time.Minute)
 			unpinOnSource(a)
 		}
 		b.Crash()
@@ -341,11 +341,11 @@ func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
 func TestRollback_BeforeAlarmNamesWorkBetweenARollbackAndTheNextAttack(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, _ map[string]string, _ func()) {
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Write("docs", meshtest.NumberedFiles(0, 10, "edited"))
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		edited := a.Shown("docs-nas-b").Base
 		a.Write("docs", meshtest.NumberedFiles(10, 105, "encrypted again"))
 		if warnings := fmt.Sprint(a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true})).Warnings); !strings.Contains(warnings, edited) {

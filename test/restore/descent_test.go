@@ -122,11 +122,11 @@ func TestClonedDisk_PlaceReturnsLater(t *testing.T) {
 		putIn(a, clone)
 		for i := range 3 {
 			a.Write("docs", map[string]string{"diary": fmt.Sprint(i)})
-			time.Sleep(10 * time.Minute)
+			a.Cluster.Advance(10 * time.Minute)
 			a.Restart()
 		}
 		b.Start()
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		wantKeptWork(a, "thesis")
 	})
 }

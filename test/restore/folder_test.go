@@ -15,7 +15,7 @@ func writeAndWait(a *meshtest.Member, content string) {
 	a.Write("photos", map[string]string{"one": content, "app/db": content, "wiki/page": content})
 	a.Write("photos/raw", map[string]string{"two": content, "cache/index": content})
 	a.Write("photos/app/data", map[string]string{"blob": content})
-	time.Sleep(6 * time.Minute)
+	a.Cluster.Advance(6 * time.Minute)
 }
 
 // withFolders runs a test after every file has changed from "good" to "bad". photos/app has a subvolume in it.
@@ -23,7 +23,7 @@ func withFolders(t *testing.T, test func(a, b *meshtest.Member, good string)) {
 	t.Helper()
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.NewShare("photos/app/data", map[string]string{"blob": "first"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		writeAndWait(a, "good")
 		good := a.Shown("photos-nas-b").Base
 		a.Write("photos", map[string]string{"app/plugin": "bad"})
@@ -52,7 +52,7 @@ func TestRollbackFolder_UndoKeepsWorkOutside(t *testing.T) {
 				wantOnlyAppGood(a)
 				a.Write("photos", map[string]string{"one": "work"})
 				a.Write("photos/raw", map[string]string{"two": "work"})
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				b.WantExactly(b.NewestPath("photos@nas-a"), map[string]string{"one": "work", "app/db": "good", "wiki/page": "bad"})
 				if !a.RollBack("photos/app", good).Unchanged {
 					a.T.Error("a repeated rollback changed the folder")
@@ -109,7 +109,7 @@ func TestRollbackFolder_ResumesAfterACrash(t *testing.T) {
 		}
 		a.Crash()
 		a.Start()
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		wantOnlyAppGood(a)
 		a.WantQuiet()
 		undoRollback(a, "photos/app")
@@ -122,11 +122,11 @@ func TestRollbackFolder_ReversesNoAlarmOfTheShare(t *testing.T) {
 		t.Run(untilRollback.String(), func(t *testing.T) {
 			withFolders(t, func(a, _ *meshtest.Member, good string) {
 				a.Write("photos", meshtest.NumberedFiles(0, 50, "good"))
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				a.Write("photos", meshtest.NumberedFiles(0, 50, "encrypted"))
 				time.Sleep(untilRollback)
 				a.RollBack("photos/app", good)
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				a.WantFile("photos", "7", "encrypted")
 				a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 				a.WantFile("photos", "7", "good")

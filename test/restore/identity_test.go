@@ -102,7 +102,7 @@ func TestRollback_ToLatestBringsBackAPartThatTheLastRunMissed(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.DeleteShares("photos/raw")
 		a.Write("photos", map[string]string{"later": "work"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.RollBack("photos", "latest")
 		a.WantFile("photos", "later", "work")
 		a.WantExactly("photos/raw", map[string]string{"two": "good"})

@@ -54,7 +54,7 @@ func TestFailover_SourceReportsItsWritableShare(t *testing.T) {
 		a.Crash()
 		b.Succeeds(b.TryFailover(a))
 		a.Start()
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		if notes := a.ConditionsOf("share.taken_over"); len(notes) != 1 || notes[0].Subject != "tank:photos" {
 			a.T.Errorf("nas-a reports %+v, want a note about photos", notes)
 		}
@@ -92,7 +92,7 @@ func TestRollback_DoesNotChooseAHalfRestoredState(t *testing.T) {
 			meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 				stopTwice(a)
 				if to == "a time" {
-					to = time.Now().Format(time.RFC3339)
+					to = a.Cluster.Now().Format(time.RFC3339)
 				}
 				a.RollBack("photos", to)
 				a.WantFile("photos", "one", "bad")

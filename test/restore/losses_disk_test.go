@@ -35,7 +35,7 @@ func TestRecover_FromABackupDiskRestoresThePolicy(t *testing.T) {
 		}
 		b.WantTree("photos", "1")
 		b.NewShare("docs", map[string]string{"letter": "new"})
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		b.WantShare("docs", "safe", 1)
 		b.WantQuiet()
 	})
@@ -131,12 +131,12 @@ func TestRecover_FromAVaultDoesNotAskForAGrantOfTheFormerDisk(t *testing.T) {
 		a.MustProtect(meshtest.HourlyTo("nas-a:usb"))
 		v := a.MustAddVault("cloud")
 		a.MustProtect(meshtest.HourlyTo("cloud"))
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		a.Halt()
 		_, err := b.AddVault(b.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		b.Check(err)
 		b.MustRecover(everything)
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		b.WantCondition("place.former", true)
 		b.WantCondition("share.too_few_copies", true)
 		for _, c := range b.ConditionsOf("share.too_few_copies") {

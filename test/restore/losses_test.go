@@ -50,7 +50,7 @@ func TestRecover_AdoptsANewDataDiskOnlyWithConsent(t *testing.T) {
 		a.MustRecover(control.RecoveryScope{Adopt: true, Shares: []string{"docs"}})
 		a.WantFile("docs", "letter", "good")
 		a.WantNoShare("photos")
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		a.MustRecover(everything)
 		a.WantFile("photos/raw", "two", "good")
 		wantIncremental(a, b, "photos-nas-b")
@@ -103,7 +103,7 @@ func TestRecover_WarnsAboutAFormerPlaceUntilItIsDismissed(t *testing.T) {
 		c.MustRecover(everything)
 		c.WantFile("photos/raw", "two", "good")
 		c.Restart()
-		time.Sleep(10 * time.Minute)
+		c.Cluster.Advance(10 * time.Minute)
 		if warnings := c.ConditionsOf("place.former"); len(warnings) != 1 || warnings[0].Level != control.Degraded {
 			c.T.Fatalf("status has %+v", warnings)
 		}
@@ -120,7 +120,7 @@ func TestRecover_PlaceStaysBackAfterItsCopiesAreDeleted(t *testing.T) {
 		_, err := c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		c.Check(err)
 		c.MustRecover(only("docs"))
-		time.Sleep(10 * time.Minute)
+		b.Cluster.Advance(10 * time.Minute)
 		c.WantCondition("place.former", false)
 		meshtest.DisableTask(c, "docs-nas-b")
 		b.EraseReplicas()
@@ -137,7 +137,7 @@ func TestRecover_RaisesTheAlarmWhenAPlaceReturnsWithNewerWork(t *testing.T) {
 					c.NewShare("photos", nil)
 				}
 				c.MustRecover(everything)
-				time.Sleep(10 * time.Minute)
+				c.Cluster.Advance(10 * time.Minute)
 				_, err := c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 				c.Check(err)
 				newer := previewOf(c, only("photos")).Shares[0].Newer
@@ -145,7 +145,7 @@ func TestRecover_RaisesTheAlarmWhenAPlaceReturnsWithNewerWork(t *testing.T) {
 					c.T.Fatalf("the plan names %+v", newer)
 				}
 				c.MustRecover(everything)
-				time.Sleep(10 * time.Minute)
+				c.Cluster.Advance(10 * time.Minute)
 				c.WantCondition("place.former", false)
 				c.WantCondition("snapshot.abandoned", true)
 				c.Check(c.RestoreFromTask(control.RestoreTask{Task: newer[0].Task, Snapshot: newer[0].Snapshot, As: "newer"}))
@@ -168,7 +168,7 @@ func TestRecover_NeverCopiesTheShareThatHasALostName(t *testing.T) {
 				mounted := c.SubvolumeOf("photos")
 				meshtest.WantError(c.T, c.TryRecover(only("photos/raw")).Error, control.CodeUsage, "recover photos")
 				c.MustRecover(only("docs"))
-				time.Sleep(20 * time.Minute)
+				b.Cluster.Advance(20 * time.Minute)
 				b.WantFile(b.NewestPath("photos@nas-c"), "one", "good")
 				if files != nil {
 					meshtest.WantError(c.T, c.TryRecover(everything).Error, control.CodeRunFailed, "move its files away")
@@ -202,7 +202,7 @@ func TestRecover_CompletesAnInterruptedRecoveryInPlace(t *testing.T) {
 					if crashes {
 						c.Restart()
 					}
-					time.Sleep(10 * time.Minute)
+					b.Cluster.Advance(10 * time.Minute)
 					c.MustRecover(everything)
 					c.WantFile("photos", "one", "good")
 					c.WantFile("photos/raw", "two", "good")
@@ -262,13 +262,13 @@ func TestRecover_FillsThePlaceholderThatAFailbackLeftForAnExcludedPart(t *testin
 		b.Replace("nas-a", c)
 		b.HandOverAll(c)
 		c.Succeeds(c.TryFailback(b))
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		c.WantCondition("place.former", true)
 		_, err = c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		c.Check(err)
 		c.MustRecover(everything)
 		c.WantSynced()
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		c.WantFile("photos/raw", "two", "only in the vault")
 		c.WantShare("photos/raw", "safe", 1)
 	})

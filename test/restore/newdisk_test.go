@@ -36,7 +36,7 @@ func TestAdoptCopied_ContinuesTheHistory(t *testing.T) {
 				if order != "at once" {
 					_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 					a.Check(err)
-					time.Sleep(10 * time.Minute)
+					a.Cluster.Advance(10 * time.Minute)
 					a.WantFirstHint("pool adopt tank --copied")
 				}
 				if len(a.HintsWith("pool adopt tank --copied")) == 0 {
@@ -71,7 +71,7 @@ func TestAdoptCopied_LetsRetentionThinTheOldSnapshots(t *testing.T) {
 		a.CopyToNewDisk(quickStartShares...)
 		a.AdoptCopies(false)
 		for i := range 4 {
-			time.Sleep(20 * time.Minute)
+			a.Cluster.Advance(20 * time.Minute)
 			a.Write("docs", map[string]string{strings.Repeat("x", i+1): "new"})
 			a.WantSynced()
 		}
@@ -133,7 +133,7 @@ func TestAdoptCopied_AcceptsNoEmptyPart(t *testing.T) {
 		a.CopyToNewDisk("docs", "photos")
 		a.NewShare("photos/raw", nil)
 		a.AdoptCopies(false)
-		time.Sleep(20 * time.Minute)
+		a.Cluster.Advance(20 * time.Minute)
 		a.WantFirstHint("recover")
 		a.MustRecover(everything)
 		a.WantFile("photos/raw", "negative", "good")

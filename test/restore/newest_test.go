@@ -229,7 +229,7 @@ func TestRecover_RestoresEveryShareOfALongList(t *testing.T) {
 		for i := range shares {
 			c.WantFile(fmt.Sprint("share", i), "number", fmt.Sprint(i))
 		}
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		if enabled, err := c.Tasks(c.Ctx(), control.TasksRequest{Enabled: true}); err != nil || len(enabled) != shares {
 			f.T.Errorf("%d tasks are enabled, %v", len(enabled), err)
 		}
@@ -248,12 +248,12 @@ func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 			f.T.Errorf("the plan does not show the policy:\n%s", shown)
 		}
 		meshtest.WantCode(f.T, d.RecoverAll(), control.CodeRunFailed)
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		d.WantTasks("photos-nas-b photos-nas-c")
 
 		d.Check(d.Fake.RenameShare("music", "own-music"))
 		d.Check(d.RecoverAll())
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		for _, t := range d.Overview().Send {
 			if t.Share != "photos" && t.Share != "music" {
 				f.T.Errorf("the share %s of this appliance is sent to %s", t.Share, t.Target)
@@ -261,7 +261,7 @@ func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 		}
 		d.WantMention("sudo btrmesh appliance trust nas-")
 		d.SetTrust(b, true)
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		b.WantFile(b.NewestPath("private@nas-d"), "secret", "1")
 	})
 }

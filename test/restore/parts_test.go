@@ -17,7 +17,7 @@ func TestRestore_ReturnsTheTreeOfTheSnapshot(t *testing.T) {
 			meshtest.WithTree(t, byPolicy, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
 				first := b.NewestName(a, "photos")
 				a.WriteTree("2")
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				a.SwitchService(false)
 				for version, snapshot := range map[string]string{"1": first, "2": ""} {
 					_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{
@@ -51,7 +51,7 @@ func TestRestore_IgnoresDeletedNamesakeOfAPart(t *testing.T) {
 		a.Check(err)
 		a.NewShare("photos/raw/2026", nil)
 		a.WriteTree("2")
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "copy"}))
 		a.WantTree("copy", "2")
 		wantNewestFile(a, "photos/raw/2026/version", "", "/raw/20262")
@@ -67,7 +67,7 @@ func TestFile_FollowsAPathOutOfItsSubvolume(t *testing.T) {
 		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-2026-nas-b"})
 		a.Check(err)
 		a.Write("photos/raw", map[string]string{"2026/version": "plain"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		plain := b.NewestName(a, "photos")
 		for m, share := range map[*meshtest.Member]string{a: "photos", b: "photos@nas-a"} {
 			wantNewestFile(m, share+"/raw/2026/version", "", "plain")
@@ -100,7 +100,7 @@ func TestRestoreTask_NamedSnapshotNeedsItsOwnParts(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		first := b.NewestName(a, "photos")
 		a.WriteTree("2")
-		time.Sleep(6 * time.Minute)
+		f.Advance(6 * time.Minute)
 		a.ReplaceDisk()
 		raw, _, err := b.Fake.Find(b.Ctx(), a.ID(), "photos/raw")
 		b.Check(err)

@@ -163,7 +163,7 @@ func TestRecover_PolicyCoversNewShares(t *testing.T) {
 		b.Replace("nas-a", c)
 		c.Check(c.RecoverAll())
 		c.NewShare("music", map[string]string{"song": "la"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		b.WantFile(b.NewestPath("music@nas-c"), "song", "la")
 	})
 }
@@ -246,7 +246,7 @@ func TestRecover_ShareWithoutATaskCanBeProtected(t *testing.T) {
 		c.Grant(d)
 		d.MustProtect(control.SetPolicy{})
 		d.Write("photos", map[string]string{"new": "work"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		c.WantFile(c.NewestPath("photos@nas-d"), "new", "work")
 	})
 }
@@ -256,7 +256,7 @@ func TestRecover_EndsAllWarningsDespiteAnArchivedTask(t *testing.T) {
 		a.DeleteShares("photos/raw/2026")
 		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-2026-nas-b"})
 		a.Check(err)
-		time.Sleep(6 * time.Minute)
+		f.Advance(6 * time.Minute)
 		a.Halt()
 		time.Sleep(time.Minute)
 		b.Replace("nas-a", c)

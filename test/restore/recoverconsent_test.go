@@ -38,7 +38,7 @@ func TestRecover_TrustsNoHolderUntilTheOwnerDoes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			meshtest.WithRecoveredHolder(t, test.protect, func(c, d *meshtest.Member) {
 				test.consent(c, d)
-				time.Sleep(15 * time.Minute)
+				c.Cluster.Advance(15 * time.Minute)
 				c.WantFile(c.NewestPath("private@nas-d"), "secret", "1")
 				c.WantFile(c.NewestPath("photos@nas-d"), "one", "continued")
 			})
@@ -49,13 +49,13 @@ func TestRecover_TrustsNoHolderUntilTheOwnerDoes(t *testing.T) {
 func TestRecover_PolicySendsNoNewShareToUntrustedTarget(t *testing.T) {
 	meshtest.WithRecoveredHolder(t, meshtest.ProtectByPolicy, func(c, d *meshtest.Member) {
 		d.NewShare("photos/raw", map[string]string{"negative": "1"})
-		time.Sleep(15 * time.Minute)
+		c.Cluster.Advance(15 * time.Minute)
 		if held := c.Committed(d, "photos/raw"); len(held) > 0 {
 			d.T.Errorf("nas-c holds %d snapshots of photos/raw", len(held))
 		}
 		_, err := d.Trust(d.Ctx(), control.TrustAppliance{Appliance: c.Name})
 		d.Check(err)
-		time.Sleep(5 * time.Minute)
+		c.Cluster.Advance(5 * time.Minute)
 		c.WantFile(c.NewestPath("photos/raw@nas-d"), "negative", "1")
 	})
 }
@@ -76,7 +76,7 @@ func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
 			d.Check(err)
 		}
 		d.Restart()
-		time.Sleep(5 * time.Minute)
+		c.Cluster.Advance(5 * time.Minute)
 		c.WantFile(c.NewestPath("photos@nas-d"), "one", "1")
 
 		// A holder that only claims to have a snapshot must not obtain it as a repair.
@@ -89,7 +89,7 @@ func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
 		}
 
 		d.SetTrust(c, true)
-		time.Sleep(5 * time.Minute)
+		c.Cluster.Advance(5 * time.Minute)
 		c.WantFile(c.NewestPath("photos@nas-d"), "one", "continued")
 	})
 }
@@ -109,11 +109,11 @@ func TestRecover_TrustLeavesStoppedTaskDisabled(t *testing.T) {
 			meshtest.WithRecoveredHolder(t, meshtest.ProtectByPolicy, func(c, d *meshtest.Member) {
 				d.Check(stop(d))
 				d.SetTrust(c, true)
-				time.Sleep(5 * time.Minute)
+				c.Cluster.Advance(5 * time.Minute)
 				c.WantFile(c.NewestPath("photos@nas-d"), "one", "1")
 				_, err := d.EnableTask(d.Ctx(), control.TaskRequest{Task: "photos-nas-c"})
 				d.Check(err)
-				time.Sleep(5 * time.Minute)
+				c.Cluster.Advance(5 * time.Minute)
 				c.WantFile(c.NewestPath("photos@nas-d"), "one", "continued")
 			})
 		})
@@ -127,7 +127,7 @@ func TestRecover_ResumesAHolderThatATrustedOneKnows(t *testing.T) {
 		c.Replace("nas-a", d)
 		d.Check(d.RecoverAll())
 		d.Write("photos", map[string]string{"diary": "continued"})
-		time.Sleep(5 * time.Minute)
+		b.Cluster.Advance(5 * time.Minute)
 		c.WantFile(c.NewestPath("photos@nas-d"), "diary", "continued")
 	})
 }

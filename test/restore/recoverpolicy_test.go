@@ -53,7 +53,7 @@ func TestRecover_NamesAVaultsPolicyWhoseNameIsTaken(t *testing.T) {
 		spare.Check(err)
 		wantOmission(spare, "sudo btrmesh policy add usb-2 --all --to usb --every 1h")
 		spare.Write("photos", map[string]string{"one": "later"})
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		spare.WantSynced()
 		if got := spare.Shown("photos-usb"); got.State != control.StateOK {
 			spare.T.Errorf("the recovered task is %s: %s", got.State, got.Reason)

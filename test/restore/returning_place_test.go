@@ -31,14 +31,14 @@ func TestRecover_ContinuesTheReplicasOfAMemberThatReturnsLater(t *testing.T) {
 				_, err := c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 				c.Check(err)
 				c.MustRecover(everything)
-				time.Sleep(10 * time.Minute)
+				f.Advance(10 * time.Minute)
 				b.Admit(c)
 				b.Replace("nas-a", c)
-				time.Sleep(10 * time.Minute) // the policy has its turn before the owner
+				f.Advance(10 * time.Minute) // the policy has its turn before the owner
 				c.WantFirstHint("sudo btrmesh recover")
 
 				c.MustRecover(everything)
-				time.Sleep(10 * time.Minute)
+				f.Advance(10 * time.Minute)
 				c.WantCondition("place.former", false)
 				c.WantCondition("snapshot.abandoned", hasNewerWork)
 				replicas, err := b.Replicas(b.Ctx(), control.Where{})
@@ -57,9 +57,9 @@ func TestRecover_ContinuesTheReplicasOfAVaultThatReturnsLater(t *testing.T) {
 		c.MustRecover(everything)
 		_, err := c.AddVault(c.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		c.Check(err)
-		time.Sleep(10 * time.Minute) // the owner reads the plan
+		c.Cluster.Advance(10 * time.Minute) // the owner reads the plan
 		c.MustRecover(everything)
-		time.Sleep(10 * time.Minute)
+		c.Cluster.Advance(10 * time.Minute)
 		replicas, err := c.Replicas(c.Ctx(), control.Where{})
 		c.Check(err)
 		if len(replicas) != 3 {

@@ -40,7 +40,7 @@ func TestRollback_WorksInPlaceAndCanBeUndone(t *testing.T) {
 		a.RollBack("photos", good)
 		wantGoodTree(a)
 		wantNewestFile(a, "photos/one", "", "good")
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		if !a.RollBack("photos", good).Unchanged || a.SubvolumeOf("photos") != subvolume {
 			a.T.Error("a repeated rollback changed the share, or the subvolume was swapped")
 		}
@@ -98,10 +98,10 @@ func TestRollback_RecreatesDeletedSubvolumes(t *testing.T) {
 			meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 				good := meshtest.SpoilTree(a)
 				a.DeleteShares(deleted...)
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				a.RollBack("photos", good)
 				wantGoodTree(a)
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				b.WantExactly(b.NewestPath("photos/raw@nas-a"), map[string]string{"two": "good"})
 				a.WantTasks("photos-nas-b photos-raw-nas-b")
 				a.WantQuiet()
@@ -115,12 +115,12 @@ func TestRollback_ReclaimsAShareThatWasRecreatedEmpty(t *testing.T) {
 		good := meshtest.SpoilTree(a)
 		a.DeleteShares("photos/raw", "photos")
 		a.NewShare("photos", map[string]string{"stranger": "new"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		if change := a.RollBack("photos", good); !change.SavedUntil.IsZero() {
 			a.T.Errorf("the only copy of the namesake is pinned only until %v", change.SavedUntil)
 		}
 		wantGoodTree(a)
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		b.WantExactly(b.NewestPath("photos@nas-a"), map[string]string{"one": "good"})
 		a.WantQuiet()
 	})
@@ -130,7 +130,7 @@ func TestRollback_LeavesANewerSubvolumeAndSaysSo(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		good := meshtest.SpoilTree(a)
 		a.NewShare("photos/new", map[string]string{"three": "new"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		if warnings := a.RollBack("photos", good).Warnings; len(warnings) != 1 || !strings.Contains(warnings[0], "photos/new") {
 			a.T.Errorf("the warnings are %q, want one about photos/new", warnings)
 		}
@@ -197,7 +197,7 @@ func TestRollback_HalfRestoredShareIsNeitherReplicatedNorSafe(t *testing.T) {
 				good := meshtest.SpoilTree(a)
 				stopHalfWay(a, good)
 				a.Write("photos", map[string]string{"meanwhile": "work"})
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				b.WantExactly(b.NewestPath("photos@nas-a"), map[string]string{"one": "bad"})
 				for _, m := range []*meshtest.Member{a, b} {
 					if state := m.ProtectionOf("photos").State; state != "restoring" {
@@ -206,7 +206,7 @@ func TestRollback_HalfRestoredShareIsNeitherReplicatedNorSafe(t *testing.T) {
 				}
 
 				finish(a, good)
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				wantGoodTree(a)
 				b.WantExactly(b.NewestPath("photos/raw@nas-a"), map[string]string{"two": "good"})
 				if !a.HasSourceSnapshotWith("meanwhile", "work") {
@@ -274,7 +274,7 @@ func TestRollback_BeforeAlarmReturnsOnlyTheAttackedSubvolumes(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.NewShare("docs", meshtest.NumberedFiles(0, 50, "good"))
 		a.Write("photos/raw", meshtest.NumberedFiles(0, 50, "good"))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.WantRefusal(a.TryRollback(control.Rollback{BeforeAlarm: true}), control.CodeSnapshotNotFound)
 		a.Write("docs", meshtest.NumberedFiles(0, 50, "encrypted"))
 		a.Write("photos/raw", meshtest.NumberedFiles(0, 50, "encrypted"))
@@ -288,7 +288,7 @@ func TestRollback_BeforeAlarmReturnsOnlyTheAttackedSubvolumes(t *testing.T) {
 		a.WantExactly("docs", meshtest.NumberedFiles(0, 50, "good"))
 		a.WantFile("photos/raw", "7", "good")
 		a.WantFile("photos", "one", "honest work")
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		b.WantExactly(b.NewestPath("docs@nas-a"), meshtest.NumberedFiles(0, 50, "good"))
 		if now := b.Alarms(); !slices.Equal(now, raised) {
 			a.T.Errorf("the alarms are %q after the rollback, want still %q", now, raised)
@@ -304,7 +304,7 @@ func TestRollback_ToAnUnguardedSnapshotRaisesTheAlarm(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		early := a.Shown("photos-nas-b").Base
 		a.Write("photos", meshtest.NumberedFiles(0, 50, "work"))
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		a.RollBack("photos", early)
 		time.Sleep(time.Minute)
 		b.WantCondition("guard.mass_change", true)
@@ -338,10 +338,10 @@ func TestRollback_RecreatedPartIsProtectedWithoutItsFormerTask(t *testing.T) {
 		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-nas-b"})
 		a.Check(err)
 		a.Move("photos", "pictures")
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.RollBack("pictures", good)
 		a.Write("pictures/raw", map[string]string{"two": "new"})
-		time.Sleep(11 * time.Minute)
+		a.Cluster.Advance(11 * time.Minute)
 		b.WantFile(b.NewestPath("pictures/raw@nas-a"), "two", "new")
 		a.WantQuiet()
 	})
@@ -356,9 +356,9 @@ func TestRollback_LeavesTheTaskWithAPartThatWasMovedOut(t *testing.T) {
 				time.Sleep(pause)
 				a.RollBack("photos", good)
 				wantGoodTree(a)
-				time.Sleep(6 * time.Minute)
+				a.Cluster.Advance(6 * time.Minute)
 				a.Write("negatives", map[string]string{"two": "new"})
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				b.WantFile(b.NewestPath("photos/raw@nas-a"), "two", "new")
 				b.WantFile(b.NewestPath("tank:photos/raw@nas-a"), "two", "good")
 				meshtest.WantProtection("safe safe safe", a, b)

@@ -68,7 +68,7 @@ func TestRestoreTask_ComparesAnExistingPart(t *testing.T) {
 		first := b.NewestName(a, "photos")
 		for _, version := range []string{"2", "3", "4"} { // only nas-b keeps the first
 			a.WriteTree(version)
-			time.Sleep(6 * time.Minute)
+			f.Advance(6 * time.Minute)
 		}
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos", Snapshot: first, As: "copy"}))
 		part := control.RestoreTask{Task: "photos/raw", Snapshot: first, As: "copy/raw"}

@@ -35,7 +35,7 @@ func withLateHolder(t *testing.T, test func(b, c *meshtest.Member)) {
 		a.Halt()
 		takeVaultOver(c, v)
 		c.MustRecover(everything)
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		test(b, c)
 	})
 }
@@ -59,9 +59,9 @@ func TestSuccessor_TaskAddedByHandContinuesTheInheritedReplica(t *testing.T) {
 		b.Replace("nas-a", c)
 		time.Sleep(time.Minute)
 		name := c.Add("photos", b, 3600)
-		time.Sleep(10 * time.Minute)
+		b.Cluster.Advance(10 * time.Minute)
 		c.MustRecover(everything)
-		time.Sleep(10 * time.Minute)
+		b.Cluster.Advance(10 * time.Minute)
 		if replicas, err := b.Fake.Replicas(b.Ctx()); err != nil || len(replicas) != 2 {
 			b.T.Errorf("nas-b has %d replicas, want those of the share and its part: %v", len(replicas), err)
 		}
@@ -88,7 +88,7 @@ func TestSuccessor_NewerWorkIsOfferedUntilItIsRestored(t *testing.T) {
 		b.Replace("nas-a", c)
 		time.Sleep(time.Minute)
 		c.MustRecover(everything)
-		time.Sleep(10 * time.Minute)
+		b.Cluster.Advance(10 * time.Minute)
 		restored := restoreNewerWork(c)
 		c.WantFile(restored+"/raw", "newest", "only on nas-b")
 		time.Sleep(time.Minute)
@@ -163,7 +163,7 @@ func TestRecover_UsesThePresentNamesAfterTheHolderCrashed(t *testing.T) {
 		a.Check(a.Fake.RenameShare("docs", "papers"))
 		a.Check(a.Fake.RenameShare("photos/raw", "photos/originals"))
 		a.WantSynced()
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		a.Crash()
 		b.Crash()
 

@@ -81,7 +81,7 @@ func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 		if err := <-ended; err == nil {
 			t.Error("restored, though the daemon was stopped")
 		}
-		time.Sleep(10 * time.Minute)
+		f.Advance(10 * time.Minute)
 		wantNoRestoreLeftovers(b, a)
 		b.Volume.Slow(0)
 		if err := a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {

@@ -37,7 +37,7 @@ func unplug(a *meshtest.Member) {
 
 func plugBack(a *meshtest.Member) {
 	a.USB.Unmount(nil)
-	time.Sleep(10 * time.Minute)
+	a.Cluster.Advance(10 * time.Minute)
 }
 
 const asksForDisk = "nas-a:usb was not searched: its disk is not mounted; plug it in and mount it"
@@ -53,7 +53,7 @@ func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
 	withFoundDisk(t, func(a *meshtest.Member, diskTask string) {
 		unplug(a)
 		a.SwapDisk()
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		if gaps := previewOf(a, everything).Gaps; len(gaps) != 1 || gaps[0].Pool != "usb" {
 			a.T.Errorf("the plan has the gaps %+v", gaps)
 		}
@@ -76,7 +76,7 @@ func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
 		plugBack(a)
 		a.MustRecover(everything)
 		a.WantTree("photos", "1")
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		a.WantShare("photos", "safe", 1)
 		a.WantQuiet()
 	})
@@ -125,7 +125,7 @@ func TestReplacementDisk_IsRecoveredAlthoughItHasSharesAlready(t *testing.T) {
 		a.SwapDisk()
 		a.NewShare("photos", nil)
 		a.NewShare("docs", map[string]string{"letter": "new"})
-		time.Sleep(20 * time.Minute)
+		a.Cluster.Advance(20 * time.Minute)
 		want := "for now called " + interimName(a) + ", replaces it: sudo btrmesh pool adopt tank"
 		if gone := a.ConditionsOf("pool.gone"); len(gone) != 1 || !strings.Contains(strings.Join(gone[0].Hints, "\n"), want) {
 			a.T.Errorf("the warnings about the pool are %+v", gone)
@@ -133,7 +133,7 @@ func TestReplacementDisk_IsRecoveredAlthoughItHasSharesAlready(t *testing.T) {
 
 		a.Check(recoverOntoNewDisk(a))
 		a.WantTree("photos", "1")
-		time.Sleep(20 * time.Minute)
+		a.Cluster.Advance(20 * time.Minute)
 		a.WantShare("photos", "safe", 1)
 		a.WantShare("docs", "safe", 1)
 		a.WantQuiet()
@@ -145,7 +145,7 @@ func TestReplacementDisk_StaysAPoolOfItsOwnIfTheOwnerProtectsAShare(t *testing.T
 		a.SwapDisk()
 		a.NewShare("docs", map[string]string{"letter": "new"})
 		a.MustProtect(control.SetPolicy{To: []string{"nas-a:usb"}}, "docs")
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		a.WantShare("docs", "safe", 1)
 	})
 }

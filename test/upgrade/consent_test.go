@@ -52,7 +52,7 @@ func TestUpgrade_TrustsOnlyTheGrantsThatExist(t *testing.T) {
 				b.Crash()
 				time.Sleep(time.Minute)
 				a.NewShare("music", map[string]string{"song": "la"})
-				time.Sleep(11 * time.Minute)
+				a.Cluster.Advance(11 * time.Minute)
 				if grantsEarly {
 					c.WantReplicaOf(a, "music")
 				} else {

@@ -47,7 +47,7 @@ func TestJSON_KeepsRunFieldsOfFirstRelease(t *testing.T) {
 		wantJSON(a, route+"/history", sending)
 		wantJSON(b, "/v1/receive/photos@nas-a/history", map[string]any{"progress.state": "receiving"})
 
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		sent := a.Last(task)
 		stream, data := float64(sent.StreamBytes), float64(sent.DataBytes)
 		wantJSON(a, route, map[string]any{"last.at": sent.Ended.Format(time.RFC3339Nano), "streams.data_out_bytes": data})

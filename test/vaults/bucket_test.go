@@ -117,7 +117,7 @@ func TestBucket_RecoversWithReadOnlyCredentials(t *testing.T) {
 		if len(added.Warnings) != 2 {
 			a.T.Errorf("the warnings are %q, want one about writing", added.Warnings)
 		}
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		spare.Check(spare.RecoverAll())
 		spare.WantFile("photos", "one", "good")
 	})

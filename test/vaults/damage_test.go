@@ -27,7 +27,7 @@ func TestVault_UnpluggedDiskIsNotWrittenAndCatchesUp(t *testing.T) {
 		a.WantCondition("pool.gone", true)
 		skipDays(a, 3)
 		plugIn()
-		time.Sleep(5 * time.Minute)
+		a.Cluster.Advance(5 * time.Minute)
 		a.WantShare("photos", "safe", 1)
 		a.WantCondition("pool.gone", false)
 		a.WantCondition("vault.harmed", false)

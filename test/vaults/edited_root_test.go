@@ -50,7 +50,7 @@ func TestRestic_EditIsNoMassChange(t *testing.T) {
 		a.WantCondition("guard.mass_change", false)
 		a.Halt()
 		takeOver(spare, u.Vault)
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		spare.WantCondition("guard.mass_change", false)
 	})
 }

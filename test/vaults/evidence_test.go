@@ -115,7 +115,7 @@ func TestEvidence_FailedReadCountsUntilACheckDisprovesIt(t *testing.T) {
 				meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
 					server.Inject(failingData(fault))
 					command(a, add)
-					for _, step := range []func(){func() {}, a.Restart, func() { time.Sleep(6 * time.Minute) }} {
+					for _, step := range []func(){func() {}, a.Restart, func() { a.Cluster.Advance(6 * time.Minute) }} {
 						step()
 						if a.ProtectionOf("photos").State == "safe" {
 							a.T.Fatal("the share is safe")

@@ -76,7 +76,7 @@ func TestGuest_CodeFillsTheHostsNewDisk(t *testing.T) {
 		if !added.Created || added.Sheet != nil || len(added.Warnings) != 1 {
 			f.T.Errorf("added %+v, want a new vault without a new sheet, and a warning about its history", added)
 		}
-		time.Sleep(5 * time.Minute)
+		f.Advance(5 * time.Minute)
 		f.A.WantShare("photos", "safe", 1)
 		f.wantWholeCopy()
 	})

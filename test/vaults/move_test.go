@@ -179,7 +179,7 @@ func TestMove_IncompleteDiskAtTheSameMountPoint(t *testing.T) {
 		time.Sleep(time.Minute)
 		loseData(a.T, v.Dir+".away")
 		plugIn()
-		time.Sleep(5 * time.Minute)
+		a.Cluster.Advance(5 * time.Minute)
 		a.WantCondition("vault.harmed", true)
 		a.WantShare("photos", "safe", 1)
 		a.Halt()
@@ -202,7 +202,7 @@ func TestMove_IncompleteCopyWithoutAnOutage(t *testing.T) {
 				if isOff {
 					a.Start()
 				}
-				time.Sleep(5 * time.Minute)
+				a.Cluster.Advance(5 * time.Minute)
 				a.WantCondition("vault.harmed", true)
 				a.WantShare("photos", "safe", 1)
 				a.Halt()

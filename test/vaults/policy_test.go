@@ -16,7 +16,7 @@ func TestVault_StandsInForNoPeer(t *testing.T) {
 		a.MustAddVault("second")
 		a.MustProtect(meshtest.HourlyTo("usb", "second"))
 		a.NewShare("docs", map[string]string{"three": "new"})
-		time.Sleep(10 * time.Minute)
+		a.Cluster.Advance(10 * time.Minute)
 		a.WantTasks("docs-nas-b docs-second docs-usb photos-nas-b photos-raw-nas-b photos-raw-second photos-raw-usb photos-second photos-usb")
 		a.WantShare("docs", "safe", 3)
 		b.WantShare("docs", "safe", 3)
@@ -57,7 +57,7 @@ func TestSync_WaitsForAVaultThatWasJustPluggedIn(t *testing.T) {
 		_, err := a.EditPolicy(a.Ctx(), edit)
 		a.Check(err)
 		plugIn := unplug(a.T, first)
-		time.Sleep(10*time.Minute + 7*time.Second) // between two periodic probes
+		a.Cluster.Advance(10*time.Minute + 7*time.Second) // between two periodic probes
 		a.Write("photos", map[string]string{"one": "newer"})
 		unplug(a.T, second)
 		plugIn()
@@ -106,7 +106,7 @@ func TestVault_HidesNoOfflinePeerInEitherOrderOfPolicies(t *testing.T) {
 				time.Sleep(time.Minute)
 				meshtest.WantProtection("safe", a)
 				b.Crash()
-				time.Sleep(10 * time.Minute)
+				f.Advance(10 * time.Minute)
 				meshtest.WantProtection("too_few_copies", a)
 			})
 		})

@@ -75,7 +75,7 @@ func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 		}
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		spare.Check(err)
-		time.Sleep(5 * time.Minute) // the first check deletes the files
+		a.Cluster.Advance(5 * time.Minute) // the first check deletes the files
 		meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete,
 			"vault/usb was searched, but 2 snapshots in it cannot be read because of damage")
 		spare.WantFile("photos", "one", "good")

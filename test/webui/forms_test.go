@@ -95,7 +95,7 @@ func TestWeb_RestoreSelectedNamesItsRestorePoint(t *testing.T) {
 		id, value := tick()
 		user.WantText("/shares/tank:photos?do=restore-files&select="+url.QueryEscape(value), "This restores one from the restore point of today")
 		a.Write("photos", map[string]string{"one": "changed"})
-		time.Sleep(6 * time.Minute)
+		f.Advance(6 * time.Minute)
 		if laterID, laterValue := tick(); laterValue == value || laterID == id {
 			f.T.Errorf("the tick %s for %s became %s for %s", id, value, laterID, laterValue)
 		}

@@ -20,7 +20,7 @@ func TestWeb_RollbackDoesOnlyWhatItHasShown(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		for _, content := range []string{"good", "encrypted"} {
 			a.Write("photos", meshtest.NumberedFiles(0, 50, content))
-			time.Sleep(6 * time.Minute)
+			a.Cluster.Advance(6 * time.Minute)
 		}
 		const dialog = "/?do=rollback&state=alarm"
 		user := a.Browse()

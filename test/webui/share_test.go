@@ -66,7 +66,7 @@ func TestWeb_SharePageOffersUndoOnlyAfterRollback(t *testing.T) {
 			if err != nil {
 				f.T.Fatal(err)
 			}
-			time.Sleep(10 * time.Minute)
+			f.Advance(10 * time.Minute)
 		}
 		time.Sleep(time.Minute)
 		a.Write("photos", map[string]string{"new": "x"})
@@ -136,7 +136,7 @@ func TestWeb_FileBrowserRollsBackOneFolder(t *testing.T) {
 	meshtest.WithPair(t, 300, func(_ *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		const page = "/shares/tank:photos?path=app"
 		a.Write("photos", map[string]string{"app/db": "good"})
-		time.Sleep(6 * time.Minute)
+		a.Cluster.Advance(6 * time.Minute)
 		a.Write("photos", map[string]string{"app/db": "bad", "one": "work"})
 		user := a.Browse()
 		user.WantText(page, "Bring back recently deleted files…")

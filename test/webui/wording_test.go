@@ -93,7 +93,7 @@ func TestWeb_DescribesADeadApplianceAndItsVaults(t *testing.T) {
 	withThreeTwoOne(t, func(a, b *meshtest.Browser) {
 		b.Get("/places")
 		a.Halt()
-		time.Sleep(5 * time.Minute)
+		a.Cluster.Advance(5 * time.Minute)
 		wantPlain(b, "/", "It is lost…")
 		wantPlain(b, "/places", "1 of 4 places are connected", "It holds 2 shares", "only from nas-a", "Move copies away…", "It is lost…")
 		if page := b.Get("/places").Body.String(); strings.Contains(page, "no copies") || strings.Contains(page, "Replace…") {

@@ -43,6 +43,8 @@ type Cluster struct {
 	locals atomic.Int64 // sockets that localSocket has opened
 	seeds  atomic.Int64 // see nextSeed
 
+	skipped atomic.Int64 // nanoseconds; see Advance
+
 	TCP simtcp.Network // only for the members that have hasTCP
 
 	bucket atomic.Pointer[s3test.Fake] // the only S3 server that the nodes can reach; nil if there is none

@@ -104,7 +104,7 @@ func SpoilTree(a *Member) (good string) {
 	good = a.Shown("photos-nas-b").Base
 	a.Write("photos", map[string]string{"one": "bad"})
 	a.Write("photos/raw", map[string]string{"two": "bad"})
-	time.Sleep(6 * time.Minute)
+	a.Cluster.Advance(6 * time.Minute)
 	return good
 }
 

@@ -183,7 +183,7 @@ func WithRecoveredHolder(t *testing.T, protect func(a, c *Member), test func(c, 
 		}
 		d.Check(d.RecoverAll())
 		d.Write("photos", map[string]string{"one": "continued"})
-		time.Sleep(15 * time.Minute)
+		f.Advance(15 * time.Minute)
 		c.WantFile(c.NewestPath("photos@nas-d"), "one", "1")
 		if held := c.Committed(d, "private"); len(held) > 0 {
 			f.T.Fatalf("nas-c holds %d snapshots of private", len(held))
@@ -230,7 +230,7 @@ func WithTree(t *testing.T, byPolicy bool, test func(f *Cluster, a, b, c *Member
 				time.Sleep(7 * time.Second)
 			}
 		}
-		time.Sleep(11 * time.Minute)
+		f.Advance(11 * time.Minute)
 		test(f, a, b, c)
 	})
 }
