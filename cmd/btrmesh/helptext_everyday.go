@@ -19,7 +19,8 @@ var everydayDocs = map[string]commandDoc{
 		group:   groupEveryDay,
 		summary: "Copy the latest changes now and wait",
 		details: "It runs every enabled task of the shares and their nested subvolumes, or of all shares. " +
-			"It fails unless everything was copied, and names the places that are offline or unplugged. " +
+			"It fails if a copy fails, or if no place has the present state of a share. A place with --away may be absent, " +
+			"unless all places of a share are unplugged disks. " +
 			"With --to, only that place counts. It must not be away, and the command waits until its disk can be unmounted.",
 		examples: []string{"sudo btrmesh sync", "sudo btrmesh sync photos", "sudo btrmesh sync --to nas-b"},
 	},

@@ -93,7 +93,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		result.Copies = append(result.Copies, a.syncCopy(one))
 	}
 	if place.isAll() {
-		requireOneDisk(ended, result.Copies)
+		a.failUncopied(ctx, ended, result.Copies)
 	} else {
 		a.failAway(result.Copies)
 	}

@@ -172,22 +172,6 @@ func (a *API) blockedError(t state.Task, reason string) *control.Error {
 	return e.Hint(shell.Command("btrmesh task show %s", t.Name))
 }
 
-// requireOneDisk fails the copies of the shares whose places are all unplugged disks. copies corresponds to all.
-func requireOneDisk(all []tasks.Syncing, copies []control.SyncCopy) {
-	hasPlace := map[btrfs.UUID]bool{}
-	for _, one := range all {
-		if (one.State != tasks.SyncAway || one.Asleep) && !one.Task.LocalOnly {
-			hasPlace[one.Task.ShareUUID] = true
-		}
-	}
-	for i, one := range all {
-		if one.State == tasks.SyncAway && !hasPlace[one.Task.ShareUUID] {
-			copies[i].Error = control.Errorf(control.CodePoolAbsent, "the disk is not mounted, and no other place took the copy.").
-				Hint("plug in and mount a disk, then: sudo btrmesh sync")
-		}
-	}
-}
-
 // failsSync reports whether a copy makes the sync fail. It is the only place that decides this.
 func failsSync(c control.SyncCopy) bool { return c.Error != nil }
 

@@ -13,10 +13,13 @@ func (d *drill) letTargetSleep() {
 	before := d.live.status().Warnings
 	p.host.shutDown()
 	d.absent = p
-	d.work()
 	var synced result
 	if !eventually(*patience, func() bool { synced = d.live.run("sync"); return synced.ok() }) {
 		d.fail(hintsLeadHome, "sync fails while %s may be off: %s", p, synced)
+	}
+	d.work()
+	if synced = d.live.run("sync"); synced.ok() {
+		d.fail(nothingVanishes, "sync succeeds although no place has the new files: %s", synced)
 	}
 	for _, c := range d.live.status().Warnings {
 		if !slices.ContainsFunc(before, func(earlier cause) bool { return earlier.Code == c.Code }) {

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
 
@@ -18,8 +19,11 @@ func TestGuide_LetTheSecondNASSleep(t *testing.T) {
 	r.Follow("maintenance.md", "Let the second NAS sleep")
 	r.A.Must("sync")
 	r.B.Kill(syscall.SIGKILL)
-	r.Write(r.A, "second")
 	r.Follow("maintenance.md", "While it is off")
+	r.Write(r.A, "second")
+	for _, command := range [][]string{{"sync", "--dry-run"}, {"sync"}} {
+		r.A.Refuses(control.Errorf(control.CodeSyncIncomplete, "").Exit, "switch nas-b on", command...)
+	}
 	r.A.Must("status", "--check")
 	r.B.Start()
 	r.A.Eventually(lab.Patience, "the copies to catch up", func() bool {

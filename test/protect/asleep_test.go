@@ -36,7 +36,7 @@ func TestSleepingNAS_IsCalmUntilOverdue(t *testing.T) {
 		m.A.WantQuiet()
 		m.C.WantQuiet()
 		meshtest.WantProtection("away away", m.A, m.C)
-		if copies := m.A.WantSynced().Copies; copies[0].Result != control.ResultAway || copies[0].Place != "nas-b:tank" {
+		if copies := m.A.WantSyncFailure("photos/raw → nas-b:tank: nas-b is off").Copies; copies[0].Result != control.ResultAway || copies[0].Place != "nas-b:tank" {
 			t.Errorf("the sync has %+v", copies)
 		}
 		st := m.A.Overview()
@@ -76,7 +76,7 @@ func TestSleepingNAS_MayBeSwitchedOffDuringARun(t *testing.T) {
 				m.A.Write("photos", map[string]string{"video": video})
 				m.A.Trigger("photos-tank", false)
 				switchOff(m)
-				m.A.WantSynced()
+				m.A.WantSyncFailure("nas-b is off")
 				m.WantAlerts(30 * time.Minute)
 				m.A.WantQuiet()
 
