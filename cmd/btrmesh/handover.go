@@ -32,7 +32,9 @@ func runTaskHandOver(s *session) error {
 		return control.Errorf(control.CodeRunFailed, "the daemon did not report the end of the handover.").
 			Hint(shell.Command("sudo btrmesh task handover %s", req.Task))
 	}
-	return s.block(handedOverLines(*display.last.Done)...)
+	done := *display.last.Done
+	done.Warnings = s.notOnScreen(done.Warnings)
+	return s.block(handedOverLines(done)...)
 }
 
 // handoverDisplay shows the progress of a handover.
@@ -49,6 +51,8 @@ func (d *handoverDisplay) show(a control.Answer[control.Handover]) error {
 	switch {
 	case d.json:
 		return d.raw(a.Raw)
+	case now.Caveat != "":
+		return d.warnOnce([]string{now.Caveat})
 	case now.Waiting != "" && now.Waiting != before.Waiting:
 		return errors.Join(d.bar.clear(), d.note("waiting: "+now.Waiting))
 	case now.Begun:

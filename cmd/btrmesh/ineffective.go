@@ -135,6 +135,14 @@ func (s *session) warnOfResponse(response any) error {
 	return nil
 }
 
+// notOnScreen omits the warnings that warnOnce has printed, unless the output is redirected.
+func (s *session) notOnScreen(warnings []string) []string {
+	if !s.out.terminal || !s.err.terminal {
+		return warnings
+	}
+	return slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(s.warned, warning) })
+}
+
 // warnOnce prints warnings to stderr, even with --quiet. It omits those that a preview has printed.
 func (s *session) warnOnce(warnings []string) error {
 	for _, warning := range warnings {

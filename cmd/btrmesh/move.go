@@ -136,6 +136,8 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 			return s.raw(a.Raw)
 		case !last.EndedAt.IsZero():
 			return nil
+		case len(last.Warnings) > 0:
+			return errors.Join(bar.clear(), s.warnOnce(last.Warnings))
 		case isWaiting && !s.err.terminal:
 			return bar.announce(last.Step)
 		case last.DoneBytes == 0:
@@ -153,6 +155,9 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 	case last.EndedAt.IsZero():
 		return control.Errorf(control.CodeInterrupted, "the daemon stopped before the %s ended.", s.line.Command.Name).
 			Fact("repeat the command to complete it")
+	}
+	for i, c := range last.Shares {
+		last.Shares[i].Warnings = s.notOnScreen(c.Warnings)
 	}
 	if lines := s.ShareOperation(last, s.dry.DryRun); !s.json && len(lines) > 0 {
 		if err := s.block(lines...); err != nil {

@@ -15,7 +15,11 @@ import (
 
 // HandOver runs a task and then begins the planned move of its share to the target. The daemon completes it.
 func (a *API) HandOver(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
-	h, err := a.beginHandover(ctx, req, func(string, uint64) error { return nil })
+	planned, err := a.planHandover(ctx, req.Task)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	h, err := a.beginHandover(ctx, planned.Task, req.Dry, func(string, uint64) error { return nil })
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -24,8 +28,17 @@ func (a *API) HandOver(ctx context.Context, req control.TaskRequest) (control.Ta
 
 // FollowHandOver is like HandOver, but sends the progress until the handover is complete.
 func (a *API) FollowHandOver(ctx context.Context, req control.TaskRequest, send func(control.Handover) error) error {
+	planned, err := a.planHandover(ctx, req.Task)
+	if err != nil {
+		return err
+	}
+	for _, warning := range describeNotices(a.svc.Failover.FreezeNotices(planned.Share)) {
+		if err := send(control.Handover{Caveat: warning}); err != nil {
+			return err
+		}
+	}
 	var progress control.Handover
-	h, err := a.beginHandover(ctx, req, func(task string, number uint64) (err error) {
+	h, err := a.beginHandover(ctx, planned.Task, req.Dry, func(task string, number uint64) (err error) {
 		if progress.Run, err = a.RunAt(task, number); err != nil {
 			return err
 		}
@@ -53,15 +66,15 @@ func (a *API) FollowHandOver(ctx context.Context, req control.TaskRequest, send 
 	return send(progress)
 }
 
-func (a *API) beginHandover(ctx context.Context, req control.TaskRequest, watch func(string, uint64) error) (tasks.Handover, error) {
-	t, err := a.resolveTask(req.Task)
+func (a *API) planHandover(ctx context.Context, task string) (tasks.Handover, error) {
+	t, err := a.resolveTask(task)
 	if err != nil {
 		return tasks.Handover{}, err
 	}
 	if err := requireBtrfs(t.TargetPool); err != nil {
 		return tasks.Handover{}, err
 	}
-	planned, err := a.svc.Tasks.HandOver(ctx, t, true, watch)
+	planned, err := a.svc.Tasks.HandOver(ctx, t, true, nil)
 	if err != nil {
 		return tasks.Handover{}, err
 	}
@@ -70,7 +83,11 @@ func (a *API) beginHandover(ctx context.Context, req control.TaskRequest, watch 
 			return tasks.Handover{}, err
 		}
 	}
-	h, err := a.svc.Tasks.HandOver(ctx, t, req.DryRun, watch)
+	return planned, nil
+}
+
+func (a *API) beginHandover(ctx context.Context, t state.Task, dry control.Dry, watch func(string, uint64) error) (tasks.Handover, error) {
+	h, err := a.svc.Tasks.HandOver(ctx, t, dry.DryRun, watch)
 	if failed, ok := errors.AsType[*tasks.RunError](err); ok {
 		return tasks.Handover{}, fail.OfRun(a.svc.View.Run(failed.Run))
 	}

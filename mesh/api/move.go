@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
@@ -310,11 +311,32 @@ func (a *API) doShareWork(
 		status.Err = err
 		return sendStatus(status, result)
 	}
+	if a.svc.Failover.Rockstor && slices.Contains(freezingKinds, kind) {
+		if err := announceFreeze(ctx, work, operation.Status{Kind: kind, StartedAt: a.Now()}, sendStatus); err != nil {
+			return err
+		}
+	}
 	o, err := work.Start(ctx)
 	if err != nil {
 		return err
 	}
 	return o.Follow(ctx, sendStatus)
+}
+
+// freezingKinds are the operations that make shares read-only.
+var freezingKinds = []string{control.KindHandover, control.KindLeave, control.KindUndo}
+
+// announceFreeze sends the settings that Rockstor will forget, before work has changed anything.
+func announceFreeze(ctx context.Context, work revert.Work, status operation.Status, send func(operation.Status, revert.Changes) error) error {
+	if err := send(status, revert.Changes{}); err != nil { // the client waits only briefly for a first answer
+		return err
+	}
+	plan, _ := work.Preview(WithQuickPreview(ctx)) // the work reports its own failures, and goes on with the other shares
+	var announced revert.Changes
+	for _, c := range plan.Shares {
+		announced.Notices = append(announced.Notices, seq.Filter(c.Notices, failover.IsFreezeNotice)...)
+	}
+	return send(status, announced)
 }
 
 // withSearchSteps returns a context whose searches for open files call show, at most once a second.

@@ -107,7 +107,12 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 		return fmt.Sprintf("%q is called %s here, because Rockstor cannot read that name or already uses it", n.Names[0], n.Names[1]), true
 	case restore.RockstorForgets:
 		return "Rockstor forgets " + n.Names[0] + " once it is read-only, with its exports and Rock-on volumes, " +
-			"because it was made from a snapshot. Note those settings first", true
+			"because it was made from a snapshot. Add them again wherever the share is in use next", true
+	case restore.RockstorExport:
+		e := n.Export
+		return control.Plain(fmt.Sprintf("the %s export of %s is %s %s", e.Protocol, n.Names[0], e.Name, strings.Join(e.Settings, "; "))), true
+	case restore.RockstorExportsUnread:
+		return "not all exports of " + n.Names[0] + " can be listed: " + control.Plain(n.Problem), true
 	case restore.PoolUnread:
 		return fmt.Sprintf("pool %s was not searched, and may have other or newer copies: %s", n.Pool, n.Problem), true
 	}

@@ -76,8 +76,10 @@ func (r Run) state() State {
 
 type handoverJSON struct {
 	runJSON
+	Caveat  string      `json:"caveat,omitempty"`
 	Begun   bool        `json:"begun,omitempty"`
 	Waiting string      `json:"waiting,omitempty"`
+	Step    string      `json:"step,omitempty"`
 	Done    *TaskChange `json:"done,omitempty"`
 }
 
@@ -85,7 +87,7 @@ type handoverJSON struct {
 func (h Handover) MarshalJSON() ([]byte, error) { return json.Marshal(h.jsonForm()) }
 
 func (h Handover) jsonForm() handoverJSON {
-	return handoverJSON{h.Run.jsonForm(), h.Begun, h.Waiting, h.Done}
+	return handoverJSON{h.Run.jsonForm(), h.Caveat, h.Begun, h.Waiting, h.Step, h.Done}
 }
 
 type statusJSON struct {

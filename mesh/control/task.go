@@ -211,6 +211,7 @@ type TaskChange struct {
 // share is still writable.
 type Handover struct {
 	Run
+	Caveat  string      `json:"caveat,omitempty"`  // alone in an item that precedes any change: a setting that Rockstor will forget
 	Begun   bool        `json:"begun,omitempty"`   // the daemon will complete it even if the client leaves
 	Waiting string      `json:"waiting,omitempty"` // what delays it once it has begun
 	Step    string      `json:"step,omitempty"`    // the progress of a search for open files

@@ -70,7 +70,7 @@ func (h *handingOver) run(ctx context.Context) error {
 	if h.table, err = state.Read(h.Store, shares.Read); err != nil {
 		return err
 	}
-	links, roots, err := h.linksOf(wanted)
+	links, roots, err := h.linksOf(ctx, wanted)
 	if err != nil || len(links) == 0 {
 		return err
 	}
@@ -154,14 +154,18 @@ func (h *handingOver) selectShares(ctx context.Context) ([]*sharetree.Share, err
 }
 
 // linksOf returns the link to the target of each whole share, with its stored task. A dry run lists the shares that lack one in its result.
-func (h *handingOver) linksOf(wanted []*sharetree.Share) (links []sharetree.Link, stored []state.Task, err error) {
+func (h *handingOver) linksOf(ctx context.Context, wanted []*sharetree.Share) (links []sharetree.Link, stored []state.Task, err error) {
 	for _, s := range wanted {
 		if l, isSent := s.HandoverLink(h.req.Target.ID); isSent {
 			links = append(links, l)
 		} else if !h.dry {
 			return nil, nil, fmt.Errorf("%s has no task to %s", s.Name, h.req.Target.Name)
 		} else {
-			h.result.Shares = append(h.result.Shares, revert.Change{Share: s.Name, Pool: s.PoolName, Nested: len(s.WithParts()) - 1})
+			change := revert.Change{Share: s.Name, Pool: s.PoolName, Nested: len(s.WithParts()) - 1}
+			if change.Notices, err = h.freezeNoticesOf(ctx, s); err != nil {
+				return nil, nil, err
+			}
+			h.result.Shares = append(h.result.Shares, change)
 		}
 	}
 	links = sharetree.Carriers(links)

@@ -2,25 +2,59 @@ package failover
 
 import (
 	"context"
+	"os"
 	"path"
 	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/shares"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
-// FreezeNotices warns if Rockstor will forget a share once it is read-only.
+// FreezeNotices warns if Rockstor will forget a share once it is read-only, and lists the exports that it has now.
 func (svc *Service) FreezeNotices(s btrfs.Share) []restore.Notice {
 	if !svc.Rockstor || s.ReadOnly || s.MadeFrom.IsZero() || !restore.IsAtTop(s.Name) {
 		return nil
 	}
-	return []restore.Notice{{Kind: restore.RockstorForgets, Names: []string{s.Name}}}
+	names := []string{s.Name}
+	notices := []restore.Notice{{Kind: restore.RockstorForgets, Names: names}}
+	exports, err := rockstor.Exports(os.DirFS("/"), path.Base(s.Name))
+	for _, export := range exports {
+		notices = append(notices, restore.Notice{Kind: restore.RockstorExport, Names: names, Export: export})
+	}
+	if err != nil {
+		notices = append(notices, restore.Notice{Kind: restore.RockstorExportsUnread, Names: names, Problem: err.Error()})
+	}
+	return notices
+}
+
+// IsFreezeNotice reports whether n is from FreezeNotices.
+func IsFreezeNotice(n restore.Notice) bool {
+	return n.Kind == restore.RockstorForgets || n.Kind == restore.RockstorExport || n.Kind == restore.RockstorExportsUnread
+}
+
+// freezeNoticesOf is like FreezeNotices for a share that may have no task yet.
+func (svc *Service) freezeNoticesOf(ctx context.Context, s *sharetree.Share) ([]restore.Notice, error) {
+	if !svc.Rockstor {
+		return nil, nil
+	}
+	pool, leave, err := svc.Pools.Look(ctx, svc.Pools.Of(s.Pool, s.PoolName))
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	share, _, err := restore.FindSubvolume(ctx, pool, s.Name)
+	if err != nil {
+		return nil, err
+	}
+	return svc.FreezeNotices(share), nil
 }
 
 // CheckTakeBack fails if Rockstor could not cope with the share of a task becoming writable again.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/step"
@@ -107,9 +108,11 @@ const (
 	IgnoredFilesStay      // like Filtered, but in place, where those files are not changed
 	AbsentFromVault       // the shares Names had tasks for the vault Pool, but have no snapshot in it
 
-	RockstorSeesSnapshot // Rockstor takes the new subvolume Names[0] for a snapshot
-	RockstorForgets      // Rockstor drops the share Names[0] once it is read-only
-	RockstorNeedsName    // the share Names[0] is called Names[1] here
+	RockstorSeesSnapshot  // Rockstor takes the new subvolume Names[0] for a snapshot
+	RockstorForgets       // Rockstor drops the share Names[0] once it is read-only
+	RockstorExport        // Export goes with the share Names[0]
+	RockstorExportsUnread // Problem hides exports of the share Names[0]
+	RockstorNeedsName     // the share Names[0] is called Names[1] here
 )
 
 // Notice is a fact that the owner should know about a restore.
@@ -131,6 +134,7 @@ type Notice struct {
 	Folder                     FormerFolder
 	Moved                      EarlierFiles
 	Until                      time.Time
+	Export                     rockstor.Export
 }
 
 // LastCopy locates the copy of a share or part that no task continues.
