@@ -14,14 +14,14 @@ import (
 	"btrmesh/mesh/internal/text/warning"
 )
 
-// coverageWarnings looks at the mounts again, and describes the findings that the owner has not accepted.
+// coverageWarnings looks at the mounts again, and describes the findings that need a decision.
 func (a *API) coverageWarnings(ctx context.Context, planned ...string) (warnings []string) {
 	found, err := a.svc.Inventory.Findings(ctx, planned)
 	if err != nil {
 		return []string{"the mounts were not checked: " + err.Error()}
 	}
 	for _, f := range found {
-		if !f.Accepted && f.Kind != coverage.NotMounted {
+		if f.NeedsDecision() && f.Kind != coverage.NotMounted {
 			warnings = append(warnings, apiview.FindingText(f))
 		}
 	}

@@ -66,6 +66,7 @@ func TestMountInsideShare_WithholdsSafeUntilAccepted(t *testing.T) {
 	wantMention(a, warning, "rollback", "photos", "--to", "latest", "--yes")
 	lab.MustRun(t, "umount", share+"/archive")
 	bind(t, t.TempDir(), share+"/archive")
+	a.InPool("echo new > photos/archive/film") // the directory may be in memory
 	lab.WantShares("uncovered", a, b)
 	lab.MustRun(t, "umount", share+"/archive")
 	lab.WantShares("safe", a, b)

@@ -25,6 +25,9 @@ func (d Disk) Image() string {
 // OfBtrfs returns the disk of the mounted btrfs with the given UUID.
 func OfBtrfs(uuid string) Disk { return only(entriesOf("/sys/fs/btrfs/" + uuid + "/devices")) }
 
+// OfDevice returns the disk of a device that the kernel has named, such as /dev/loop0p1.
+func OfDevice(device string) Disk { return beneath("/sys/class/block/" + filepath.Base(device)) }
+
 // OfPath returns the disk of a directory that is not on btrfs.
 func OfPath(dir string) (Disk, error) {
 	var st unix.Stat_t

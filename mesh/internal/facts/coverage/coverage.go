@@ -32,6 +32,16 @@ const (
 // Code returns the code of the warning about k.
 func (k Kind) Code() string { return "share." + string(k) }
 
+// Content says whether a finding is about files without a copy. Only a MountInside may not be.
+type Content uint8
+
+// The contents.
+const (
+	UncopiedFiles Content = iota
+	NoFiles               // an empty file system in memory
+	CopiedImage           // a read-only view of an image file that has a copy
+)
+
 // Share is a local share or part.
 type Share struct {
 	btrfs.Share
@@ -57,12 +67,16 @@ type Finding struct {
 	Other  Share        // that has the files in use; zero if they are in no writable share
 	Files  uint64       // for ReplacedChanged; see Machine.Changed
 
+	Content Content
 	Ignored Omission // for MountInside, if Other is copied without the mounted folder
 
 	Snapshots []string // the mount points of the snapshots on display in Mount, which keep it busy
 
 	Accepted bool // the owner has dismissed its warning
 }
+
+// NeedsDecision reports whether files lack a copy without the owner's consent.
+func (f Finding) NeedsDecision() bool { return f.Content == UncopiedFiles && !f.Accepted }
 
 // Path returns where the files are.
 func (f Finding) Path() string {
@@ -102,12 +116,14 @@ type Machine struct {
 	StateDir   string                // the owner may mount something there to keep the keys out of a share
 	Changed    map[btrfs.UUID]uint64 // by replaced subvolume or visible snapshot, a checksum of the files saved in it since; zero if none
 
-	BackupDisks []string // the mount points that show a pool or vault, and no files without a copy
+	BackupDisks []string                   // the mount points that show a pool or vault, and no files without a copy
+	Empty       []string                   // the mount points that are known to show no file
+	Images      map[string]mounts.Location // by mount point, the file behind a loop device
 }
 
 // NewMachine returns a machine without mounts or shares.
 func NewMachine() Machine {
-	return Machine{Subvolumes: map[string]Subvolume{}, Changed: map[btrfs.UUID]uint64{}}
+	return Machine{Subvolumes: map[string]Subvolume{}, Changed: map[btrfs.UUID]uint64{}, Images: map[string]mounts.Location{}}
 }
 
 // Subvolume is the subvolume that a mount shows.
@@ -128,9 +144,15 @@ func Compare(m Machine) (found []Finding) {
 		} else {
 			f, differs = m.mountInside(mount)
 		}
+		if !differs {
+			continue
+		}
 		// A mount propagates to every mount of the share.
-		if differs && !slices.ContainsFunc(found, func(other Finding) bool { return other.Dismissal() == f.Dismissal() }) {
+		i := slices.IndexFunc(found, func(other Finding) bool { return other.Dismissal() == f.Dismissal() })
+		if i < 0 {
 			found = append(found, f)
+		} else if f.NeedsDecision() && !found[i].NeedsDecision() {
+			found[i] = f
 		}
 	}
 	for _, old := range m.Shares {

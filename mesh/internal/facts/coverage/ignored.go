@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"path"
+	"slices"
 
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/snapshot/ignore"
@@ -31,4 +32,11 @@ func (s Share) ignores(dir mounts.Location) (omission Omission, isIgnored bool) 
 		}
 	}
 	return omission, len(s.Filters) > 0
+}
+
+// copiesFile reports whether a task of s copies one of its files. A share that is about to be copied has no filters yet.
+func (s Share) copiesFile(file mounts.Location) bool {
+	name, _ := s.At.Rel(file)
+	takesIt := func(f Filter) bool { return f.PatternFor(name) == "" }
+	return s.IsCopied && (len(s.Filters) == 0 || slices.ContainsFunc(s.Filters, takesIt))
 }

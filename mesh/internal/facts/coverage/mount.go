@@ -46,7 +46,7 @@ func (m Machine) staleMount(mount mounts.Mount) (Finding, bool) {
 	return f, found
 }
 
-// mountInside reports whether a mount puts files without a copy into a copied share.
+// mountInside reports whether a mount puts a directory without a copy into a copied share.
 func (m Machine) mountInside(mount mounts.Mount) (Finding, bool) {
 	share := m.shareAt(mount.On)
 	needsCopy := hasOwnersFiles(mount, share) && !m.showsCopies(mount) && mount.Path != m.StateDir
@@ -61,10 +61,22 @@ func (m Machine) mountInside(mount mounts.Mount) (Finding, bool) {
 		return Finding{}, false
 	}
 	folder, _ := share.At.Rel(mount.On)
-	return Finding{Kind: MountInside, Share: share, Mount: mount, Folder: folder, Other: other, Ignored: omission}, true
+	return Finding{Kind: MountInside, Share: share, Mount: mount, Folder: folder, Other: other, Content: m.classify(mount), Ignored: omission}, true
 }
 
-// MountsInside returns the mounts that put files without a copy into a copied share.
+// classify returns the Content of a mount inside a share.
+func (m Machine) classify(mount mounts.Mount) Content {
+	image, isImage := m.Images[mount.Path]
+	switch {
+	case slices.Contains(m.Empty, mount.Path):
+		return NoFiles
+	case isImage && mount.ReadOnly && m.shareAt(image).copiesFile(image):
+		return CopiedImage
+	}
+	return UncopiedFiles
+}
+
+// MountsInside returns the mounts that put a directory without a copy into a copied share.
 func (m Machine) MountsInside() []mounts.Mount {
 	return seq.Filter(m.Mounts, func(mount mounts.Mount) bool {
 		_, isInside := m.mountInside(mount)

@@ -161,6 +161,7 @@ func (r Report) isLeftOut(s coverage.Share) bool {
 // compare returns the findings for an observed machine.
 func (svc *Service) compare(m coverage.Machine, report Report) ([]coverage.Finding, error) {
 	m.BackupDisks = svc.backupDisks(m, report)
+	observeContents(&m)
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err != nil {
 		return nil, fmt.Errorf("read appliance: %w", err)
@@ -201,7 +202,7 @@ func (r *Report) markUncovered() {
 				r.Tasks[i].Drift = ""
 				r.Tasks[i].DisplacedBy = ""
 			}
-			if !f.Accepted && len(t.Uncovered) < maxOmits {
+			if f.NeedsDecision() && len(t.Uncovered) < maxOmits {
 				r.Tasks[i].Uncovered = append(r.Tasks[i].Uncovered, f.Path())
 			}
 		}

@@ -13,11 +13,15 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 )
 
-// Finding returns the warning about files that the copies of a share lack.
+// Finding returns the warning about files that the copies of a share lack. It is a notice while there are none.
 func Finding(f coverage.Finding) control.Condition {
 	dismissal := f.Dismissal()
 	accept := shell.Command("sudo btrmesh notice dismiss %s %s  # if those files need no copy", dismissal.Code, dismissal.Subject)
 	c := Condition(dismissal.Code, dismissal.Subject, control.Degraded, append(findingHints(f), accept), "%s.", FindingText(f))
+	if f.Content != coverage.UncopiedFiles {
+		c.Level = control.Note
+		c.Hints = []string{shell.Command("sudo btrmesh notice dismiss %s %s  # if files there never need a copy", dismissal.Code, dismissal.Subject)}
+	}
 	c.Scope.Evidence = dismissal.Text
 	return c
 }
@@ -28,7 +32,12 @@ func FindingText(f coverage.Finding) string {
 	at := control.Plain(f.Path())
 	switch f.Kind {
 	case coverage.MountInside:
-		if f.Ignored.Pattern != "" {
+		switch {
+		case f.Content == coverage.NoFiles:
+			return fmt.Sprintf("%s is a mount inside %s: it is empty, and files that are saved there get no copy", at, share)
+		case f.Content == coverage.CopiedImage:
+			return fmt.Sprintf("%s is a mount inside %s: its files are copied and restored only as their image file", at, share)
+		case f.Ignored.Pattern != "":
 			return fmt.Sprintf("%s is a mount inside %s: its files have no copy, because the pattern %s leaves them out of %s",
 				at, share, control.Plain(f.Ignored.Pattern), control.Plain(f.Other.Name))
 		}

@@ -5,13 +5,15 @@ import (
 
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/state"
 )
 
-// placesOnSameDisk warns about each place that would fail together with a pool that it protects.
-func (svc *Service) placesOnSameDisk(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
+// placesOnSameDisk warns about each place that would fail together with a pool that it protects. It gives only a notice
+// while the shares have enough copies elsewhere.
+func (svc *Service) placesOnSameDisk(me state.Appliance, inv *inventory.Inventory, shares []health.Protection) (list []control.Condition) {
 	for _, t := range inv.TasksOf(svc.Me) {
 		isListed := slices.ContainsFunc(list, func(c control.Condition) bool { return isAboutDiskOf(c, t) })
 		if t.Disk == inventory.OtherDisk || !t.Phase.Runs() || isListed {
@@ -25,6 +27,10 @@ func (svc *Service) placesOnSameDisk(me state.Appliance, inv *inventory.Inventor
 		c := apiview.Condition(d.Code, d.Subject, control.Degraded, hints,
 			"%s is on the same disk as pool %s, so its copies would be lost with the shares.", t.TargetPool, t.PoolName)
 		c.Scope.Evidence = d.Text
+		if !slices.ContainsFunc(shares, func(p health.Protection) bool { return svc.explains(c, inv, p) }) {
+			c.Level = control.Note
+			c.Text += " They count only if you dismiss this."
+		}
 		list = append(list, dismissible(me, c))
 	}
 	return list

@@ -206,7 +206,8 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv), svc.isolatedVolumes(me),
-		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), svc.placesOnSameDisk(me, inv), failedRecoveryTests(r.RecoveryTests), unknownOwners)
+		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), svc.placesOnSameDisk(me, inv, r.Shares),
+		failedRecoveryTests(r.RecoveryTests), unknownOwners)
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.identify(r.Conditions)
 	scopeParts(r.Conditions, tree)
