@@ -21,7 +21,7 @@ import (
 // The fixtures come from testdata/releases/generate.sh.
 var (
 	schema1Releases = []string{"999400e", "07e4518"}
-	releases        = append(slices.Clip(schema1Releases), "eca60df", "829dfe29", "09c29e16")
+	releases        = append(slices.Clip(schema1Releases), "eca60df", "829dfe29", "09c29e16", "6018cfc7")
 )
 
 // renamed maps the fields of 999400e to their current names.
@@ -53,7 +53,7 @@ var obsolete = []string{
 // notMirrored matches the fields that mirrors and backups omit or round.
 var notMirrored = regexp.MustCompile(`^(Run|Replica|Invite|Report|AlertDelivery|SpaceHistory|Traffic|Web)\.|` +
 	`^Task\.(NextRun|FreshAt|LastCommitted|Base|Took|` +
-	`ReplicaPath|Failures|Stalled|NextTry|Busy|RunRequested|FullRequested|FullByRestore|CommittedAt) `)
+	`ReplicaPath|Failures|Stalled|NextTry|Busy|RunRequested|FullRequested|FullByRestore|FailedRun|CommittedAt) `)
 
 func copyFixture(t *testing.T, name string) (dir string) {
 	t.Helper()
@@ -206,6 +206,7 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 		"eca60df":  mirroredField,
 		"829dfe29": mirroredField,
 		"09c29e16": mirroredField,
+		"6018cfc7": mirroredField,
 	} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
@@ -215,7 +216,7 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 }
 
 func TestReadBackup_Released(t *testing.T) {
-	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16"} {
+	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
 			file, err := os.ReadFile(filepath.Join(dir, "backup"))

@@ -50,7 +50,7 @@ func compareJSONFields[T Sidecar | Promotion](t *testing.T, file []byte, decoded
 }
 
 func TestReleased_SidecarAndCheckpoint(t *testing.T) {
-	for _, release := range []string{"999400e", "07e4518", "eca60df", "829dfe29", "09c29e16"} {
+	for _, release := range []string{"999400e", "07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
 		t.Run(release, func(t *testing.T) {
 			dir := openRelease(t, release)
 			sidecar, err := readSidecar(dir)
@@ -75,7 +75,7 @@ func TestReleased_SidecarAndCheckpoint(t *testing.T) {
 }
 
 func TestReleased_Promotion(t *testing.T) {
-	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16"} {
+	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
 		t.Run(release, func(t *testing.T) {
 			dir := openRelease(t, release)
 			var promotion Promotion
@@ -92,6 +92,7 @@ func TestReleased_Sources(t *testing.T) {
 		"eca60df":  "W6C93E3CYTM6KJ9D3EJRVT9AWSZGD4DKSJ1E1PKSA6EZ3Z8PP1EGRA",
 		"829dfe29": "2W1GZTBAGAWYV7J4HG39JQ1RPHWD9GQ97RMAWREJC58TCD99P4F0XT",
 		"09c29e16": "QK6BZDHE8ZZF34J85TVNJ5AVC6TMKFHDTPFGT6Q3FTR4HDR24SY0NN",
+		"6018cfc7": "JFYH07QQEKAF8190ZTKWH1093QM0ZT23Z57JHA9GP7A9FEZ7SNSGK4",
 	} {
 		dir := openRelease(t, release)
 		sidecar, err := readSidecar(dir)

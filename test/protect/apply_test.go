@@ -112,7 +112,7 @@ func TestExport_OmitsAwayWhenOff(t *testing.T) {
 
 // Each fixture is the output of "btrmesh export" of the release that it is named after.
 func TestApply_ExportOfRelease(t *testing.T) {
-	for _, release := range []string{"eca60df", "829dfe29", "09c29e16"} {
+	for _, release := range []string{"eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
 		t.Run(release, func(t *testing.T) { applyExportOf(t, release) })
 	}
 }
@@ -140,6 +140,9 @@ func applyExportOf(t *testing.T, release string) {
 		time.Sleep(time.Minute)
 		for _, share := range []string{"music", "photos", "video"} {
 			a.NewShare(share, map[string]string{"file": share})
+		}
+		if strings.Contains(string(fixture), "usb") {
+			a.MustAddVault("usb")
 		}
 		document := withIDsOf(a.MustExport(), string(fixture))
 		released := tablesOf(strings.ReplaceAll(document, "away = 'off'\n", ""))

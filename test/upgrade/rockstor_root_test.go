@@ -15,11 +15,11 @@ import (
 
 var beforeRockstorNames = lab.Release{Commit: "09c29e16"}
 
-// installRockstor gives an appliance a system on which it can also run that release.
-func installRockstor(a *lab.Appliance) {
+// installRockstor gives an appliance a system on which it can also run a release.
+func installRockstor(a *lab.Appliance, r lab.Release) {
 	a.T.Helper()
 	a.Install(distro.Rockstor)
-	programs := filepath.Dir(beforeRockstorNames.Binary(a.T))
+	programs := filepath.Dir(r.Binary(a.T))
 	a.System.Bind(programs, programs)
 }
 
@@ -40,7 +40,7 @@ func TestUpgrade_RepairsNamesOnRockstor(t *testing.T) {
 	l := lab.New(t, "nas-a", "nas-b")
 	source, target := l.Nodes[0], l.Nodes[1]
 	for _, a := range l.Nodes {
-		installRockstor(a)
+		installRockstor(a, beforeRockstorNames)
 		a.StartRelease(beforeRockstorNames)
 	}
 	lab.Pair(source, target)
@@ -84,7 +84,7 @@ func TestUpgrade_RepairsOnlyOwnBackupDiskOnRockstor(t *testing.T) {
 		return err == nil && len(found) > 0
 	}
 	for _, a := range l.Nodes {
-		installRockstor(a)
+		installRockstor(a, beforeRockstorNames)
 		a.System.MountPool("usb", disk.Path())
 	}
 	owner.StartRelease(beforeRockstorNames)
@@ -100,4 +100,45 @@ func TestUpgrade_RepairsOnlyOwnBackupDiskOnRockstor(t *testing.T) {
 	}
 	owner.Upgrade()
 	owner.Eventually(lab.Patience, "the replica is renamed", isRenamed)
+}
+
+//test:full
+func TestUpgrade_KeepsNamesOnRockstor(t *testing.T) {
+	t.Parallel()
+	lab.ForReleasesSince(t, lab.Release6018cfc7, upgradeOnRockstor)
+}
+
+func upgradeOnRockstor(t *testing.T, old lab.Release) {
+	t.Helper()
+	l := lab.New(t, "nas-a", "nas-b")
+	source, target := l.Nodes[0], l.Nodes[1]
+	for _, a := range l.Nodes {
+		installRockstor(a, old)
+		a.StartRelease(old)
+	}
+	lab.Pair(source, target)
+	const task, name = "family", "Family Photos"
+	share := source.Share(name)
+	source.Stamp("first", name)
+	source.Must("task", "add", name, "--name", task, "--to", "nas-b", "--pool", "tank", "--every", "1h", "--keep-target", "5")
+	source.Must("task", "run", task, "--wait")
+	target.InPool("ls -d .btrmesh/replicas/nas-a/Family%20Photos/*/btrmesh-v1-data-*")
+
+	for _, a := range l.Nodes {
+		a.Upgrade()
+	}
+	l.WaitUntilOnline()
+	target.Must("replica", "restore", name+"@nas-a", "--as", "restored")
+	target.WantInPool("restored/version", name+" first")
+	lab.WantIncrement(t, source, target, task, share)
+	if err := target.System.Restart(); err != nil {
+		t.Errorf("Rockstor does not start: %v", err)
+	}
+
+	for _, a := range l.Nodes {
+		a.Kill(syscall.SIGTERM)
+		a.StartRelease(old)
+	}
+	l.WaitUntilOnline()
+	lab.WantIncrement(t, source, target, task, share)
 }

@@ -187,10 +187,11 @@ func TestIgnore_RecoveryPrefersTheWholeCopy(t *testing.T) {
 //test:full
 func TestIgnore_FilteredRecoveryKeepsTheLastWholeCopy(t *testing.T) {
 	t.Parallel()
-	for name, start := range map[string]func(*lab.Appliance){
-		"current":  (*lab.Appliance).Start,
-		"09c29e16": func(b *lab.Appliance) { b.StartRelease(lab.Release{Commit: "09c29e16"}) },
-	} {
+	starts := map[string]func(*lab.Appliance){"current": (*lab.Appliance).Start}
+	for _, r := range lab.ReleasesSince(t, "09c29e16") {
+		starts[r.Commit] = func(b *lab.Appliance) { b.StartRelease(r) }
+	}
+	for name, start := range starts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, b := besidePool(t, start)

@@ -16,7 +16,7 @@ import (
 const ProgramVariable = "BTRMESH_TEST_PROGRAM"
 
 // Releases are the earlier versions that replicate with this one, oldest first.
-var Releases = []string{"07e4518", "eca60df", "829dfe29", "09c29e16"}
+var Releases = []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"}
 
 // SourceRoot returns the top directory of the source tree that contains the working directory.
 var SourceRoot = sync.OnceValues(func() (string, error) {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/text/shell"
+	"btrmesh/internal/vault/sftp/sftptest"
 )
 
 // Player runs a script on a lab of its own. Commands run in the network namespace of their
@@ -116,6 +118,10 @@ func (p *Player) operate(a *Appliance, step ScriptStep) {
 	case "groups":
 		a.Kill(syscall.SIGTERM)
 		a.StartWithGroups()
+	case "sshserver":
+		server := p.StartSSHServer(p.T.TempDir())
+		p.Substitute("SSH_VAULT", sftptest.Location(server.Address, "vault"))
+		p.Substitute("SSH_LOGIN", shell.Command("--host-key %s --ssh-key %s", server.Fingerprint, server.KeyFile))
 	case "newdisk":
 		a.ReplaceDisk()
 	case "usbdisk":

@@ -16,6 +16,7 @@ var (
 	Release07e4518  = Release{"07e4518"}
 	ReleaseEca60df  = Release{"eca60df"}
 	Release829dfe29 = Release{"829dfe29"}
+	Release6018cfc7 = Release{"6018cfc7"}
 )
 
 // Releases returns all releases, oldest first.

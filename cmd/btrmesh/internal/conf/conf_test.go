@@ -55,6 +55,7 @@ func TestParse_ReleaseFixtures(t *testing.T) {
 		"eca60df":  withWeb,
 		"829dfe29": withWeb,
 		"09c29e16": withWeb,
+		"6018cfc7": withWeb,
 	} {
 		content, err := os.ReadFile("testdata/" + release + ".toml")
 		if err != nil {
