@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -59,11 +60,13 @@ func (s *session) askForLogin(refusal *control.Error) (string, error) {
 	return sftp.PasswordCredentials(password), nil
 }
 
+var mentionOfFlag = regexp.MustCompile(` --[a-z]`)
+
 // promptLines returns an error without its advice about flags, which the prompt replaces.
 func promptLines(e *control.Error) []string {
 	lines := []string{e.Msg}
 	for _, fact := range e.Facts {
-		if !strings.Contains(fact, " --") {
+		if !mentionOfFlag.MatchString(fact) {
 			lines = append(lines, "  "+fact)
 		}
 	}

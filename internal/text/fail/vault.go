@@ -75,3 +75,11 @@ func SSHKeyRefused(host, user, publicKey string) *control.Error {
 	return control.Fail(control.CodeLoginNeeded, "text", text, control.ArgPublicKey, publicKey).
 		Fact("add this line to .ssh/authorized_keys in that account's home, and try again:").Fact("%s", publicKey)
 }
+
+// SSHKeyBlockRefused is like SSHKeyRefused for ProFTPD, which needs the key as a block of lines.
+func SSHKeyBlockRefused(host, user, publicKey string, block []string) *control.Error {
+	e := SSHKeyRefused(host, user, publicKey)
+	e.Facts = append([]string{"the server is ProFTPD; add these lines, without indentation, to that account's authorized keys, and try again:"},
+		block...)
+	return e
+}

@@ -10,6 +10,9 @@ import (
 
 const trialContent = "btrmesh tries whether this storage can hold a vault.\n"
 
+// ErrStillListed is the error of Try for storage whose deletions have no effect.
+var ErrStillListed = errors.New("the storage still lists a file after deleting it")
+
 func trialFile(kind Kind) Handle {
 	sum := sha256.Sum256([]byte(trialContent))
 	return Handle{Kind: kind, Name: hex.EncodeToString(sum[:])}
@@ -47,7 +50,7 @@ func Try(ctx context.Context, storage Backend) error {
 		return err
 	}
 	if remains {
-		return errors.New("the storage still lists a file after deleting it")
+		return ErrStillListed
 	}
 	return nil
 }

@@ -94,11 +94,16 @@ func (c *connection) logIn(config Config, hostKeyAlgorithms []string) (*ssh.Clie
 		first.Do(func() { c.hostKey = seen })
 		return nil
 	}
-	secure, channels, requests, err := ssh.NewClientConn(c.socket, at.Address(), &ssh.ClientConfig{
+	socket := &greetedConn{Conn: c.socket}
+	secure, channels, requests, err := ssh.NewClientConn(socket, at.Address(), &ssh.ClientConfig{
 		User: at.User, Auth: config.Login.methods(), HostKeyCallback: verify, HostKeyAlgorithms: hostKeyAlgorithms,
 	})
 	if err != nil && isRefusedLogin(err) {
-		return nil, fmt.Errorf("%w: %s does not accept the login of %s", ErrLoginRefused, at.Host, at.User)
+		refusal := ErrLoginRefused
+		if socket.isProFTPD() {
+			refusal = ErrProFTPDLoginRefused
+		}
+		return nil, fmt.Errorf("%w: %s does not accept the login of %s", refusal, at.Host, at.User)
 	}
 	if err != nil {
 		return nil, err
@@ -116,10 +121,18 @@ func mentions(err error, phrases ...string) bool {
 	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(text, phrase) })
 }
 
-// openChannels opens as many channels as the server allows.
+// channelsFor returns how many channels are safe with a server. ProFTPD accepts several, but mixes up their requests.
+func channelsFor(serverVersion string) int {
+	if strings.HasPrefix(serverVersion, "SSH-2.0-OpenSSH") {
+		return maxChannels
+	}
+	return 1
+}
+
+// openChannels opens as many channels as are safe, or as the server allows.
 func (c *connection) openChannels(client *ssh.Client) error {
-	channels := make([]*channel, maxChannels)
-	failures := make([]error, maxChannels)
+	channels := make([]*channel, channelsFor(string(client.ServerVersion())))
+	failures := make([]error, len(channels))
 	var opening sync.WaitGroup
 	for i := range channels {
 		opening.Go(func() { channels[i], failures[i] = openChannel(c, client) })

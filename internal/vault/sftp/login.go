@@ -3,10 +3,12 @@ package sftp
 import (
 	"bytes"
 	"crypto/ed25519"
+	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
@@ -19,6 +21,9 @@ const PasswordVariable = "SFTP_PASSWORD"
 
 // ErrLoginRefused is the backend.ErrDenied of a server that does not accept the key or the password.
 var ErrLoginRefused = fmt.Errorf("%w", backend.ErrDenied)
+
+// ErrProFTPDLoginRefused is the ErrLoginRefused of a server that reads keys only in the form of Login.PublicKeyBlock.
+var ErrProFTPDLoginRefused = fmt.Errorf("%w", ErrLoginRefused)
 
 // Login is a private key or a password. The zero value has neither. It prints as a placeholder.
 type Login struct {
@@ -77,6 +82,19 @@ func (l Login) PublicKey() string {
 		return ""
 	}
 	return string(bytes.TrimSpace(ssh.MarshalAuthorizedKey(l.key.PublicKey()))) + " btrmesh"
+}
+
+// PublicKeyBlock returns the lines of the public key in the form of RFC 4716, or nil if l has no key.
+func (l Login) PublicKeyBlock() []string {
+	const lineLength = 70
+	if l.key == nil {
+		return nil
+	}
+	lines := []string{"---- BEGIN SSH2 PUBLIC KEY ----"}
+	for line := range slices.Chunk(base64.StdEncoding.AppendEncode(nil, l.key.PublicKey().Marshal()), lineLength) {
+		lines = append(lines, string(line))
+	}
+	return append(lines, "---- END SSH2 PUBLIC KEY ----")
 }
 
 // Format implements fmt.Formatter.

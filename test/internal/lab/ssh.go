@@ -10,7 +10,12 @@ import (
 // StartSSHServer serves home at one address for the test and for all appliances.
 func (l *Lab) StartSSHServer(home string) sftptest.Running {
 	l.T.Helper()
-	server := sftptest.Start(l.T, home)
+	return l.Reach(sftptest.Start(l.T, home))
+}
+
+// Reach lets every appliance connect to an SSH server at its address.
+func (l *Lab) Reach(server sftptest.Running) sftptest.Running {
+	l.T.Helper()
 	for _, a := range l.Nodes {
 		var listener net.Listener
 		err := a.Within(func() (err error) {

@@ -11,6 +11,7 @@ import (
 // Network is the path to a Server. The zero value is fast and reliable.
 type Network struct {
 	RoundTrip atomic.Int64 // a time.Duration
+	Bandwidth atomic.Int64 // bytes per second in each direction of a connection; 0: unlimited
 	CutAfter  atomic.Int64 // if positive, the connection that carries the last of so many bytes is cut
 	IsSilent  atomic.Bool  // all data is dropped
 
@@ -49,7 +50,7 @@ func (n *Network) relay(client net.Conn, requests io.WriteCloser, answers io.Rea
 	carrying.Wait()
 }
 
-// carry copies one direction, and delays it without limiting its bandwidth.
+// carry copies one direction, and delays it.
 func (n *Network) carry(to io.Writer, from io.Reader, count *atomic.Int64, end func()) {
 	type packet struct {
 		data []byte
@@ -74,6 +75,9 @@ func (n *Network) carry(to io.Writer, from io.Reader, count *atomic.Int64, end f
 		isCut := n.CutAfter.Load() > 0 && n.CutAfter.Add(-int64(size)) <= 0
 		if err != nil || isCut {
 			return
+		}
+		if bandwidth := n.Bandwidth.Load(); bandwidth > 0 { // here, so that the sender has to wait
+			<-time.After(time.Duration(size) * time.Second / time.Duration(bandwidth))
 		}
 		if !n.IsSilent.Load() {
 			count.Add(int64(size))

@@ -1,4 +1,4 @@
-// Package sftptest runs OpenSSH's server for tests and benchmarks. It needs root, but changes nothing on the machine:
+// Package sftptest runs OpenSSH's server or ProFTPD for tests and benchmarks. It needs root, but changes nothing on the machine:
 // the account exists only in the mount namespace of each connection, and is limited to SFTP.
 package sftptest
 
@@ -36,6 +36,7 @@ type Server struct {
 	Home string
 
 	dir     string
+	handle  func(context.Context, net.Conn) error // serves one connection
 	serving sync.WaitGroup
 	closed  chan struct{}
 }
@@ -44,6 +45,7 @@ type Server struct {
 // and call Close.
 func New(dir, home string) (*Server, error) {
 	s := &Server{Home: home, dir: dir, closed: make(chan struct{})}
+	s.handle = s.runOpenSSH
 	accounts := fmt.Sprintf("root:*:0:0::/:/bin/false\nsshd:*:100:100::/:/bin/false\n%s:%s:%d:%[3]d::%s:/bin/sh\n",
 		User, passwordHash, uid, HomePath)
 	err := errors.Join(os.Chown(home, uid, uid), s.prepend("passwd", accounts), s.Authorize(""),
@@ -126,7 +128,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) {
 	})
 }
 
-func (s *Server) handle(ctx context.Context, conn net.Conn) error {
+func (s *Server) runOpenSSH(ctx context.Context, conn net.Conn) error {
 	defer conn.Close() //nolint:errcheck // usually closed already
 	sshd := exec.CommandContext(ctx, "unshare", "--mount", "--propagation=slave", "sh", "-c", launch, s.dir, s.Home)
 	requests, err := sshd.StdinPipe()

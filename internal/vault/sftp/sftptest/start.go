@@ -17,6 +17,11 @@ type Running struct {
 // Start serves home on the loopback interface until the end of the test.
 func Start(tb testing.TB, home string) Running {
 	tb.Helper()
+	return prepare(tb, home).listen(tb)
+}
+
+func prepare(tb testing.TB, home string) Running {
+	tb.Helper()
 	s, err := New(tb.TempDir(), home)
 	if err != nil {
 		tb.Fatal(err)
@@ -29,11 +34,16 @@ func Start(tb testing.TB, home string) Running {
 	if r.KeyFile, err = s.NewClientKey(); err != nil {
 		tb.Fatal(err)
 	}
+	return r
+}
+
+func (r Running) listen(tb testing.TB) Running {
+	tb.Helper()
 	listener, err := new(net.ListenConfig).Listen(tb.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		tb.Fatal(err)
 	}
 	r.Address = listener.Addr().String()
-	s.Serve(context.WithoutCancel(tb.Context()), listener)
+	r.Serve(context.WithoutCancel(tb.Context()), listener)
 	return r
 }

@@ -152,9 +152,12 @@ func explainSSH(req Request, err error) *control.Error {
 			Fact("if it is right, give it with --host-key")
 	}
 	if errors.Is(err, sftp.ErrLoginRefused) {
-		return errLoginNeeded(req)
+		return errLoginNeeded(req, err)
 	}
 	failure := control.Errorf(control.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
+	if errors.Is(err, backend.ErrStillListed) {
+		return failure.Fact(sshPathRule).Fact("a Synology needs sftp:USER@HOST:/SHARED-FOLDER/vault, without /volume1")
+	}
 	if errors.Is(err, sftp.ErrNoVault) || errors.Is(err, backend.ErrDenied) {
 		return failure.Fact(sshPathRule)
 	}
@@ -164,11 +167,13 @@ func explainSSH(req Request, err error) *control.Error {
 const sshPathRule = "a path starts in the account's home, unless it has a slash of its own: sftp:USER@HOST:/PATH or " +
 	"sftp://USER@HOST:PORT//PATH"
 
-func errLoginNeeded(req Request) *control.Error {
+func errLoginNeeded(req Request, refusal error) *control.Error {
 	account := req.Location.account()
 	login, _ := sftp.ParseLogin(req.Credentials) // opening the storage has validated them
 	var e *control.Error
 	switch key := login.PublicKey(); {
+	case key != "" && errors.Is(refusal, sftp.ErrProFTPDLoginRefused):
+		e = fail.SSHKeyBlockRefused(account.Host, account.User, key, login.PublicKeyBlock())
 	case key != "":
 		e = fail.SSHKeyRefused(account.Host, account.User, key)
 	case len(req.Credentials) > 0:
