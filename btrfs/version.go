@@ -55,8 +55,8 @@ func (p *Pool) Version() (v Version, err error) {
 		p.index.idle.Store(&idle)
 		return idle, nil
 	}
-	touched, err := p.lastTouched()
-	return Version{mount: st.Mnt_id, generation: info.generation, touched: touched}, err
+	home, err := p.homeInfo()
+	return Version{mount: st.Mnt_id, generation: info.generation, touched: home.ctime}, err
 }
 
 // lastCommit returns the newest transaction that accepts no more changes. Every
@@ -71,18 +71,17 @@ func (p *Pool) lastCommit() (uint64, error) {
 	return 0, errors.New("the file system has no extent tree")
 }
 
-// lastTouched returns the time of the last inode update in the subvolume that
-// contains the entries of .btrmesh.
-func (p *Pool) lastTouched() (timespec, error) {
+// homeInfo describes the subvolume that contains the entries of .btrmesh. It returns zero if there is no such directory.
+func (p *Pool) homeInfo() (subvolInfo, error) {
 	dir, err := subdir(p.dir, DirName)
 	if isNoDirectory(err) {
-		return timespec{}, nil
+		return subvolInfo{}, nil
 	}
 	if err != nil {
-		return timespec{}, err
+		return subvolInfo{}, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	var info subvolInfo
 	err = ioctl(dir, iocGetSubvolInfo, unsafe.Pointer(&info))
-	return info.ctime, err
+	return info, err
 }

@@ -107,3 +107,14 @@ func (p *Pool) RenameShare(name, to string) error {
 	}
 	return pool.RenameShare(name, to)
 }
+
+// UnrecordedUntil calls [btrfs.Pool.UnrecordedUntil]. A pool without that method has recorded all snapshots.
+func (p *Pool) UnrecordedUntil(ctx context.Context, share btrfs.UUID, recorded uint64) (uint64, error) {
+	pool, ok := p.direct().Shares.(interface {
+		UnrecordedUntil(context.Context, btrfs.UUID, uint64) (uint64, error)
+	})
+	if !ok {
+		return recorded, nil
+	}
+	return pool.UnrecordedUntil(ctx, share, recorded)
+}

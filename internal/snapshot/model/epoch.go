@@ -7,7 +7,7 @@ import "slices"
 
 // Epoch is a period in which a daemon used a pool without interruption, and took snapshots of a subvolume.
 type Epoch struct {
-	ID    uint32 `json:"id"`    // never zero
+	ID    uint32 `json:"id"`    // zero for a period whose epochs are unknown
 	After uint64 `json:"after"` // the sequences up to this one belong to earlier epochs
 }
 

@@ -26,6 +26,9 @@ type System struct {
 	tb  testing.TB
 	dir string // a tmpfs with the image and the mount points
 
+	layout Layout
+	daemon daemon.Config
+
 	// Rockstor's database.
 	pools  []string // the newest first, which is the order of its imports
 	shares map[string]share
@@ -39,37 +42,49 @@ func Install(tb testing.TB, layout Layout, c daemon.Config) *System {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s := &System{tb: tb, dir: dir, shares: map[string]share{}}
+	s := &System{tb: tb, dir: dir, layout: layout, daemon: c, shares: map[string]share{}}
 	tb.Cleanup(func() { s.must(os.Remove(dir)) })
 	s.run("mount", "--make-private", "-t", "tmpfs", "system", dir)
 	tb.Cleanup(func() { s.must(syscall.Unmount(dir, syscall.MNT_DETACH)) })
 
 	s.format(layout)
-	s.Bind(s.Top(layout.Root), "/")
+	s.mountRoot(layout.Root)
+	for _, name := range []string{"bin", "lib", "lib64", "sbin"} {
+		s.must(os.Symlink("usr/"+name, s.Path(name)))
+	}
+	for _, name := range append([]string{"/etc", filepath.Dir(StateDir)}, layout.Dirs...) {
+		s.mkdir(s.Path(name))
+	}
+	return s
+}
+
+// Boot makes another subvolume the root, while the daemon is stopped. It does not mount the data pools again.
+func (s *System) Boot(root string) {
+	s.tb.Helper()
+	s.must(syscall.Unmount(s.Path("/"), syscall.MNT_DETACH))
+	s.mountRoot(root)
+}
+
+func (s *System) mountRoot(root string) {
+	s.Bind(s.Top(root), "/")
 	s.borrow("/usr", "/usr")
-	for _, sub := range layout.Subvolumes {
+	for _, sub := range s.layout.Subvolumes {
 		if sub.MountedAt != "" {
 			s.Bind(s.Top(sub.Path), sub.MountedAt)
 		}
 	}
-	for _, name := range []string{"bin", "lib", "lib64", "sbin"} {
-		s.must(os.Symlink("usr/"+name, s.Path(name)))
-	}
-	for _, name := range append([]string{"/etc", "/proc", filepath.Dir(StateDir)}, layout.Dirs...) {
-		s.mkdir(s.Path(name))
-	}
+	s.mkdir(s.Path("/proc"))
 	s.run("mount", "-t", "proc", "proc", s.Path("/proc"))
 	source, err := daemon.SourceRoot()
 	s.must(err)
 	s.borrow("/dev", "/dev")
 	s.borrow("/sys", "/sys")
-	for _, dir := range []string{source, filepath.Dir(c.Program)} {
+	for _, dir := range []string{source, filepath.Dir(s.daemon.Program)} {
 		s.borrow(dir, hostDir+dir)
 		s.linkToHost(dir)
 	}
-	s.Bind(c.Dir, hostDir+c.Dir)
-	s.linkToHost(c.Dir)
-	return s
+	s.Bind(s.daemon.Dir, hostDir+s.daemon.Dir)
+	s.linkToHost(s.daemon.Dir)
 }
 
 // Run returns c changed to run on the system, with the state directory of the packaged unit.

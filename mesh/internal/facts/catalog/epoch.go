@@ -60,6 +60,14 @@ func (p *Pool) BeginEpoch(ctx context.Context, subvolume btrfs.UUID) error {
 	if line.Last == 0 { // places may have snapshots that were deleted here, so only the next one can bound the epoch
 		return nil
 	}
+	unrecorded, err := p.disk.UnrecordedUntil(ctx, subvolume, line.Last)
+	if err != nil {
+		return err
+	}
+	if unrecorded > line.Last { // the timeline has gone back without its subvolume
+		line.Epochs = line.Epochs.With(model.Epoch{After: line.Last})
+		line.Last = unrecorded
+	}
 	line.Epochs = line.Epochs.With(model.Epoch{ID: id, After: line.Last})
 	return p.storeTimeline(subvolume, line)
 }
