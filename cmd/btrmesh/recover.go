@@ -123,7 +123,10 @@ func withNext(lines, next []string) []string {
 // recoveryResult describes a recovery whose plan has just been printed.
 func (s *session) recoveryResult(plan control.RecoveryPlan, done control.Operation) []string {
 	recovered := sharecount.Group(plan.Shares, sharecount.OfRecovered)
-	result := "✓ Recovered " + s.countShares(len(recovered), len(plan.Shares)) + ". Replication resumes now."
+	result := "✓ Recovered " + s.countShares(len(recovered), len(plan.Shares)) + "."
+	if !done.ReplicationWaits {
+		result += " Replication resumes now."
+	}
 	if !s.out.terminal {
 		return s.withWarnings(result, slices.Concat(warningsOf(done), say.NewerSnapshots(plan)))
 	}

@@ -99,6 +99,7 @@ func (s *session) addedVaultLines(c control.VaultChange) []string {
 	switch {
 	case c.Created:
 		headline = "✓ Created vault " + v.Name + "."
+	case c.TakeoverPending: // it has only been opened
 	case c.PreviousOwner != "":
 		headline = "✓ Took over vault " + v.Name + " from " + c.PreviousOwner + "."
 	case c.Known:

@@ -67,6 +67,7 @@ func describeOutcome(status operation.Status, result restore.Outcome) control.Op
 	shown := describeOperation(status)
 	shown.Snapshot = result.Snapshot
 	shown.Restore = describePlan(result.Plan)
+	shown.ReplicationWaits = result.HasUnwritablePlace()
 	setWarnings(&shown, result.Notices)
 	if shown.Error != nil { // clients show only the error
 		for _, warning := range describeNotices(result.Notices) {

@@ -197,6 +197,8 @@ func describeNotice(n restore.Notice) string {
 	case restore.NoPoolToReceive:
 		return fmt.Sprintf("%s sends its copies to pool %s, which is not available here. Mount a btrfs disk with that label, and then run: %s",
 			n.Appliance, n.Pool, step.RecoverFrom(n.Appliance))
+	case restore.PlaceUnwritable:
+		return fmt.Sprintf("nothing is copied to %s for now: %s", n.Pool, n.Problem)
 	case restore.HolderUntrusted:
 		return fmt.Sprintf("%s is not trusted with this appliance's files, so its copies of %s do not continue. If it is your holder: %s",
 			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))

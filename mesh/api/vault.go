@@ -83,7 +83,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	change := control.VaultChange{
 		Vault:   control.Vault{Name: added.Name, Location: string(resolved.Location), Shares: append([]string{}, added.Shares...)},
 		Created: added.Created, Known: added.Known || added.Replaced, PreviousOwner: added.PreviousOwner, LastWrittenAt: added.LastWritten,
-		Warnings: addWarnings(added), Plan: req.Would("%s", describeAddition(added, resolved)),
+		TakeoverPending: added.IsTakeoverPending, Warnings: addWarnings(added), Plan: req.Would("%s", describeAddition(added, resolved)),
 	}
 	change.Vault.Parts = sharetree.OfNames(added.Shares).Nested()
 	if added.Foreign > 0 && !req.MustExist { // a recovery says so in its plan
@@ -219,7 +219,7 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 		}
 		warnings = append(warnings, limit+strings.TrimSuffix(added.ManifestErr.Error(), "."))
 	}
-	if added.ManifestErr != nil && added.PreviousOwner != "" {
+	if added.IsTakeoverPending {
 		warnings = append(warnings, "until it can be written, "+added.PreviousOwner+" does not notice the takeover; shut it down if it still runs")
 	}
 	return warnings

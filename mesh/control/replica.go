@@ -203,6 +203,8 @@ type Operation struct {
 	// It is a pointer, so that Operation stays comparable.
 	WarningList *[]string `json:"warning_list,omitempty"`
 	Next        *Next     `json:"next,omitempty"`
+	// ReplicationWaits is set at the end of a recovery if a place of its shares cannot be written. A warning names it.
+	ReplicationWaits bool `json:"replication_waits,omitempty"`
 }
 
 // Next lists the commands that may follow a result. Fields point to it, so that their structs stay comparable.

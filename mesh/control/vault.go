@@ -94,6 +94,8 @@ type VaultChange struct {
 
 	PreviousOwner string    `json:"previous_owner,omitempty"` // from which it is taken over
 	LastWrittenAt time.Time `json:"last_written_at,omitzero"` // the time of its newest snapshot
+	// TakeoverPending means that the vault cannot be written. It names PreviousOwner as its writer until it can.
+	TakeoverPending bool `json:"takeover_pending,omitempty"`
 
 	Warnings []string `json:"warnings,omitempty"`
 	Plan     *Plan    `json:"plan,omitempty"`

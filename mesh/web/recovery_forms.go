@@ -149,7 +149,11 @@ func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*for
 			result = done("The new disk is ready for the failback. No share had to be restored.")
 		}
 		return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, func(ctx context.Context, j *job) (outcome, error) {
-			return result, s.API.Recover(ctx, req, j.follow)
+			err := s.API.Recover(ctx, req, j.follow)
+			if j.Operation().ReplicationWaits {
+				return done("Recovered the shares."), err
+			}
+			return result, err
 		})
 	}
 	return f, err

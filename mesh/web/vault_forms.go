@@ -51,6 +51,7 @@ func vaultAdded(change control.VaultChange) outcome {
 	switch {
 	case change.Created:
 		result.Notice = "Created vault " + name
+	case change.TakeoverPending: // it has only been opened
 	case change.PreviousOwner != "":
 		result.Notice = "Took over vault " + name + " from " + change.PreviousOwner
 	case change.Known:

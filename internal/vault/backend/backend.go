@@ -74,6 +74,10 @@ var (
 	ErrCorrupt     = errors.New("the storage cannot read the file") // a bad sector or checksum; other files are readable
 )
 
+// ErrRefused means that storage can be read, but has failed a change for no known reason. It may be read-only or full.
+// A Backend reports that as ErrUnavailable; see ExplainChange.
+var ErrRefused = errors.New("the storage refuses changes")
+
 // ErrTooLarge means that a server has refused one upload for its size. Smaller ones and reads still work.
 var ErrTooLarge = errors.New("the server, or a proxy in front of it, limits the size of a request (status 413)")
 

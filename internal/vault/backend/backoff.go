@@ -20,10 +20,25 @@ type Backoff struct {
 	pause    time.Duration // upper bound of the next pause
 }
 
+type patienceKey struct{}
+
+// LimitPatience returns a context whose failed requests are repeated for at most so long. Unlike a deadline, it does not
+// interrupt a slow request.
+func LimitPatience(ctx context.Context, limit time.Duration) context.Context {
+	return context.WithValue(ctx, patienceKey{}, patienceWithin(ctx, limit))
+}
+
+func patienceWithin(ctx context.Context, patience time.Duration) time.Duration {
+	if limit, isLimited := ctx.Value(patienceKey{}).(time.Duration); isLimited {
+		return min(patience, limit)
+	}
+	return patience
+}
+
 // Wait pauses after a failure, and reports whether another attempt should follow.
 func (b *Backoff) Wait(ctx context.Context) bool {
 	if b.deadline.IsZero() {
-		b.deadline = time.Now().Add(b.Patience)
+		b.deadline = time.Now().Add(patienceWithin(ctx, b.Patience))
 		b.pause = firstPause
 	}
 	left := time.Until(b.deadline)

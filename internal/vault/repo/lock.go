@@ -19,6 +19,7 @@ const (
 	settleDelay    = 10 * time.Millisecond  // between writing a lock and looking for others
 	lagDelay       = 200 * time.Millisecond // restic's allowance for storage whose listings lag behind
 	cleanUpTimeout = 10 * time.Second       // for requests that outlive a cancelled session
+	lockPatience   = 5 * time.Second        // for repeating a refused change of a lock file
 	maxLockFiles   = 1024
 	maxLockListing = 5 // attempts to get a listing whose files all still exist
 )
@@ -55,6 +56,8 @@ type locker struct {
 	ledger  lockLedger
 	current *lease
 	quietAt time.Time // from when the holders of the locks that Unlock has removed change nothing
+
+	isRefused bool // the last write of a lock file ended with backend.ErrRefused
 }
 
 func newLocker(store backend.Backend, local cache, key *format.Key, options Options) *locker {
@@ -91,7 +94,7 @@ func (l *locker) acquire(ctx context.Context, purpose access) (*lease, error) {
 		}
 	}
 	held := &lease{exclusive: purpose.isExclusive(), sessions: 1}
-	if err := l.write(ctx, held); err != nil && !purpose.toleratesUnlocked(err) {
+	if err := l.writeFirst(ctx, held); err != nil && !purpose.toleratesUnlocked(err) {
 		return nil, err
 	}
 	delay := settleDelay
@@ -110,6 +113,23 @@ func (l *locker) acquire(ctx context.Context, purpose access) (*lease, error) {
 		l.current = held
 	}
 	return held, nil
+}
+
+// writeFirst stores the first file of a lease. It rides out an outage, but soon accepts a refusal.
+func (l *locker) writeFirst(ctx context.Context, held *lease) error {
+	err := l.write(l.impatiently(ctx), held)
+	if errors.Is(err, backend.ErrUnavailable) {
+		return l.write(ctx, held)
+	}
+	return err
+}
+
+// impatiently returns the context for changing a lock file. Readers wait for the turn meanwhile, so a known refusal is not retried.
+func (l *locker) impatiently(ctx context.Context) context.Context {
+	if l.isRefused {
+		return backend.LimitPatience(ctx, 0)
+	}
+	return backend.LimitPatience(ctx, lockPatience)
 }
 
 // retry tries again to write the file of a lease that found the storage full. It fails if another lock has appeared.
@@ -181,6 +201,7 @@ func (l *locker) keepDuring(ctx context.Context, held *lease, work func(context.
 // keep refreshes a lease until ctx ends or the lease is lost. It retries other failures: the lock holds for as long
 // as its file exists, because restic and btrmesh both remove a stale lock before they delete data.
 func (l *locker) keep(ctx context.Context, held *lease) error {
+	ctx = backend.LimitPatience(ctx, lockPatience)
 	for sleep(ctx, time.Minute) == nil {
 		if err := l.refreshIfDue(ctx, held); errors.Is(err, ErrLockLost) {
 			return err
@@ -275,7 +296,9 @@ func (l *locker) write(ctx context.Context, held *lease) error {
 	if held.exclusive {
 		store = spendingReserve{store}
 	}
-	if _, err := saveFile(ctx, store, backend.Lock, content); err != nil {
+	_, err = saveFile(ctx, store, backend.Lock, content)
+	l.isRefused = errors.Is(err, backend.ErrRefused)
+	if err != nil {
 		delete(l.ledger, id) // if the file was stored after all, the mark identifies it
 		return err
 	}
@@ -304,7 +327,7 @@ func (l *locker) inspect(ctx context.Context, purpose access, own format.ID) err
 	for id, other := range others {
 		switch judgeLock(other, purpose, l.options.now()) {
 		case leftOver:
-			l.discard(ctx, id)
+			l.discard(l.impatiently(ctx), id)
 		case stale:
 			if err := removeFile(ctx, l.store, handle(backend.Lock, id)); err != nil {
 				return err

@@ -41,7 +41,7 @@ func (a access) isExclusive() bool { return a == deleting || a == makingRoom }
 func (a access) toleratesUnlocked(err error) bool {
 	switch a {
 	case reading:
-		return errors.Is(err, backend.ErrFull) || errors.Is(err, backend.ErrReadOnly) || errors.Is(err, backend.ErrDenied)
+		return !errors.Is(err, backend.ErrUnavailable)
 	case forgetting, makingRoom:
 		return errors.Is(err, backend.ErrFull)
 	default:

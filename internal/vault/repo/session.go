@@ -9,7 +9,7 @@ import (
 	"btrmesh/internal/vault/format"
 )
 
-// Read runs work under a shared lock. On read-only or full storage it goes without a lock file.
+// Read runs work under a shared lock. It goes without a lock file if the storage takes none.
 // It returns a *LockedError while another program holds an exclusive lock, and waits for our own Prune and Repair.
 // work must not start a Prune or Repair, nor keep the Reader.
 func (r *Repository) Read(ctx context.Context, work func(context.Context, *Reader) error) error {

@@ -130,8 +130,12 @@ func (r *recovering) run(ctx context.Context) error {
 		return err
 	}
 	r.WakeUp()
+	unwritable, err := r.unwritablePlaces()
+	if err != nil {
+		return err
+	}
 	omitted := seq.Filter(r.plan.notices, func(n restore.Notice) bool { return n.Kind == restore.PolicyKept })
-	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered))
+	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered), unwritable)
 	return r.shortfall(ctx, failed)
 }
 

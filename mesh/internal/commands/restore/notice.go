@@ -63,6 +63,7 @@ const (
 	NoTask
 	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
 	NoPoolToReceive // Appliance sends its copies to Pool, which cannot be used
+	PlaceUnwritable // the copies to the vault or disk Pool do not continue, because of Problem
 
 	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a Work
 	PartIsNewer       // the snapshot lacks Part

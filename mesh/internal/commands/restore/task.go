@@ -24,6 +24,11 @@ type Outcome struct {
 	Shares   []string // that a recovery has completed, as POOL:NAME
 }
 
+// HasUnwritablePlace reports whether a recovery has noted a place to which its copies do not continue.
+func (o Outcome) HasUnwritablePlace() bool {
+	return slices.ContainsFunc(o.Notices, func(n Notice) bool { return n.Kind == PlaceUnwritable })
+}
+
 // RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.
 func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) (*operation.Handle[Outcome], error) {
 	if req.As == "" {

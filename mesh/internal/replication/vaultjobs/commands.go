@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/event"
@@ -15,12 +17,17 @@ import (
 	"btrmesh/state/task"
 )
 
+// manifestPatience limits the retries of Add, because upkeep stores the manifest too.
+const manifestPatience = 15 * time.Second
+
 // Added is the result of Add.
 type Added struct {
 	vaultpool.Added
 	IsOnSystemDisk bool
 	IsUnchecked    bool  // it has moved or shows damage, and counts again after a check
 	ManifestErr    error // why the vault does not name this appliance as its writer yet
+
+	IsTakeoverPending bool // the vault still names PreviousOwner as its writer
 }
 
 // Add creates a vault, opens an existing one, or changes the location or the credentials of a known one.
@@ -57,7 +64,11 @@ func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, erro
 	}
 	v.Probe(ctx)
 	result.IsUnchecked = added.Moved || v.IsSuspect()
-	result.ManifestErr = svc.saveManifest(ctx, v)     // a recovery also works from storage that is full or read-only
+	// A recovery also works from storage that is full or read-only.
+	earlierManifest := v.State().Manifest.File
+	result.ManifestErr = svc.saveManifest(backend.LimitPatience(ctx, manifestPatience), v)
+	hasNewManifest := result.ManifestErr == nil || v.State().Manifest.File != earlierManifest // only a deletion may have failed
+	result.IsTakeoverPending = added.PreviousOwner != "" && !hasNewManifest
 	if req.MustExist && !req.Location.IsDirectory() { // a recovery follows
 		v.HoldBriefly(ctx)
 	}

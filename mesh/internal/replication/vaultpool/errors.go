@@ -39,6 +39,11 @@ func isOutage(err error) bool {
 		errors.Is(err, backend.ErrDenied)
 }
 
+// isUnwritable reports whether err means that the vault can only be read, and is not known to be full.
+func isUnwritable(err error) bool {
+	return errors.Is(err, backend.ErrReadOnly) || errors.Is(err, backend.ErrRefused)
+}
+
 // describe returns a sentence, without its full stop, and hints for an error that keeps the vault from being used.
 func (v *Vault) describe(err error) (problem string, hints []string) {
 	state := v.State()
@@ -69,6 +74,11 @@ func (v *Vault) describe(err error) (problem string, hints []string) {
 	case errors.Is(err, backend.ErrReadOnly) && state.Location.Kind() == AtFriend:
 		return fmt.Sprintf("vault %s cannot be written, because your friend's disk is read-only", v.name),
 			[]string{"ask your friend to run: btrmesh status", "once it is writable: sudo btrmesh sync"}
+	case isUnwritable(err):
+		return fmt.Sprintf("vault %s cannot be written: %.300s", v.name, err), []string{
+			"once it is writable and has room: sudo btrmesh sync",
+			shell.Command("to continue with a writable copy of its files: sudo btrmesh vault add %s LOCATION", v.name),
+		}
 	case isMissing && state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
 	case isOutage(err) && state.Location.Kind() == AtFriend:
@@ -139,7 +149,7 @@ func (v *Vault) explain(err error) error {
 		return &Error{full, err}
 	case errors.Is(err, backend.ErrFull):
 		return &Error{fail.VaultFull(v.name), err}
-	case isOutage(err), errors.Is(err, errTakenOver), errors.Is(err, backend.ErrReadOnly):
+	case isOutage(err), errors.Is(err, errTakenOver), isUnwritable(err):
 		problem, hints := v.describe(err)
 		return &Error{fail.PoolAbsent(problem, hints), err}
 	}

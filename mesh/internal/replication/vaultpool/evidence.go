@@ -66,41 +66,6 @@ func (v *Vault) AwaitsFirstCheck() bool {
 	return state.NeedsCheck && state.CheckedAt.IsZero()
 }
 
-// witness is storage that reports the packs that it refuses to return. The repository notices only missing and altered ones.
-type witness struct {
-	backend.Backend
-	vault *Vault
-}
-
-func (w witness) Load(ctx context.Context, h backend.Handle, offset int64, buf []byte) error {
-	err := w.Backend.Load(ctx, h, offset, buf)
-	if h.Kind != backend.Pack || !isOutage(err) || ctx.Err() != nil {
-		return err
-	}
-	if pack, invalid := format.ParseID(h.Name); invalid == nil {
-		w.vault.opened().Suspect(pack)
-	}
-	return err
-}
-
-// diskWitness is a witness that remains a backend.Disk.
-type diskWitness struct {
-	backend.Disk
-	witness witness
-}
-
-func (d diskWitness) Load(ctx context.Context, h backend.Handle, offset int64, buf []byte) error {
-	return d.witness.Load(ctx, h, offset, buf)
-}
-
-// witnessed returns storage for the repository of v.
-func (v *Vault) witnessed(storage backend.Backend) backend.Backend {
-	if disk, isDisk := storage.(backend.Disk); isDisk {
-		return diskWitness{disk, witness{storage, v}}
-	}
-	return witness{storage, v}
-}
-
 // tellWriter passes the outcome of a visitor's session on, if this appliance writes the visited vault itself.
 func (v *Vault) tellWriter(ctx context.Context, err error) {
 	visited := v.State()

@@ -76,7 +76,8 @@ func (s *Set) revive(ctx context.Context, req Request, storage backend.Backend) 
 		}
 	}
 	if err := then.revive(ctx); err != nil {
-		return Added{}, explainAdd(req, err)
+		return Added{}, control.AsError(explainAdd(req, err)).
+			Fact("returning to that state needs storage that can be written and has room")
 	}
 	return s.attach(ctx, req, storage)
 }

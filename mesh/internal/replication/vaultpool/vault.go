@@ -78,6 +78,8 @@ type Status struct {
 	disk       blockdev.Disk     // beneath that
 	lock       *repo.LockedError // that kept the last probe from reading the vault, or nil
 
+	lockSaveErr, dataSaveErr error // of the last write of each kind; full storage may still take a lock file
+
 	questions, answered uint64 // count the calls of Question, and those that preceded a finished probe
 
 	remounts     uint64 // counts the changes of the mount table

@@ -1,0 +1,43 @@
+package vaults
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/mesh/control"
+)
+
+func TestUnwritable_BucketIsRecovered(t *testing.T) {
+	isChange := func(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
+	needsRoom := func(r *http.Request) bool { return isChange(r) && !strings.Contains(r.URL.Path, "/locks/") }
+	for name, fault := range map[string]s3test.Fault{
+		"refused":        s3test.When(isChange, s3test.Refuse(http.StatusMethodNotAllowed, "MethodNotAllowed", "")),
+		"server error":   s3test.When(isChange, s3test.Refuse(http.StatusInternalServerError, "InternalError", "")),
+		"only locks fit": s3test.When(needsRoom, s3test.Refuse(http.StatusInternalServerError, "InternalError", "")),
+		"full":           s3test.When(needsRoom, s3test.Refuse(http.StatusForbidden, "QuotaExceeded", "")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+				a.Halt()
+				server.Inject(fault)
+				began := time.Now()
+				add.TakeOver = true
+				add.MustExist = true
+				added, err := spare.AddVault(spare.Ctx(), add)
+				spare.Check(err)
+				done := spare.TryRecover(control.RecoveryScope{})
+				spare.WantFile("photos", "one", "good")
+				if took := time.Since(began); done.Error != nil || took > time.Minute {
+					a.T.Errorf("the recovery took %v: %v", took, done.Error)
+				}
+				if !added.TakeoverPending || !done.ReplicationWaits {
+					a.T.Errorf("the takeover is pending: %t; replication waits: %t", added.TakeoverPending, done.ReplicationWaits)
+				}
+			})
+		})
+	}
+}
