@@ -4,12 +4,12 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -40,38 +40,48 @@ func listOrRead[Req, Item any](
 // namedReplica is a replica on a disk or in a vault.
 type namedReplica struct {
 	receive.Replica
-	shareName string
-	addresses []string // that select it, present one first
+	name      browse.ShareName
+	addresses []string // that select it, preferred one first
 }
 
 func namedReplicas(backup *browse.Backup) (list []namedReplica) {
 	names := browse.ShareNames(backup.Claims)
 	for i, r := range backup.Replicas {
 		source := r.SourceName
+		usual := backup.Addresses(r, names[i], source)[0]
 		for n, other := range backup.Replicas {
-			if names[n].Present == names[i].Present && other.SourceName == r.SourceName && other.Source != r.Source {
+			isOfNamesake := other.Source != r.Source && other.SourceName == r.SourceName
+			if isOfNamesake && slices.Contains(backup.Addresses(other, names[n], r.SourceName), usual) {
 				source = shortID(r.Source).text
 			}
 		}
-		list = append(list, namedReplica{Replica: r, shareName: names[i].Present, addresses: names[i].At(source)})
+		list = append(list, namedReplica{Replica: r, name: names[i], addresses: backup.Addresses(r, names[i], source)})
 	}
 	return list
 }
 
 // findNamed resolves an address, the name of a share, or a unique prefix of an address.
 func findNamed(all []namedReplica, given string) (namedReplica, error) {
-	selects := func(address string) bool { return address == given || strings.HasPrefix(address, given+"@") }
-	if exact := seq.Filter(all, func(r namedReplica) bool { return slices.ContainsFunc(r.addresses, selects) }); len(exact) == 1 {
-		return exact[0], nil
+	matches := seq.Filter(all, func(r namedReplica) bool { return slices.Contains(r.addresses, given) })
+	if len(matches) == 0 && given != "" {
+		matches = seq.Filter(all, func(r namedReplica) bool { return given == r.name.Present || given == r.name.Former })
 	}
-	return control.Find("replica", given, all, func(r namedReplica) string { return r.addresses[0] })
+	preferred := func(r namedReplica) string { return r.addresses[0] }
+	switch len(matches) {
+	case 0:
+		return control.Find("replica", given, all, preferred)
+	case 1:
+		return matches[0], nil
+	}
+	return namedReplica{}, fail.AmbiguousName(given, "replica", each(matches, preferred))
 }
 
 func replicasOnDisk(backup *browse.Backup, _ control.Where) (list []control.Replica, _ error) {
 	for _, r := range namedReplicas(backup) {
 		newest := r.Snapshots[len(r.Snapshots)-1]
 		shown := control.Replica{
-			Name: r.shareName + "@" + r.SourceName, Address: r.addresses[0], Task: newest.Task, Source: r.SourceName, Share: r.shareName,
+			Name: backup.Addresses(r.Replica, r.name, r.SourceName)[0], Address: r.addresses[0],
+			Task: newest.Task, Source: r.SourceName, Share: r.name.Present,
 			Pool: backup.Location, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), LastReceivedAt: newest.Received,
 			ShareUUID: newest.ShareUUID, EstimatedBytes: r.Usage(), State: control.StateOK, Reason: newest.Problem,
 		}

@@ -64,6 +64,8 @@ func (d *drill) reuseName() {
 		for _, share := range []string{name, archive} {
 			d.wantRestored(p.host, share+"/marker", contentOf(share), from...)
 		}
+		byAddress := name + "@" + d.live.name + "/marker" // the replica keeps its address, for every reader
+		d.wantRestored(p.host, byAddress, contentOf(archive), from...)
 	}
 	for _, share := range []string{name, archive} { // the final checks know only the files of the clients
 		d.must(os.Remove(d.live.path(share + "/marker")))

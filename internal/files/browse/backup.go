@@ -3,6 +3,7 @@ package browse
 import (
 	"context"
 	"path"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs/receive"
@@ -33,6 +34,17 @@ type Backup struct {
 	Close            func() error
 }
 
+// Addresses returns the addresses of a replica with a name or ID of its source, the preferred one first. As for the
+// daemon, the key of a replica always selects it, and the present name of its share does unless that is another's key.
+func (b *Backup) Addresses(r receive.Replica, name ShareName, source string) []string {
+	byKey := r.Share + "@" + source
+	isKey := slices.ContainsFunc(b.Claims, func(c NameClaim) bool { return c.Source == r.Source && c.Key == name.Present })
+	if isKey {
+		return []string{byKey}
+	}
+	return []string{name.Present + "@" + source, byKey}
+}
+
 // Browser returns a browser for the replicas.
 func (b *Backup) Browser(now time.Time) *Browser {
 	browser := &Browser{Root: true, Now: now}
@@ -41,14 +53,15 @@ func (b *Backup) Browser(now time.Time) *Browser {
 	}
 	for i, name := range ShareNames(b.Claims) {
 		r := b.Replicas[i]
+		byName := b.Addresses(r, name, r.SourceName)
 		share := Share{
-			Name: name.Present + "@" + r.SourceName, Nickname: name.Present, Aliases: []string{name.Former},
+			Name: byName[0], Nickname: name.Present, Aliases: []string{name.Former},
 			Family: r.Source, Path: NestingPath(r, name), Subvolumes: SubvolumesOf(r),
 		}
 		if id, err := certs.ParseID(r.Source); err == nil && b.Kind == OnDisk {
-			share.Addresses = name.At(id.Short())
+			share.Addresses = b.Addresses(r, name, id.Short())
 		}
-		share.Addresses = append(share.Addresses, name.At(r.SourceName)...)
+		share.Addresses = append(share.Addresses, byName...)
 		if b.Kind == OnDisk {
 			share.Addresses = append(share.Addresses, path.Join(r.Path, "latest"))
 		}
