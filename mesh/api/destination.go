@@ -98,11 +98,13 @@ func (a *API) foreignVaults(ctx context.Context, destinations []control.Destinat
 	return dirs
 }
 
+const codeVaultFound = "vault.found"
+
 // foreignVaultNotes offers a recovery from the vaults that foreignVaults has found.
 func foreignVaultNotes(dirs []string) (notes []control.Condition) {
 	for _, dir := range dirs {
 		hints := step.Hints(step.RecoverFrom(dir).Intro("if its appliance is lost"))
-		notes = append(notes, apiview.Condition("vault.found", dir, control.Note, hints, "%s holds the vault of another appliance.", dir))
+		notes = append(notes, apiview.Condition(codeVaultFound, dir, control.Note, hints, "%s holds the vault of another appliance.", dir))
 	}
 	return notes
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
 // namedDisk is a path that the owner has given as the mount point of a disk, with the places of this appliance there.
@@ -53,7 +55,11 @@ func (a *API) inspectDisk(ctx context.Context, given string) (namedDisk, error) 
 	if disk.contents, err = a.DiskContents(ctx, path); err != nil {
 		return namedDisk{}, err
 	}
-	for _, found := range seq.Filter(disk.contents.Vaults, disk.standsFor) {
+	candidates, err := a.targetsFirst(seq.Filter(disk.contents.Vaults, disk.standsFor))
+	if err != nil {
+		return namedDisk{}, err
+	}
+	for _, found := range candidates {
 		if disk.vault = a.svc.Vaults.Identify(found); disk.vault != nil {
 			disk.vaultDir = found.Dir
 			disk.isCopy = !disk.vault.Is(found) && found.Dir != string(disk.vault.State().Location)
@@ -61,6 +67,22 @@ func (a *API) inspectDisk(ctx context.Context, given string) (namedDisk, error) 
 		}
 	}
 	return disk, nil
+}
+
+// targetsFirst moves the vaults that a policy copies to before the others, which may only keep an earlier history.
+func (a *API) targetsFirst(vaults []ondisk.Vault) ([]ondisk.Vault, error) {
+	policies, err := state.Read(a.Store, (*state.Tx).Policies)
+	if err != nil {
+		return nil, fmt.Errorf("read policies: %w", err)
+	}
+	isTarget := func(found ondisk.Vault) bool {
+		v := a.svc.Vaults.Identify(found)
+		return v != nil && slices.ContainsFunc(policies, func(p state.Policy) bool {
+			return !p.Disabled && slices.Contains(p.Targets, state.PolicyTarget{Appliance: a.Me, Pool: v.PoolName()})
+		})
+	}
+	slices.SortStableFunc(vaults, func(v, w ondisk.Vault) int { return seq.TrueFirst(isTarget(v), isTarget(w)) })
+	return vaults, nil
 }
 
 // standsFor reports whether the path of d is a way to name a vault. A pool, or a directory that is no mount point,

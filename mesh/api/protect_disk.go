@@ -45,12 +45,16 @@ func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, er
 			return diskTargets{}, control.Usage("the disk at %s is named twice.", disk.path)
 		}
 		seen = append(seen, disk.path)
+		fresh := control.AddVault{Name: a.freeVaultName(filepath.Base(disk.path), found.planned), Location: a.freeVaultDirectory(disk)}
+		if err := a.checkNoEarlierVault(ctx, disk, fresh); err != nil {
+			return diskTargets{}, err
+		}
 		pool, vault, err := a.targetOn(ctx, disk)
 		if err != nil {
 			return diskTargets{}, err
 		}
 		if pool == "" {
-			vault = control.AddVault{Name: a.freeVaultName(filepath.Base(disk.path), found.planned), Location: a.freeVaultDirectory(disk)}
+			vault = fresh
 			pool = model.VaultPool(vault.Name)
 			found.planned = append(found.planned, pool)
 			found.rooms[pool] = a.roomForVault(ctx, disk.path)
@@ -121,9 +125,10 @@ func (a *API) freeVaultDirectory(disk namedDisk) string {
 	if !slices.Contains(taken, usual) {
 		return usual
 	}
-	dir := usual + "-" + a.Name()
+	named := filepath.Join(disk.path, ondisk.DirectoryFor(a.Name()))
+	dir := named
 	for n := 2; slices.Contains(taken, dir); n++ {
-		dir = fmt.Sprintf("%s-%s-%d", usual, a.Name(), n)
+		dir = fmt.Sprintf("%s-%d", named, n)
 	}
 	return dir
 }

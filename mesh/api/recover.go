@@ -94,6 +94,9 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		shown.Warnings = append(shown.Warnings, warning)
 	}
 	shown.Warnings = append(shown.Warnings, describeNotices(plan.Notices)...)
+	for _, sentence := range asSentences(a.doubledVaultNotes(plan.Policies)) {
+		shown.Warnings = append(shown.Warnings, "after the recovery, "+sentence)
+	}
 	for _, s := range plan.Shares {
 		share := control.RecoveredShare{
 			Share: s.Name, Pool: s.Pool, From: s.From, TakenAt: s.Taken, EstimateBytes: s.Bytes, Tasks: append([]string{}, s.Tasks...),

@@ -167,6 +167,11 @@ func describeNotice(n restore.Notice) string {
 		return "vault " + n.Pool + " has no snapshot of " + btrfs.Some(n.Names)
 	case restore.OtherVault:
 		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: " + step.RecoverFrom(step.Location).String()
+	case restore.NewerVault:
+		return "the same disk has a newer vault than " + n.Pool + ", with its own recovery sheet. " +
+			step.RecoverFrom(n.Names[0]).Intro("Unless another machine uses it, recover from it too").String()
+	case restore.NeighboursUnread:
+		return "the disk of vault " + n.Pool + " was not searched for a newer vault: " + n.Problem
 	case restore.DiskAway:
 		return n.Appliance + ":" + n.Pool + " is unplugged, and was not searched"
 	case restore.LeftOutNameTaken:

@@ -189,6 +189,9 @@ func describeAddition(added vaultjobs.Added, req vaultpool.Request) string {
 }
 
 func addWarnings(added vaultjobs.Added) (warnings []string) {
+	if added.TakenName != "" {
+		warnings = append(warnings, "the name "+added.TakenName+" is in use here, so this vault is called "+added.Name)
+	}
 	if added.Replaced {
 		warnings = append(warnings, "your friend's appliance no longer has the snapshots that this vault had, so the shares are copied again; "+
 			"the recovery sheet stays valid")

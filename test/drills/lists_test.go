@@ -90,6 +90,7 @@ const (
 	olderDiskFirst    trouble = "older-disk-first"
 	wipedBetweenTools trouble = "wiped-between-tools"
 	newPartAttacked   trouble = "new-part-attacked"
+	setUpRepeated     trouble = "set-up-repeated"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -107,7 +108,7 @@ var (
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 		historyShort,
-		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked,
+		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated,
 	}
 )
 
@@ -194,6 +195,11 @@ var impossibilities = []impossibility{
 		troubles: []trouble{newPartAttacked},
 		reason:   "the script removes the only policy, that of a vault, so that a new part gets no copy",
 	},
+	{
+		setups:   []setup{quickStart, threeTwoOne, btrfsDisk, rotatingDisks, relay, rockstor, mutual, namesakes},
+		troubles: []trouble{setUpRepeated},
+		reason:   "the script repeats the set-up of the only place, a vault",
+	},
 }
 
 // whyImpossible returns the reason why a combination or pair cannot occur, or "" if it can.
@@ -264,6 +270,7 @@ var (
 		{threeTwoOne, plain, shareForgotten},
 		{vaultDisk, plain, serverReinstalled},
 		{vaultDisk, plain, lostWhileCopying},
+		{vaultDisk, plain, setUpRepeated},
 		{rockstor, converted, standInDeleted},
 	}
 )

@@ -59,6 +59,7 @@ var troubleScripts = map[trouble]func(*drill){
 	olderDiskFirst:    (*drill).recoverFromOlderDisk,
 	wipedBetweenTools: (*drill).wipeBetweenTools,
 	newPartAttacked:   (*drill).attackNewPart,
+	setUpRepeated:     (*drill).repeatSetUp,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

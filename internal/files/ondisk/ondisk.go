@@ -32,6 +32,8 @@ type Vault struct {
 	Dir   string
 	ID    format.ID        // zero if no Known opens it, so it is somebody else's
 	Stamp backend.DirStamp // tells the vault from a copy of it; zero unless ID is set
+
+	Exterior Exterior // zero if ID is set
 }
 
 // IsForeign reports whether no Known opens v.
@@ -127,7 +129,9 @@ func identify(ctx context.Context, dir string, known []Known) (Vault, error) {
 		stamp, err := storage.Stamp()
 		return Vault{Dir: dir, ID: r.ID(), Stamp: stamp}, errors.Join(err, r.Close())
 	}
-	return Vault{Dir: dir}, nil
+	// Damage in somebody else's vault must not make the disk unusable. It leaves the vault anonymous, which is the cautious answer.
+	exterior, _ := readExterior(ctx, storage)
+	return Vault{Dir: dir, Exterior: exterior}, nil
 }
 
 // Dirs returns the directories of the vaults.

@@ -12,6 +12,9 @@ import (
 // MaxKeyFileSize is the largest key file, in bytes.
 const MaxKeyFileSize = 16 << 10
 
+// KeyUsername tells the key files of btrmesh from those of restic.
+const KeyUsername = "btrmesh"
+
 const (
 	saltSize = 64
 
@@ -50,7 +53,7 @@ type masterKey struct {
 // EncodeKeyFile returns a key file for a generated password. It is not suitable for a password that a person chose.
 // The file names no host, because the storage can read it.
 func EncodeKeyFile(key *Key, password string, created time.Time) ([]byte, error) {
-	file := KeyFile{Created: created, Username: "btrmesh", KDF: "scrypt", N: cheapN, R: cheapR, P: cheapP, Salt: randomBytes(saltSize)}
+	file := KeyFile{Created: created, Username: KeyUsername, KDF: "scrypt", N: cheapN, R: cheapR, P: cheapP, Salt: randomBytes(saltSize)}
 	wrapper, err := file.derive(password)
 	if err != nil {
 		return nil, err

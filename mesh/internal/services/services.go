@@ -164,6 +164,7 @@ func New(a Appliance) *Set {
 	s.Vaults = vaultpool.New(vaultpool.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
 		Dial: a.DialBucket, DialHost: a.Net.DialHost, MountAt: mountAt,
+		IsReserved: func(name string, vault btrfs.UUID) (bool, error) { return s.VaultJobs.IsReserved(name, vault) }, // it is built later
 	})
 	s.VaultJobs = vaultjobs.New(vaultjobs.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,

@@ -32,6 +32,7 @@ func (svc *Service) noteGaps(ctx context.Context, p *recoveryPlan, known []state
 	p.gaps = append(p.gaps, svc.VaultJobs.InheritedGaps()...)
 	for _, v := range svc.VaultJobs.Vaults.All() {
 		p.noteCaveats(v.Caveats())
+		svc.noteNeighbours(ctx, p, v.Name(), v.State().Location)
 	}
 }
 

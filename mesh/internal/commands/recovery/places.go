@@ -138,5 +138,8 @@ func (svc *Service) visit(ctx context.Context, p *recoveryPlan) (err error) {
 		f.Add(r, visit)
 	}
 	f.Gaps[svc.Me] = append(f.Gaps[svc.Me], listing.Gaps...)
+	if p.options.Vault != nil {
+		svc.noteNeighbours(ctx, p, visit.Name, p.options.Vault.Location)
+	}
 	return nil
 }

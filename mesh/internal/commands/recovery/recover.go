@@ -134,7 +134,7 @@ func (r *recovering) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	omitted := seq.Filter(r.plan.notices, func(n restore.Notice) bool { return n.Kind == restore.PolicyKept })
+	omitted := seq.Filter(r.plan.notices, func(n restore.Notice) bool { return n.Kind == restore.PolicyKept || n.Kind == restore.NewerVault })
 	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered), unwritable)
 	return r.shortfall(ctx, failed)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/commands/policy"
@@ -53,7 +54,11 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			t.Recovering = true
 			t.InodeFlags = uint64(old.InodeFlags)
 			if tasks.CheckName(t.Name) != nil || taken(t.Name) {
-				t.Name = plan.TaskName(s.name, svc.Peers.NameOf(t.Target), taken)
+				target := svc.Peers.NameOf(t.Target)
+				if vault, isVault := model.VaultOf(t.TargetPool); isVault {
+					target = vault
+				}
+				t.Name = plan.TaskName(s.name, target, taken)
 			}
 			i = len(known)
 			known = append(known, t)

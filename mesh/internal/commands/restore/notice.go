@@ -109,6 +109,9 @@ const (
 	IgnoredFilesStay      // like Filtered, but in place, where those files are not changed
 	AbsentFromVault       // the shares Names had tasks for the vault Pool, but have no snapshot in it
 
+	NewerVault       // the one at Names[0] was written after the newest snapshot in the vault Pool, on the same disk
+	NeighboursUnread // the disk of the vault Pool, because of Problem
+
 	RockstorSeesSnapshot  // Rockstor takes the new subvolume Names[0] for a snapshot
 	RockstorForgets       // Rockstor drops the share Names[0] once it is read-only
 	RockstorExport        // Export goes with the share Names[0]

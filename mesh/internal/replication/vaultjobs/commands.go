@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
@@ -96,6 +97,20 @@ func (svc *Service) checkName(name string) error {
 		return control.Errorf(control.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name)
 	}
 	return nil
+}
+
+// IsReserved implements the field of vaultpool.Deps. The tasks of a removed vault keep its name, because a recovery would
+// mistake them for those of its namesake.
+func (svc *Service) IsReserved(name string, vault btrfs.UUID) (bool, error) {
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return false, fmt.Errorf("read tasks: %w", err)
+	}
+	wroteAnother := func(t state.Task) bool {
+		hasName := t.Target == svc.Me && t.TargetPool == model.VaultPool(name)
+		return hasName && !t.TargetDisk.IsZero() && t.TargetDisk != vault
+	}
+	return svc.IsAppliance(name) || slices.ContainsFunc(tasks, wroteAnother), nil
 }
 
 // SetLimit limits the total bandwidth to a vault, also for active runs; 0 removes the limit.

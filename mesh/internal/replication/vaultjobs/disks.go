@@ -69,13 +69,19 @@ func (svc *Service) forgetContents() {
 	clear(svc.contents)
 }
 
-// localDiskUnder returns the one of the LocalDisks that contains a location, or zero.
-func localDiskUnder(mounted []btrfs.FileSystem, at vaultpool.Location) (under btrfs.FileSystem) {
+// mountUnder returns the file system that contains a location, or zero.
+func mountUnder(mounted []btrfs.FileSystem, at vaultpool.Location) (under btrfs.FileSystem) {
 	for _, d := range mounted {
 		if nesting.Contains(d.Path, string(at)) && len(d.Path) > len(under.Path) {
 			under = d
 		}
 	}
+	return under
+}
+
+// localDiskUnder is like mountUnder for the LocalDisks.
+func localDiskUnder(mounted []btrfs.FileSystem, at vaultpool.Location) btrfs.FileSystem {
+	under := mountUnder(mounted, at)
 	if !isLocalDisk(under) {
 		return btrfs.FileSystem{}
 	}

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/stall"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/vault/backend"
@@ -28,7 +27,7 @@ import (
 
 // Request adds a vault. With the name of a known vault, it changes the location or the credentials of that one.
 type Request struct {
-	Name        string // empty: the name that an existing vault had on its last appliance
+	Name        string // may be empty for an existing vault; see nameFor
 	Location    Location
 	Credentials []byte
 	CACert      string          // PEM certificates to trust for the server
@@ -62,6 +61,7 @@ func (req Request) access() access {
 // Added is the result of Add.
 type Added struct {
 	Name          string
+	TakenName     string // its name on its last appliance, if it had to get another
 	Vault         *Vault // nil in a dry run
 	Created       bool   // the repository is new
 	Known         bool   // this appliance had the vault already
@@ -375,5 +375,3 @@ func (s *Set) activate(name string) (*Vault, error) {
 	s.Changed()
 	return v, nil
 }
-
-func (s *Set) placeOf(name string) place { return place{s.Me, model.VaultPool(name)} }

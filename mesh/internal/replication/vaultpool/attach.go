@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
 	"btrmesh/internal/vault/backend"
@@ -21,9 +20,6 @@ import (
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 )
-
-// defaultName names a vault that has no manifest, if the owner gives no name either.
-const defaultName = "recovered"
 
 // contents summarises an existing repository.
 type contents struct {
@@ -57,10 +53,13 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 		return Added{}, err
 	}
 	added := Added{Known: known != nil, Shares: found.shares, LastWritten: found.lastWritten, Foreign: found.foreign}
-	if known != nil {
-		req.Name = known.name
+	isUnnamed := req.Name == "" && known == nil
+	if req.Name, err = s.nameFor(req, found); err != nil {
+		return Added{}, err
 	}
-	req.Name = cmp.Or(req.Name, found.manifest.Vault, defaultName)
+	if isUnnamed && req.Name != found.manifest.Vault {
+		added.TakenName = found.manifest.Vault
+	}
 	added.Name = req.Name
 	if found.isOwnedByOther(s, known) {
 		added.PreviousOwner = found.manifest.OwnerName
@@ -197,10 +196,11 @@ func (c *contents) add(files recognised) {
 }
 
 // inheritance returns what an appliance that takes over the vault under a name learns from it.
-func (c contents) inheritance(to place) Inheritance {
+func (c contents) inheritance(s *Set, name string) Inheritance {
 	m := c.manifest
 	return Inheritance{
-		Setup: m.Setup.movedTo(place{m.Owner, model.VaultPool(m.Vault)}, to), Differing: m.Differing, IsUnread: true,
+		Setup: m.Setup.movedTo(m.Owner, s.Me, s.localPools(m, name)), From: Origin{Appliance: m.Owner, Name: m.Vault},
+		Differing: m.Differing, IsUnread: true,
 		Unreadable: c.unreadable, Unsupported: c.unsupported, Foreign: c.foreign, Absent: c.absentShares(),
 	}
 }
@@ -220,7 +220,7 @@ func (s *Set) inherit(ctx context.Context, req Request, state State, found conte
 	state.Epoch = found.manifest.Epoch + 1
 	state.ReadAt = state.CreatedAt // a recovery must not wait behind a full read
 	state.LimitBytesPerSecond = found.manifest.LimitBytesPerSecond
-	state.Inherited = found.inheritance(s.placeOf(req.Name))
+	state.Inherited = found.inheritance(s, req.Name)
 	staging, err := s.stage(req)
 	if err != nil {
 		return nil, err
@@ -281,7 +281,7 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 	}
 	if isTakenBack {
 		state.Epoch = max(state.Epoch, found.manifest.Epoch+1)
-		state.Inherited = found.inheritance(v.set.placeOf(v.name))
+		state.Inherited = found.inheritance(v.set, v.name)
 		if err := errors.Join(found.writeRecords(v.dir), v.forgetAllBut(found.snapshots)); err != nil {
 			return err
 		}

@@ -121,6 +121,9 @@ func (v *Vault) saveManifest(ctx context.Context, w *repo.Writer, setup Setup) e
 			return fmt.Errorf("store the manifest: %w", err)
 		}
 	}
+	if err := v.saveLabel(ctx, setup); err != nil { // no copy depends on it, and the next run tries again
+		v.set.Log.Warn("label not stored", "vault", v.name, "err", err)
+	}
 	return v.deleteObsoleteManifests(ctx, w)
 }
 

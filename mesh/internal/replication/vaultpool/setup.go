@@ -1,6 +1,7 @@
 package vaultpool
 
 import (
+	"cmp"
 	"slices"
 
 	"btrmesh/certs"
@@ -16,21 +17,12 @@ type Setup struct {
 	Policies []state.Policy   `json:"policies,omitempty"`
 }
 
-// place is a vault on the appliance that writes it.
-type place struct {
-	appliance certs.ID
-	pool      string
-}
-
-// movedTo returns s for the appliance that has taken over a vault.
-func (s Setup) movedTo(from, to place) Setup {
+// movedTo returns s for the successor of its appliance. renamed has the new names of that appliance's pools, by their old ones.
+func (s Setup) movedTo(lost, successor certs.ID, renamed map[string]string) Setup {
 	move := func(appliance *certs.ID, pool *string) {
-		if *appliance != from.appliance {
-			return
-		}
-		*appliance = to.appliance
-		if *pool == from.pool {
-			*pool = to.pool
+		if *appliance == lost {
+			*appliance = successor
+			*pool = cmp.Or(renamed[*pool], *pool)
 		}
 	}
 	moved := Setup{Tasks: slices.Clone(s.Tasks), Policies: slices.Clone(s.Policies)}
@@ -49,7 +41,7 @@ func (s Setup) movedTo(from, to place) Setup {
 
 // Inherited returns s for the successor of its appliance, which knows the pool oldPool as newPool.
 func (s Setup) Inherited(lost, successor certs.ID, oldPool, newPool string) Setup {
-	return s.movedTo(place{lost, oldPool}, place{successor, newPool})
+	return s.movedTo(lost, successor, map[string]string{oldPool: newPool})
 }
 
 // WithInherited completes the setup of this appliance with what it has inherited with the vault and has not recovered yet.

@@ -80,6 +80,7 @@ type State struct {
 // Inheritance is what came with a vault from the appliance that wrote it before.
 type Inheritance struct {
 	Setup
+	From      Origin    `json:"from,omitzero"`
 	Differing differing `json:"differing,omitempty"`
 	IsUnread  bool      `json:"is_unread,omitempty"` // its snapshots have not all been adopted yet
 	// Unreadable counts the snapshot files that could not be read at the takeover. A recovery reports them once.

@@ -39,6 +39,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/stall"
@@ -56,6 +57,9 @@ type Deps struct {
 	Dir   string // holds one directory for each vault
 	Log   *slog.Logger
 	Now   func() time.Time // the wall clock
+
+	// IsReserved reports whether the appliance uses a name for anything but the vault whose pool has a UUID.
+	IsReserved func(name string, vault btrfs.UUID) (bool, error)
 
 	MountAt func(path string) *stall.Mount
 	// Changed is called when a vault has become available or unavailable. It must not block.

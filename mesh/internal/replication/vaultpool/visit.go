@@ -87,20 +87,20 @@ func (v *Visit) begin(ctx context.Context, req Request) error {
 	if err != nil {
 		return err
 	}
+	req.Key = v.key
+	if v.name, err = v.set.nameFor(req, found); err != nil {
+		return err
+	}
 	v.learn(found)
 	return nil
 }
 
 // learn keeps in memory what a takeover would store.
 func (v *Visit) learn(found contents) {
-	if known := v.set.withID(found.id); known != nil {
-		v.name = known.name
-	}
-	v.name = cmp.Or(v.name, found.manifest.Vault, defaultName)
 	v.Owner = found.manifest.OwnerName
 	v.state.ID = found.id
 	v.state.CheckedAt = v.state.CreatedAt
-	v.state.Inherited = found.inheritance(v.set.placeOf(v.name))
+	v.state.Inherited = found.inheritance(v.set, v.name)
 	v.state.Inherited.IsUnread = false
 	for name, content := range found.manifest.Records {
 		v.records[name] = content

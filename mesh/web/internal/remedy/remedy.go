@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 )
 
 // Remedy is a hint in a form that a page can show.
@@ -45,6 +46,9 @@ func Of(hint string) Remedy {
 	c, to, found := find(words[1:])
 	if !found {
 		return r
+	}
+	if comment == step.NewVaultComment {
+		to = newVault
 	}
 	r.Label = to.label
 	r.Path = to.path(c)

@@ -24,6 +24,9 @@ const Overview = "Open the overview"
 // tolerance is the options of a restore for missing parts and damaged files.
 const tolerance = "&allow_missing={allow-missing}&skip_damaged={skip-damaged}"
 
+// newVault is the route of step.AddNewVault.
+var newVault = route{"vault add", "Add a new vault…", "/places?do=add-vault&name={1}&location={2}"}
+
 // routes is searched in order.
 var routes = []route{
 	{"status", Overview, "/"},

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/say"
+	"btrmesh/state"
+)
+
+// leftVaultNotes names the vaults whose history is out of reach, because this appliance uses another one on their disk.
+// offered are those that have a note already.
+func (a *API) leftVaultNotes(ctx context.Context, offered []string) (notes []control.Condition) {
+	exempt := slices.Concat(offered, a.svc.Hosting.Directories())
+	for _, dir := range a.svc.VaultJobs.LeftBehind(ctx) {
+		if slices.Contains(exempt, dir) {
+			continue
+		}
+		hints := step.Hints(step.RecoverFrom(dir).Intro("if it is from an earlier installation of this appliance"))
+		notes = append(notes, apiview.Condition(codeVaultFound, dir, control.Note, hints,
+			"%s holds another vault, which restores do not search.", dir))
+	}
+	return notes
+}
+
+// doubledVaultNotes names the policies that store each share twice on one disk since a recovery.
+func (a *API) doubledVaultNotes(policies []state.Policy) (notes []control.Condition) {
+	for _, p := range policies {
+		recovered, other, found := a.svc.VaultJobs.Doubled(p)
+		if !found {
+			continue
+		}
+		hint := shell.Command("to continue only %s and keep both histories: sudo btrmesh policy edit %s", recovered.Name(), p.Name)
+		for _, to := range p.Targets {
+			name, isVault := model.VaultOf(to.Pool)
+			if !isVault {
+				name = a.Peers.NameOf(to.Appliance) + say.Prefixed(":", to.Pool)
+			}
+			if to.Pool != other.PoolName() {
+				hint += shell.Command(" --to %s", name)
+			}
+		}
+		notes = append(notes, apiview.Condition("vault.doubled", p.Name, control.Note, []string{hint},
+			"policy %s stores each share twice on one disk, in the vaults %s and %s.", p.Name, recovered.Name(), other.Name()))
+	}
+	return notes
+}
