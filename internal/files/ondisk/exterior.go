@@ -35,6 +35,9 @@ func readLabel(ctx context.Context, storage *backend.Dir) (Label, error) {
 	if err := json.Unmarshal(content, &l); err != nil {
 		return Label{}, fmt.Errorf("read the label: %w", err)
 	}
+	if l.Version != labelVersion {
+		return Label{}, fmt.Errorf("the label has the unknown version %d", l.Version)
+	}
 	return l, nil
 }
 

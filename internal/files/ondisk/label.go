@@ -9,9 +9,13 @@ import (
 	"btrmesh/internal/vault/format"
 )
 
+// labelVersion changes if the hashes do. A label of another version counts as none.
+const labelVersion = 1
+
 // Label lets a new installation recognise its vault without the key. It is stored unencrypted, so it has only
 // salted hashes. Anyone can forge it, so it may stop a command, but must never authorise one. The zero value means none.
 type Label struct {
+	Version   int      `json:"version"`
 	Salt      string   `json:"salt"`
 	Appliance string   `json:"appliance"` // the hash of its name
 	Shares    []string `json:"shares"`    // the hashes of their IDs, which cannot be guessed
@@ -19,7 +23,7 @@ type Label struct {
 
 // NewLabel returns the label of a vault. Equal arguments give equal labels.
 func NewLabel(vault format.ID, appliance string, shares []btrfs.UUID) Label {
-	l := Label{Salt: Label{}.hash(vault[:])}
+	l := Label{Version: labelVersion, Salt: Label{}.hash(vault[:])}
 	l.Appliance = l.hash([]byte(appliance))
 	for _, id := range shares {
 		l.Shares = append(l.Shares, l.hash(id[:]))
