@@ -229,7 +229,7 @@ func TestRecover_VaultWithTheNameOfARemovedOne(t *testing.T) {
 		recoverFromVault(a, v)
 		a.Write("photos", map[string]string{"note": "second"})
 		a.WantSynced()
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb-recovered", As: "check"}))
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-" + a.Name, As: "check"}))
 		a.WantFile("check", "note", "second")
 	})
 }

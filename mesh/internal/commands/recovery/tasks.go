@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/commands/policy"
@@ -54,11 +53,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			t.Recovering = true
 			t.InodeFlags = uint64(old.InodeFlags)
 			if tasks.CheckName(t.Name) != nil || taken(t.Name) {
-				target := svc.Peers.NameOf(t.Target)
-				if vault, isVault := model.VaultOf(t.TargetPool); isVault {
-					target = vault
-				}
-				t.Name = plan.TaskName(s.name, target, taken)
+				t.Name = plan.TaskName(s.name, svc.Peers.NameOf(t.Target), taken)
 			}
 			i = len(known)
 			known = append(known, t)
