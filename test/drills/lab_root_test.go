@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"btrmesh/test/internal/distro"
 )
 
 // hangTimeout only catches hangs.
@@ -34,7 +36,7 @@ type lab struct {
 
 func newLab(t *testing.T, program string) *lab {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "drill") //nolint:usetesting // t.TempDir is too long for the path of a socket
+	dir, err := os.MkdirTemp(distro.TempDir, "drill") //nolint:usetesting // t.TempDir is too long for the path of a socket
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -15,9 +16,8 @@ import (
 // StateDir is the state directory of the packaged unit.
 const StateDir = "/var/lib/btrmesh"
 
-// hostDir has the mounts of the checkout, the program and the daemon's directory. At their own paths, they could be inside
-// a share such as /var or /home, and the daemon would rightly report that they have no copy.
-const hostDir = "/host"
+// TempDir is in no share that a test protects. The daemon reaches a directory of the test below it without a symbolic link.
+const TempDir = "/tmp"
 
 const diskSize = 400 << 20 // smaller than any data pool
 
@@ -80,11 +80,9 @@ func (s *System) mountRoot(root string) {
 	s.borrow("/dev", "/dev")
 	s.borrow("/sys", "/sys")
 	for _, dir := range []string{source, filepath.Dir(s.daemon.Program)} {
-		s.borrow(dir, hostDir+dir)
-		s.linkToHost(dir)
+		s.borrow(dir, s.mountPointFor(dir))
 	}
-	s.Bind(s.daemon.Dir, hostDir+s.daemon.Dir)
-	s.linkToHost(s.daemon.Dir)
+	s.Bind(s.daemon.Dir, s.mountPointFor(s.daemon.Dir))
 }
 
 // Run returns c changed to run on the system, with the state directory of the packaged unit.
@@ -120,16 +118,22 @@ func (s *System) borrow(dir, at string) {
 	s.run("mount", "--bind", "--make-private", "-o", "ro", dir, s.Path(at))
 }
 
-// linkToHost makes the path of a directory of the test's machine lead to its mount below hostDir.
-func (s *System) linkToHost(dir string) {
-	if _, err := os.Stat(s.Path(dir)); err == nil { // it is inside another borrowed directory
-		return
+// mountPointFor returns where to mount a directory of the test's machine, and makes its own path lead there. At that path, the
+// mount could be inside a share such as /var or /home, and the daemon would rightly report that its files have no copy.
+func (s *System) mountPointFor(dir string) string {
+	if strings.HasPrefix(dir, TempDir+"/") {
+		return dir
+	}
+	at := filepath.Join("/host", dir)
+	if _, err := os.Lstat(s.Path(dir)); err == nil { // since an earlier boot, or inside another borrowed directory
+		return at
 	}
 	parent := filepath.Dir(dir)
-	target, err := filepath.Rel(parent, hostDir+dir) // so that the link also works outside the system
+	target, err := filepath.Rel(parent, at) // so that the link also works outside the system
 	s.must(err)
 	s.mkdir(s.Path(parent))
 	s.must(os.Symlink(target, s.Path(dir)))
+	return at
 }
 
 func (s *System) format(layout Layout) {
