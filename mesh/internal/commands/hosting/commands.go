@@ -19,6 +19,7 @@ import (
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/host"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
@@ -206,9 +207,7 @@ func (svc *Service) checkOthers(record state.Guest) error {
 }
 
 // repositoryEntries are all that a vault has at its top. A guest could delete any file in them.
-var repositoryEntries = []string{
-	"config", "data", "index", "keys", "locks", "snapshots", "deleted", "incoming", host.MarkerName, "btrmesh-reserve", "lost+found",
-}
+var repositoryEntries = append(backend.TopEntries(), "deleted", "incoming", host.MarkerName, "lost+found")
 
 // checkContents accepts a missing or empty directory, or a vault that was hosted or has been copied there.
 func checkContents(dir string) error {

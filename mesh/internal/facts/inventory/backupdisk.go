@@ -7,11 +7,9 @@ import (
 
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/support/stall"
+	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/internal/facts/coverage"
 )
-
-// vaultEntries are the names in the directory of a vault.
-var vaultEntries = []string{"config", "data", "index", "keys", "locks", "snapshots", "btrmesh-reserve"}
 
 // backupDisks returns the value for m.BackupDisks. It reads only the disks that are mounted inside a share.
 func (svc *Service) backupDisks(m coverage.Machine, report Report) (mountPoints []string) {
@@ -25,7 +23,7 @@ func (svc *Service) backupDisks(m coverage.Machine, report Report) (mountPoints 
 			targets = append(targets, at)
 		}
 		if place.IsVault() {
-			for _, name := range vaultEntries {
+			for _, name := range backend.TopEntries() {
 				accounted = append(accounted, at.Join(name))
 			}
 		}
