@@ -5,6 +5,8 @@ export PATH="$PATH:/usr/sbin:/sbin"
 # With -trimpath, all clones share compiled packages. .ci/lint runs vet once. Omitting debug
 # information makes compilation a quarter faster.
 export GOFLAGS="-trimpath -vet=off -gcflags=all=-dwarf=false"
+# The compiler spends up to half of its time on garbage collection, unless it may use more memory. The tests keep Go's defaults.
+GOFLAGS+=" '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'"
 
 # use_restic puts a pinned restic on the PATH. That of Debian 12 lacks commands that the tests use.
 use_restic() {
