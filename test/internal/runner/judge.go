@@ -16,6 +16,13 @@ type event struct {
 	Elapsed              float64 // seconds
 }
 
+// belongsTo reports whether e is about a test or one of its subtests.
+func (e event) belongsTo(test string) bool {
+	return e.Test == test || strings.HasPrefix(e.Test, test+"/")
+}
+
+func (e event) isEnd() bool { return e.Action == "pass" || e.Action == "fail" || e.Action == "skip" }
+
 func parseEvents(lines []byte) ([]event, error) {
 	var events []event
 	for line := range bytes.Lines(lines) {
@@ -70,17 +77,16 @@ func judge(j job, events []event, exit error) []outcome {
 
 // judgeTest fails a test that does not end, and one that skips itself or a subtest without an accepted reason.
 func judgeTest(name string, m mode, events []event) outcome {
-	o := outcome{name: name, verdict: failed}
+	o := outcome{name: name, verdict: failed, seconds: durationOf(name, events)}
 	var problems []string // tests and subtests whose output explains a failure
 	for _, e := range events {
-		subtest, isSubtest := strings.CutPrefix(e.Test, name+"/")
-		if e.Test != name && !isSubtest {
+		if !e.belongsTo(name) {
 			continue
 		}
 		if e.Action == "run" {
 			problems = append(problems, e.Test)
 		}
-		if !slices.Contains([]string{"pass", "fail", "skip"}, e.Action) {
+		if !e.isEnd() {
 			continue
 		}
 		v, fault := verdictOf(e, m, events)
@@ -92,9 +98,6 @@ func judgeTest(name string, m mode, events []event) outcome {
 		}
 		if e.Test == name {
 			o.verdict = v
-			o.seconds = max(o.seconds, e.Elapsed)
-		} else if !strings.Contains(subtest, "/") {
-			o.seconds += e.Elapsed // the time of a test omits its parallel subtests
 		}
 	}
 	if len(o.faults) > 0 {
@@ -108,6 +111,26 @@ func judgeTest(name string, m mode, events []event) outcome {
 		o.output = "The test did not start.\n"
 	}
 	return o
+}
+
+// durationOf returns the seconds of a test. The time that Go reports omits parallel subtests at any depth.
+func durationOf(name string, events []event) float64 {
+	var ends []event
+	for _, e := range events {
+		if e.belongsTo(name) && e.isEnd() {
+			ends = append(ends, e)
+		}
+	}
+	var own, innermost float64
+	for _, end := range ends {
+		isSubtest := func(e event) bool { return strings.HasPrefix(e.Test, end.Test+"/") }
+		if end.Test == name {
+			own = end.Elapsed
+		} else if !slices.ContainsFunc(ends, isSubtest) {
+			innermost += end.Elapsed
+		}
+	}
+	return max(own, innermost)
 }
 
 // figure matches the result line of a benchmark.

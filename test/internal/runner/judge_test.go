@@ -48,6 +48,18 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+func TestDurationOf_CountsParallelSubtestsAtAnyDepth(t *testing.T) {
+	var events []event
+	for name, seconds := range map[string]float64{"Serial": 3, "Serial/a": 2, "Parallel": 0, "Parallel/a": 1, "Parallel/a/x": 4, "Parallel/b/y": 5} {
+		events = append(events, event{Action: "pass", Test: name, Elapsed: seconds})
+	}
+	for name, want := range map[string]float64{"Serial": 3, "Parallel": 9} {
+		if got := durationOf(name, events); got != want {
+			t.Errorf("%s took %v s, want %v", name, got, want)
+		}
+	}
+}
+
 func TestReport_Summary(t *testing.T) {
 	for _, c := range []struct {
 		outcome    outcome
