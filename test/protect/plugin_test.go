@@ -140,11 +140,11 @@ func TestSync_ToADiskWaitsForItsCheck(t *testing.T) {
 		protectToDisk(a, toDisk(disk.Path))
 		a.WantSynced()
 		disk.Unplug()
-		time.Sleep(5 * day)
+		a.Cluster.Advance(5 * day)
 		disk.PlugIn()
 		_, err := syncTo(a, disk.Path)
 		a.Check(err)
-		if checked := a.Vault("usb").CheckedAt; time.Since(checked) > time.Minute {
+		if checked := a.Vault("usb").CheckedAt; a.Cluster.Now().Sub(checked) > time.Minute {
 			a.T.Errorf("the last check was at %v", checked)
 		}
 		if disks := a.Overview().Disks; disks[0].State != control.DiskReady {
@@ -212,7 +212,7 @@ func TestForgetPool_EndsTheWaitForAVisitingDisk(t *testing.T) {
 		a.WantSynced()
 		wantNoWarning(a)
 		a.Restart()
-		time.Sleep(day)
+		f.Advance(day)
 		wantNoWarning(a)
 		if again := forget(control.ForgetPool{Pool: "guest"}); !again.Unchanged {
 			t.Errorf("repeating the command gives %+v", again)
