@@ -33,6 +33,7 @@ func raidPool(t *testing.T, profile string, sizes []int64) *btrfs.Pool {
 	return openPool(t, dir)
 }
 
+//test:full
 func TestSpace_MatchesWhatFits(t *testing.T) {
 	for _, c := range []struct {
 		profile string

@@ -92,6 +92,7 @@ const everyKindOfFile = `
 const aclForUser77 = "\x02\x00\x00\x00" + "\x01\x00\x07\x00\xff\xff\xff\xff" + "\x02\x00\x06\x00\x4d\x00\x00\x00" +
 	"\x04\x00\x05\x00\xff\xff\xff\xff" + "\x10\x00\x07\x00\xff\xff\xff\xff" + "\x20\x00\x00\x00\xff\xff\xff\xff"
 
+//test:full
 func TestConvert_KeepsEverything(t *testing.T) {
 	const flags = `find . \( -type f -o -type d \) -print0 | sort -z | xargs -0 lsattr -d; stat -c '%a %u %g %Y' .`
 	for _, name := range []string{atTop, inShare} {
@@ -339,6 +340,7 @@ func convertUntilKilled(t *testing.T, job string) {
 	must(t, err)
 }
 
+//test:full
 func TestConvert_LosesNoWriteWhenKilled(t *testing.T) {
 	if job := os.Getenv(killedConvertVariable); job != "" {
 		convertUntilKilled(t, job)

@@ -133,6 +133,7 @@ func wantUnfinished(t *testing.T, stream []byte) {
 	}
 }
 
+//test:full
 func TestEstimate_MixedFullStream(t *testing.T) {
 	for _, mount := range []string{"", "compress=zstd"} {
 		p := newPool(t, mount)

@@ -70,6 +70,8 @@ func TestGeneration_DetectsChanges(t *testing.T) {
 
 // The kernel keeps the root item of a deleted snapshot until cleanup, but refuses to read its tree.
 // Concurrent listings must tolerate that.
+//
+//test:full
 func TestPool_ToleratesConcurrentSnapshotDeletion(t *testing.T) {
 	p := newPool(t, "noatime")
 	share, _ := snapshottedShare(t, p, "share")

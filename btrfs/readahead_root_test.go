@@ -99,6 +99,7 @@ func cachedPages(path string) (int, error) {
 // kernel's own readahead and reads in flight cannot be evicted, and a busy disk has more of those.
 const maxLeftCached = 4 << 20
 
+//test:full
 func TestReadahead_PrefetchesAndEvicts(t *testing.T) {
 	p := newPool(t, "")
 	request, snap := aheadIncrement(t, p)
@@ -205,6 +206,8 @@ func scatter(t *testing.T, path string, size int64) {
 }
 
 // Running out of file descriptors stops readahead but not the send.
+//
+//test:full
 func TestReadahead_FailureDoesNotStopSend(t *testing.T) {
 	p := newPool(t, "")
 	request, _ := aheadIncrement(t, p)

@@ -78,6 +78,7 @@ func TestSend_ResumesFromPosition(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSend_FingerprintSurvivesBalance(t *testing.T) {
 	p := newPool(t, "compress=zstd")
 	first, second := history(t, p)
@@ -92,6 +93,7 @@ func TestSend_FingerprintSurvivesBalance(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSend_RejectsPositionFromOtherStream(t *testing.T) {
 	p := newPool(t, "")
 	first, second := history(t, p)

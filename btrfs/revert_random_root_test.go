@@ -298,6 +298,7 @@ func wantUntouched(t *testing.T, dir string, before map[string]identity) {
 	}
 }
 
+//test:full
 func TestRevert_LeavesUnchangedFilesAlone(t *testing.T) {
 	for _, name := range []string{"own snapshot", "descendant of deleted snapshots", "unrelated copy"} {
 		t.Run(name, func(t *testing.T) {

@@ -146,6 +146,7 @@ const (
 		chattr -dA plain; chattr -D e; mv e moved; chattr +i d/f d new/f new linked moved .`
 )
 
+//test:full
 func TestRevert_LockedFiles(t *testing.T) {
 	for checks := 0; ; checks += 3 {
 		c := newRevertCase(t, lockedBefore, lockedAfter)
@@ -331,6 +332,8 @@ func TestRevert_StaysWithinQuota(t *testing.T) {
 }
 
 // A deletion can drop whole leaves, so that no recent leaf of either tree has the lost items.
+//
+//test:full
 func TestRevert_DroppedLeaves(t *testing.T) {
 	c := newRevertCase(t, "", "")
 	must(t, btrfstest.Fill(c.dir, 3000, 0, 1000, 1))

@@ -64,6 +64,7 @@ func send(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest) ([]byte, sendstream.
 	return b.Bytes(), stats
 }
 
+//test:full
 func TestSend_MatchesBtrfsProgs(t *testing.T) {
 	for _, version := range []string{"1", "2"} {
 		p := newPool(t, "compress=zstd")
@@ -184,6 +185,7 @@ func TestSend_BlocksSnapshotDeletion(t *testing.T) {
 	must(t, p.ReleaseSnapshot(t.Context(), second, "task"))
 }
 
+//test:full
 func TestSend_BlocksSignals(t *testing.T) {
 	p := newPool(t, "")
 	request, _ := aheadIncrement(t, p) // exceeds the pipe buffer, so SEND blocks midway

@@ -33,6 +33,7 @@ func (l hostileResponder) Answer(_ context.Context, _ certs.ID, q wire.Query) (w
 	return wire.Answer{Body: body}, err
 }
 
+//test:full
 func TestStatus_BoundsHostileAnswers(t *testing.T) {
 	const body = 60 << 10
 	page := func(item string, more bool) []byte {

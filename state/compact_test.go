@@ -59,6 +59,7 @@ func wantFilled(t *testing.T, s *Store, n int) {
 	}
 }
 
+//test:full
 func TestStore_WritesWithoutCompaction(t *testing.T) {
 	s := openSmall(t, filepath.Join(t.TempDir(), "state"))
 	defer closed(t, s)
@@ -70,6 +71,7 @@ func TestStore_WritesWithoutCompaction(t *testing.T) {
 	wantFilled(t, s, n)
 }
 
+//test:full
 func TestCompact_BoundsSize(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	s := openSmall(t, dir)

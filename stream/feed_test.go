@@ -98,6 +98,7 @@ func TestFeed_DeliversToAllSessions(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFeed_SurvivesFailedSession(t *testing.T) {
 	data := randomBytes(4 << 20)
 	ends := map[string]func(f *testNet, n *fanOut){

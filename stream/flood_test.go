@@ -117,6 +117,7 @@ func mustSucceedWithRetries(t *testing.T, what string, try func() error) {
 	t.Errorf("%s: %v", what, err)
 }
 
+//test:full
 func TestGuard_OneNetworkCannotBlockOthers(t *testing.T) {
 	skipUnderRace(t)
 	stranger := identity(t)

@@ -235,6 +235,7 @@ func TestEndpoint_SendsGoodbyeOnStop(t *testing.T) {
 	})
 }
 
+//test:full
 func TestQuery_RetriesOnDeadConnection(t *testing.T) {
 	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()

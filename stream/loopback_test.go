@@ -88,6 +88,7 @@ func policy(p transfer.Kind) func(certs.ID) transfer.Kind {
 	return func(certs.ID) transfer.Kind { return p }
 }
 
+//test:full
 func TestLoopback_Run(t *testing.T) {
 	size := 64 << 20
 	if raceEnabled {

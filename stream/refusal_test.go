@@ -13,6 +13,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
+//test:full
 func TestInbound_RefuseAtEveryStep(t *testing.T) {
 	refuse := func(ctx context.Context, in *Inbound) error {
 		args := map[string]string{"reserve": "5%"}

@@ -49,6 +49,7 @@ func TestWatchdog_Stuck(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRun_SlowTargetAppliesBackpressure(t *testing.T) {
 	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()

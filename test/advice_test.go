@@ -82,6 +82,7 @@ func spellsRecoveryCommand(node ast.Node, info *types.Info) (isBroken, descends 
 	return false, !isHelp
 }
 
+//test:full
 func TestLayers_OnePackageWritesRecoveryHints(t *testing.T) {
 	isOwner := func(pkg string) bool { return pkg == "internal/text/step" }
 	rule(spellsRecoveryCommand).enforce(t, isOwner, "spells out a command; use package advice or step", map[string]bool{
@@ -121,6 +122,7 @@ func infersRole(node ast.Node, info *types.Info) (isBroken, descends bool) {
 	return false, true
 }
 
+//test:full
 func TestLayers_OnlyTheTreeInfersRoles(t *testing.T) {
 	rule(infersRole).enforce(t, buildsTree, "infers the role of a share from a task; ask a share or link of sharetree", map[string]bool{
 		`_ = reported.StandIn`:                            true,

@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/machine/container"
 )
 
+//test:full
 func TestContainer_NoHintNamesTheService(t *testing.T) {
 	t.Setenv(container.Variable, "nas")
 	service := regexp.MustCompile(`sudo (systemctl|journalctl) [\w -]*btrmesh`)

@@ -21,6 +21,7 @@ func servesEarlierReleases(file string) bool {
 	return filepath.Base(file) == "legacy.go" || filepath.Base(file) == "deprecated.go"
 }
 
+//test:full
 func TestLayers_OnlyTheTreeInfersNesting(t *testing.T) {
 	files := token.NewFileSet()
 	config := types.Config{Importer: exportData(t, files)}
@@ -41,6 +42,7 @@ func TestLayers_OnlyTheTreeInfersNesting(t *testing.T) {
 	}
 }
 
+//test:full
 func TestLayers_NestingCheckTellsSharesFromFiles(t *testing.T) {
 	const header = `package reader
 		import ("path"; "slices"; "strings"; "btrmesh/btrfs"; "btrmesh/internal/snapshot/nesting"; "btrmesh/state")

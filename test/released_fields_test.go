@@ -36,6 +36,7 @@ func exportData(t *testing.T, files *token.FileSet) types.Importer {
 	return importer.ForCompiler(files, "gc", func(name string) (io.ReadCloser, error) { return os.Open(paths[name]) })
 }
 
+//test:full
 func TestLayers_OneFileUsesTheReleasedTaskFields(t *testing.T) {
 	files := token.NewFileSet()
 	config := types.Config{Importer: exportData(t, files)}

@@ -31,6 +31,7 @@ var controlExceptions = map[string][]string{
 	"mesh/internal/commands/files":        {"IsRoot"},                                 // the caller's role
 }
 
+//test:full
 func TestLayers_ServicesReturnValues(t *testing.T) {
 	for _, p := range packages(t) {
 		if !returnsValues(p.name()) {
@@ -47,6 +48,7 @@ func TestLayers_ServicesReturnValues(t *testing.T) {
 	}
 }
 
+//test:full
 func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 	reserved := []string{"ReleaseSnapshot", "ReleaseAll", "DeleteAll", "WriteRecord", "RemoveRecord", "WriteMeta", "WriteNote", "ErasePrivateData"}
 	exceptions := map[string]string{
@@ -71,6 +73,7 @@ func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 // compatibilityFile copies share records to and from the task fields of earlier releases.
 const compatibilityFile = "mesh/internal/facts/shares/legacy.go"
 
+//test:full
 func TestLayers_FewPackagesWriteSharesAndTasks(t *testing.T) {
 	ofShares := []string{"mesh/internal/facts/shares"}
 	ofTasks := []string{"mesh/internal/commands/tasks", "mesh/internal/replication/source", compatibilityFile}

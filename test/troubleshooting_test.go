@@ -85,6 +85,8 @@ func isQuoted(message, texts string) bool {
 }
 
 // TestTroubleshooting_QuotesRealMessages looks for each line of the page's text blocks in the source code.
+//
+//test:full
 func TestTroubleshooting_QuotesRealMessages(t *testing.T) {
 	page, err := os.ReadFile("../docs/troubleshooting.md")
 	if err != nil {

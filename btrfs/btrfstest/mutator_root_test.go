@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs"
 )
 
+//test:full
 func TestMutate_DeterministicAndComplete(t *testing.T) {
 	pool := NewPool(t, PoolOptions{})
 	done := map[string]int{}
@@ -94,6 +95,8 @@ func TestMutateRoot_AttributesInherited(t *testing.T) {
 
 // This test validates Digest and Mutate against btrfs receive. Its only known deviation is an
 // occasionally wrong mtime on the root, so the root is not compared.
+//
+//test:full
 func TestDigest_MatchesAfterProgsReceive(t *testing.T) {
 	pool := NewPool(t, PoolOptions{Mount: "compress=zstd"})
 	dir := makeShare(t, pool, "share")

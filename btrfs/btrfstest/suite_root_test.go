@@ -85,6 +85,7 @@ func (p realPool) LeaveStaging(name string) error {
 	return errors.Join(btrfs.CreateSubvolume(dir, "data"), dir.Close())
 }
 
+//test:full
 func TestPool_Suite(t *testing.T) { Suite(t, newRealPool) }
 
 // replicateAcross sends a full and an incremental stream from one implementation to the

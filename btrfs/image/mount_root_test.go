@@ -41,6 +41,7 @@ func TestMount_MultipleImages(t *testing.T) {
 	}
 }
 
+//test:full
 func TestMount_DataSurvivesRemount(t *testing.T) {
 	image := create(t, 600<<20, "")
 	m := mount(t, image, "")

@@ -15,6 +15,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
+//test:full
 func TestReceive_AtomicOnKill(t *testing.T) {
 	for _, step := range receive.Steps {
 		t.Run(step, func(t *testing.T) {

@@ -52,6 +52,7 @@ func (s *site) sendDelta(t *testing.T, f format, snap, parent btrfs.Snapshot) ([
 	return stream.Bytes(), &report
 }
 
+//test:full
 func TestDelta_ReplicatesRewrittenFiles(t *testing.T) {
 	for name, c := range map[string]struct {
 		format         format
@@ -137,6 +138,7 @@ func TestDelta_ResumesWithinFile(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDelta_WritesMovedDataInBatches(t *testing.T) {
 	const insertions, distance = 2000, 5000
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})

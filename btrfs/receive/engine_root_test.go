@@ -54,6 +54,7 @@ func TestApply_RandomOrderMatchesProgs(t *testing.T) {
 	}
 }
 
+//test:full
 func TestApplier_ContinuesAfterDrain(t *testing.T) {
 	s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
 	for seed := range uint64(3) {

@@ -84,6 +84,7 @@ func (s *site) receiveAndDie(t *testing.T, spec receive.Spec, stream []byte, n i
 	}
 }
 
+//test:full
 func TestResume_AfterKill(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {

@@ -24,6 +24,7 @@ var (
 	memoryPeak  = flag.Int64("memory.peak", 0, "peak memory limit in bytes; 0 disables the check")
 )
 
+//test:full
 func TestApply_BoundedMemory(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{Size: 16 << 30})
 	dir, err := os.Open(pool.Path())

@@ -17,6 +17,8 @@ import (
 
 // The kernel can commit metadata at any time while the data is still in memory. That is the
 // worst case for a power failure.
+//
+//test:full
 func TestCommit_AtomicOnPowerLoss(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Fill(s.dir(), 200, 100, 20000, 1))

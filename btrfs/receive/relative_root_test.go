@@ -62,6 +62,7 @@ func (s *site) replicaData(share string) string {
 	return fmt.Sprintf("%s/.btrmesh/replicas/%s/%s/latest/", s.pool.Path(), sourceName, share)
 }
 
+//test:full
 func TestRelative_RandomSiblingsArriveIdentical(t *testing.T) {
 	s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 1, 150))

@@ -30,6 +30,7 @@ func followMutations(t *testing.T, s *site, f format, seed uint64) {
 	}
 }
 
+//test:full
 func TestReceive_IgnoresRootAttributes(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 7, 100))
@@ -37,12 +38,14 @@ func TestReceive_IgnoresRootAttributes(t *testing.T) {
 	followMutations(t, s, formatV1, 8)
 }
 
+//test:full
 func TestReceive_IgnoresPoolAttributes(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.MutateRoot(s.pool.Path(), 7))
 	followMutations(t, s, formatV1, 9)
 }
 
+//test:full
 func TestReceive_MatchesProgsExceptRootTime(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	progs := t.TempDir()

@@ -154,6 +154,7 @@ func quotaField(t *testing.T, pool, group string, column int) string {
 	return ""
 }
 
+//test:full
 func TestDelete_ExhaustedQuota(t *testing.T) {
 	for name, quota := range quotas {
 		t.Run(name, func(t *testing.T) {
@@ -179,6 +180,8 @@ func TestDelete_ExhaustedQuota(t *testing.T) {
 }
 
 // Everything is full: the data, the metadata, and all of the device.
+//
+//test:full
 func TestDelete_FullMetadata(t *testing.T) {
 	r := newRetained(t, func(string) {})
 	ballast := filepath.Join(r.pool.Path(), "ballast")
@@ -218,6 +221,7 @@ func (r *retained) fillData(t *testing.T, path string) {
 	must(t, file.Close())
 }
 
+//test:full
 func TestDelete_FullPool(t *testing.T) {
 	r := newRetained(t, func(string) {})
 	ballast, err := os.Create(filepath.Join(r.pool.Path(), "ballast"))

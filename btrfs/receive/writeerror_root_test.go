@@ -118,6 +118,7 @@ func onFaultyDisk(t *testing.T, test func(t *testing.T, s *site, b faultyDisk, f
 	}
 }
 
+//test:full
 func TestReceive_WriteErrorPreventsCommit(t *testing.T) {
 	onFaultyDisk(t, func(t *testing.T, s *site, b faultyDisk, f format, snap btrfs.Snapshot) {
 		t.Helper()
@@ -137,6 +138,8 @@ func TestReceive_WriteErrorPreventsCommit(t *testing.T) {
 }
 
 // A kill closes the descriptors that would report the write error.
+//
+//test:full
 func TestCheckpoint_NotTakenAfterWriteError(t *testing.T) {
 	onFaultyDisk(t, func(t *testing.T, s *site, b faultyDisk, f format, snap btrfs.Snapshot) {
 		t.Helper()

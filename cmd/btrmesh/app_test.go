@@ -98,6 +98,7 @@ func wantPart(t *testing.T, name, text, part string) {
 	}
 }
 
+//test:full
 func TestCommands_RejectInvalidUsage(t *testing.T) {
 	walk(t, nil, newApp().Commands)
 }

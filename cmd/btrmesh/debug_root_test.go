@@ -203,6 +203,7 @@ func holds(t *testing.T, stream []byte, wanted func(*sendstream.Command) bool) b
 	}
 }
 
+//test:full
 func TestDebugReceive_ConcatenatedStreams(t *testing.T) {
 	o := newOrigin(t, "")
 	o.snapshot(t)
@@ -235,6 +236,7 @@ func TestDebugReceive_KeepsSnapshotsBeforeFailure(t *testing.T) {
 	wantCopy(t, o.at(1), filepath.Join(dir, "s1"), true)
 }
 
+//test:full
 func TestDebugSend_CloneSource(t *testing.T) {
 	o := newOrigin(t, "")
 	big := filepath.Join(o.share, "big")

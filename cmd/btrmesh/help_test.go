@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
+//test:full
 func TestHelp_CoversEveryCommand(t *testing.T) {
 	root := rootTopic(commands())
 	if got, want := len(commandDocs), len(root.descendants()); got != want {

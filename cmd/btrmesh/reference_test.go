@@ -18,6 +18,8 @@ import (
 const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent -update"
 
 // TestReference_IsCurrent renders the templates in testdata/reference and compares them with docs/reference.
+//
+//test:full
 func TestReference_IsCurrent(t *testing.T) {
 	api := surface{}
 	api.addAPI(t)

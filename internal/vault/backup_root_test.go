@@ -21,6 +21,8 @@ import (
 )
 
 // TestWrite_ReadsOnlyWhatChanged applies one change after another, and limits the bytes that each run reads and uploads.
+//
+//test:full
 func TestWrite_ReadsOnlyWhatChanged(t *testing.T) {
 	const (
 		trees   = 32 * kib // the trees, index, snapshot and lock of a small change

@@ -66,6 +66,8 @@ func (f *fixture) wantHealed(snapshots ...stored) {
 }
 
 // The lost blobs have boundaries that a fresh chunker would not choose. Repair takes the trees from the cache.
+//
+//test:full
 func TestDistrust_HealsOlderSnapshots(t *testing.T) {
 	f := newFixture(t, btrfstest.PoolOptions{})
 	f.write("dir/large", 0, 6*mib)

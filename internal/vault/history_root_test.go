@@ -33,6 +33,8 @@ const (
 )
 
 // TestHistories stores the snapshots of a share that changes at random, with kills, prunes and recoveries in between.
+//
+//test:full
 func TestHistories(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

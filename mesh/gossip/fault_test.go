@@ -40,6 +40,7 @@ func TestGossip_RestartedMemberRejoins(t *testing.T) {
 	}
 }
 
+//test:full
 func TestGossip_PartitionHeals(t *testing.T) {
 	for _, size := range []int{2, 4, 5, 16} {
 		for _, cut := range []time.Duration{12 * time.Second, 90 * time.Second, 10 * time.Minute} {

@@ -8,6 +8,7 @@ import (
 	"testing"
 )
 
+//test:full
 func TestJourney_VaultAndRecovery(t *testing.T) {
 	playVaultAndRecovery(t, (*tab).checkLinksAndWidths)
 }

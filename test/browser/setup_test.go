@@ -17,6 +17,7 @@ func (b *tab) wantStep(step, state string) {
 	b.waitFor(`document.querySelector("#step-` + step + ` .state")?.innerText.trim() === "` + state + `"`)
 }
 
+//test:full
 func TestJourney_FirstSetUp(t *testing.T) {
 	playFirstSetUp(t, (*tab).checkLinksAndWidths)
 }

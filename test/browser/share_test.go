@@ -9,6 +9,7 @@ import (
 	"testing"
 )
 
+//test:full
 func TestJourney_RestoreDeletedFile(t *testing.T) {
 	playRestoreDeletedFile(t, (*tab).checkLinksAndWidths)
 }

@@ -15,6 +15,8 @@ import (
 
 // Both machines have more container bridges than an appliance advertises addresses. The bridges have
 // lower interface indexes than the network card, and the same addresses on both machines.
+//
+//test:full
 func TestPair_PrefersLANOverContainerBridges(t *testing.T) {
 	l := lab.New(t)
 	for i, name := range []string{"nas-a", "nas-b"} {

@@ -119,6 +119,8 @@ func TestPing_TriesAddressesLearnedInFlight(t *testing.T) {
 }
 
 // No peer can dial nas-b, so nas-b must open every connection.
+//
+//test:full
 func TestNAT_ApplianceSendsAndReceives(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 3, func(f *meshtest.Cluster) {

@@ -79,6 +79,7 @@ func wantDuplicate(m *meshtest.Member, address string) {
 		"this key is also used by another machine ("+address+"); incoming runs are refused until this is resolved.")
 }
 
+//test:full
 func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withClone(t, func(f *meshtest.Cluster, b, double *meshtest.Member) {
@@ -111,6 +112,7 @@ func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDuplicate_StaysResolvedWhileCloneRuns(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withClone(t, func(f *meshtest.Cluster, b, double *meshtest.Member) {
@@ -127,6 +129,7 @@ func TestDuplicate_StaysResolvedWhileCloneRuns(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDuplicate_ReportedOnlyWhileBothRun(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withClone(t, func(f *meshtest.Cluster, b, double *meshtest.Member) {
@@ -150,6 +153,7 @@ func TestDuplicate_ReportedOnlyWhileBothRun(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDuplicate_NotReportedAfterStateRestore(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {

@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestGateway_UnreachableMemberIsNamedUntilTheHintIsFollowed(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.IsStrict.Store(true)
@@ -135,6 +136,7 @@ func wantOneGoodRun(h *meshtest.Homes, task string) {
 	h.B.WantReplicaOf(h.A, "photos")
 }
 
+//test:full
 func TestGateway_RunSurvivesTheEndOfAPunchedPath(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.PairThroughRentedServer()
@@ -149,6 +151,7 @@ func TestGateway_RunSurvivesTheEndOfAPunchedPath(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGateway_RunSurvivesItsRestart(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.IsStrict.Store(true)
@@ -162,6 +165,7 @@ func TestGateway_RunSurvivesItsRestart(t *testing.T) {
 	})
 }
 
+//test:full
 //test:race
 func TestGateway_RunContinuesWhileTheConnectionBecomesDirect(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
@@ -214,6 +218,7 @@ func TestGateway_CodeAdmitsOneApplianceUntilItIsRevoked(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGateway_ConnectsNoJoinerWithoutAnInvite(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.Server.MustSwitchGateway(true)

@@ -59,6 +59,8 @@ func TestJoin_AllowedForSoleFounder(t *testing.T) {
 }
 
 // The joiner crashes after each step of the join protocol.
+//
+//test:full
 func TestJoin_RecoversFromJoinerCrash(t *testing.T) {
 	steps := map[string]func(a, c *meshtest.Member) bool{
 		"before the answer":           func(a, c *meshtest.Member) bool { return len(usedInvites(a)) > 1 },

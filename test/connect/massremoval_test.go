@@ -27,6 +27,7 @@ func withMassRemoval(t *testing.T, test func(f *meshtest.Cluster, by, fourth *me
 	})
 }
 
+//test:full
 func TestMassRemoval_HeldUntilOperatorDecides(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withMassRemoval(t, func(f *meshtest.Cluster, by, fourth *meshtest.Member) {
@@ -49,6 +50,7 @@ func TestMassRemoval_HeldUntilOperatorDecides(t *testing.T) {
 	})
 }
 
+//test:full
 func TestMassRemoval_RejectionPersists(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withMassRemoval(t, func(f *meshtest.Cluster, by, fourth *meshtest.Member) {
@@ -78,6 +80,8 @@ func wantNoHold(m *meshtest.Member) {
 
 // The founder and another member remove each other during a partition. When the partition heals, the
 // second removal triggers the mass-revocation guard on the founder's side.
+//
+//test:full
 func TestMassRemoval_MutualRemovalWithFounderIsHeld(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 6, func(f *meshtest.Cluster) {

@@ -30,6 +30,7 @@ func workDuring(f *meshtest.Cluster, do func()) (mostScans, fetches int64) {
 
 const scansPerMinute = 2
 
+//test:full
 func TestOverload_UnchangedMemberReturnsWithoutFetchOrScan(t *testing.T) {
 	withQuietMesh(t, meshtest.Daily, func(f *meshtest.Cluster, source, holder, _ *meshtest.Member) {
 		scans, fetches := workDuring(f, func() {
@@ -54,6 +55,7 @@ func TestOverload_UnchangedMemberReturnsWithoutFetchOrScan(t *testing.T) {
 	})
 }
 
+//test:full
 func TestOverload_MembersShareTheScanOfAChange(t *testing.T) {
 	withQuietMesh(t, meshtest.Daily, func(f *meshtest.Cluster, _, _, bystander *meshtest.Member) {
 		bystander.SwitchService(false)
@@ -64,6 +66,7 @@ func TestOverload_MembersShareTheScanOfAChange(t *testing.T) {
 	})
 }
 
+//test:full
 func TestOverload_StarvedMembersAccuseNobody(t *testing.T) {
 	withQuietMesh(t, meshtest.Daily, func(f *meshtest.Cluster, _, _, _ *meshtest.Member) {
 		deaths := func() (n int) {

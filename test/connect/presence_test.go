@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestPresence_CrashAndReturn(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 5, func(f *meshtest.Cluster) {
@@ -26,6 +27,8 @@ func TestPresence_CrashAndReturn(t *testing.T) {
 }
 
 // Gossip probes peers in random order, so only the pings bound the detection time.
+//
+//test:full
 func TestPresence_EveryCrashIsDetectedInTime(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 5, func(f *meshtest.Cluster) {
@@ -66,6 +69,7 @@ func TestPresence_CleanShutdown(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPresence_RecoversFromPartition(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	for _, lasting := range []time.Duration{20 * time.Second, time.Hour} {
@@ -111,6 +115,7 @@ func TestPresence_MutedPeerIsOffline(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPresence_RestartInAnyOrder(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	for seed := range uint64(4) {
@@ -145,6 +150,8 @@ func TestPresence_ToleratesHighLatency(t *testing.T) {
 }
 
 // A new member may hear from gossip that a peer is alive before it receives that peer's addresses.
+//
+//test:full
 func TestPresence_NobodyIsOfflineWhileMembersJoin(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 10, func(f *meshtest.Cluster) {

@@ -33,6 +33,7 @@ func withQuietMesh(t *testing.T, every int64, test func(f *meshtest.Cluster, sou
 	})
 }
 
+//test:full
 func TestQuiet_UnchangedChecksSendNoReports(t *testing.T) {
 	withQuietMesh(t, 60, func(f *meshtest.Cluster, source, holder, bystander *meshtest.Member) {
 		idleSince := time.Now()
@@ -65,6 +66,7 @@ func TestQuiet_UnchangedChecksSendNoReports(t *testing.T) {
 	})
 }
 
+//test:full
 func TestQuiet_MissingReplicaIsNoticedWithinAMinute(t *testing.T) {
 	withQuietMesh(t, meshtest.Daily, func(f *meshtest.Cluster, source, holder, bystander *meshtest.Member) {
 		for phase := range 3 {
@@ -81,6 +83,7 @@ func TestQuiet_MissingReplicaIsNoticedWithinAMinute(t *testing.T) {
 	})
 }
 
+//test:full
 func TestQuiet_SilenceOfUnreachableHolderConfirmsNothing(t *testing.T) {
 	withQuietMesh(t, meshtest.Daily, func(f *meshtest.Cluster, source, holder, bystander *meshtest.Member) {
 		f.Cut(holder, bystander) // gossip still finds both alive

@@ -17,6 +17,7 @@ import (
 // removalTimeout is the time allowed for a removal to reach all connected members.
 const removalTimeout = 5 * time.Second
 
+//test:full
 func TestRemove_PropagatesToAllMembers(t *testing.T) {
 	for by := range 4 {
 		t.Run(fmt.Sprintf("nas-%c", 'a'+by), func(t *testing.T) {
@@ -101,6 +102,7 @@ func TestRemove_PropagatesAfterPartition(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRemove_ReturningMemberRefusesRemovedPeer(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 5, func(f *meshtest.Cluster) {
@@ -141,6 +143,7 @@ func TestRemove_SurvivesRestart(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRemove_OfflineApplianceIsNotifiedOnReturn(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {
@@ -252,6 +255,7 @@ func TestRemove_MutualRemovalRemovesBoth(t *testing.T) {
 	})
 }
 
+//test:full
 func TestKeepAppliance_ReplicationContinues(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {

@@ -219,12 +219,10 @@ func whyImpossible(c combination) string {
 
 // These drills run by default and in a full run. They must pass, and their outcome must not depend on timing.
 var (
-	defaultDrills = []combination{
+	defaultDrills = []combination{{vaultDisk, earlierRollback, sourceLost}}
+	fullDrills    = []combination{
 		{quickStart, plain, failback},
 		{threeTwoOne, plain, ransomware},
-		{vaultDisk, earlierRollback, sourceLost},
-	}
-	fullDrills = []combination{
 		{quickStart, renamed, sourceLost},
 		{quickStart, earlierFailover, plannedMove},
 		{quickStart, deleted, targetLost},

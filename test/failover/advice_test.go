@@ -22,6 +22,7 @@ func tryFailback(home, standIn *meshtest.Member, shares ...string) (last control
 	return last
 }
 
+//test:full
 func TestHandover_AfterAPromotionByHandSparesTheOwnShares(t *testing.T) {
 	for name, protect := range map[string]func(a, b *meshtest.Member){
 		"task":   func(a, b *meshtest.Member) { b.Add("music", a, 300) },
@@ -121,6 +122,7 @@ func TestPromote_GivesTheSameHintAsStatus(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_TellsNamesakesApart(t *testing.T) {
 	for _, name := range []string{"tank:photos", "photos"} {
 		t.Run(name, func(t *testing.T) {

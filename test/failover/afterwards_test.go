@@ -46,6 +46,7 @@ func TestFailback_StaysCompleteAfterTheShareIsDeleted(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_GivesAShareItsNameOnANewDisk(t *testing.T) {
 	for name, prepare := range map[string]func(a, b *meshtest.Member){
 		"first failover":   func(_, _ *meshtest.Member) {},

@@ -57,6 +57,7 @@ func returnHome(a, b *meshtest.Member) {
 	time.Sleep(time.Minute)
 }
 
+//test:full
 func TestRollback_AfterAFailbackReturnsTheGoodStateOfTheStandIn(t *testing.T) {
 	for _, attacked := range []string{"photos", "photos/raw"} {
 		t.Run(attacked, func(t *testing.T) {
@@ -85,6 +86,7 @@ func TestRollback_AfterAFailbackReturnsTheGoodStateOfTheStandIn(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRollback_AfterAFailbackIgnoresAnAttackThatTheStandInReversed(t *testing.T) {
 	withWorkOnStandIn(t, func(a, b *meshtest.Member) {
 		encrypt(b, "photos")

@@ -41,6 +41,7 @@ func withPartOnlyInVault(t *testing.T, test func(a, b *meshtest.Member)) {
 	}
 }
 
+//test:full
 func TestExclusions_FailoverNeedsOnlyThePartsOfItsPolicy(t *testing.T) {
 	withPartOnlyInVault(t, func(a, b *meshtest.Member) {
 		standIn(a, b, func() { b.Write("photos", map[string]string{"one": "away"}) })
@@ -52,6 +53,7 @@ func TestExclusions_FailoverNeedsOnlyThePartsOfItsPolicy(t *testing.T) {
 	})
 }
 
+//test:full
 func TestExclusions_HandoverNeedsOnlyThePartsOfItsPolicy(t *testing.T) {
 	withPartOnlyInVault(t, func(a, b *meshtest.Member) {
 		a.Succeeds(a.HandOverAll(b))
@@ -61,6 +63,7 @@ func TestExclusions_HandoverNeedsOnlyThePartsOfItsPolicy(t *testing.T) {
 	})
 }
 
+//test:full
 func TestExclusions_RestoreFindsThePartInTheOtherPlace(t *testing.T) {
 	withPartOnlyInVault(t, func(a, _ *meshtest.Member) {
 		a.ReplaceDisk()

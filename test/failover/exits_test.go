@@ -49,6 +49,7 @@ func TestFailover_CountsEachShareOnce(t *testing.T) {
 	})
 }
 
+//test:full
 func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
 	for name, isGranted := range map[string]bool{"with a grant": true, "without a grant": false} {
 		t.Run(name, func(t *testing.T) {
@@ -211,6 +212,7 @@ func TestFailback_TakesTheCopiesOfALostStandIn(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_ResumesTheTasksThatThePredecessorHadStopped(t *testing.T) {
 	for name, hasLeft := range map[string]bool{"refused": false, "left for good": true} {
 		t.Run(name, func(t *testing.T) {
@@ -234,6 +236,7 @@ func TestFailback_ResumesTheTasksThatThePredecessorHadStopped(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFailback_WaitsForASlowStandInOnAFreshPool(t *testing.T) {
 	withFailover(t, func(a, b, successor *meshtest.Member) {
 		successor.Volume.MarkUnused()

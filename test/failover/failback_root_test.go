@@ -11,6 +11,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestFailback_ByNameReturnsNestedWorkWithoutAGrant(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -29,6 +30,7 @@ func TestFailback_ByNameReturnsNestedWorkWithoutAGrant(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFailback_LeavesAnExcludedSubvolumeAlone(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -55,6 +57,7 @@ func TestFailback_LeavesAnExcludedSubvolumeAlone(t *testing.T) {
 	a.WantInPool("photos-raw-from-nas-b/new", "second")
 }
 
+//test:full
 func TestFailback_ChangesLockedFiles(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -67,6 +70,7 @@ func TestFailback_ChangesLockedFiles(t *testing.T) {
 	a.InPool("cd photos; lsattr -l log | grep -q Append_Only; lsattr -l fixed | grep -q Immutable")
 }
 
+//test:full
 func TestFailback_ReturnsAPartInsideAReadOnlySnapshot(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)

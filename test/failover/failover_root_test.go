@@ -119,6 +119,7 @@ func TestTaskRestore_NextRunIsIncremental(t *testing.T) {
 	}
 }
 
+//test:full
 func TestPromote_RepeatedCommandAddsTheReverseTasks(t *testing.T) {
 	t.Parallel()
 	_, a, b := lab.NewTreeLab(t, 2)

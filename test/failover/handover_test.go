@@ -153,6 +153,7 @@ func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
 	})
 }
 
+//test:full
 func TestHandover_FailsWhileItsDiskIsUnplugged(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		a := r.A

@@ -16,6 +16,7 @@ func tryLeave(home, standIn *meshtest.Member, dry bool) (last control.ShareOpera
 	return last
 }
 
+//test:full
 func TestLeave_KeepsUnsentWorkAndEndsTheWarnings(t *testing.T) {
 	for name, wait := range map[string]time.Duration{"at once": 5 * time.Second, "after its runs were refused": settling} {
 		t.Run(name, func(t *testing.T) {

@@ -22,6 +22,7 @@ func standIn(a, b *meshtest.Member, work func()) {
 	a.Cluster.Advance(6 * time.Minute)
 }
 
+//test:full
 func TestFailback_PlaceholderNeverReplacesData(t *testing.T) {
 	for _, way := range []string{"empty", "protected meanwhile", "with files"} {
 		t.Run(way, func(t *testing.T) {
@@ -94,6 +95,7 @@ func wantReason(m *meshtest.Member, o control.ShareOperation, reason error) {
 	}
 }
 
+//test:full
 func TestFailback_ReportsWhyTheLastChangesDoNotArrive(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		standIn(a, b, func() { b.Write("photos", map[string]string{"one": "away"}) })
@@ -103,6 +105,7 @@ func TestFailback_ReportsWhyTheLastChangesDoNotArrive(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_ReportsWhyASnapshotDoesNotArrive(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		good := meshtest.SpoilTree(a)

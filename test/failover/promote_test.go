@@ -53,6 +53,8 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 
 // The source fails, and its replica is promoted and modified. The source returns with conflicting
 // changes and receives an incremental stream. A second promotion makes it the source again.
+//
+//test:full
 func TestFailover_AndFailback(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {

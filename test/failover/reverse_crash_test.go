@@ -136,6 +136,7 @@ func failBack(a, b *meshtest.Member) reversal {
 	return reversal{source: b, holder: a}
 }
 
+//test:full
 func TestHandover_AddsTheTasksThatAKillHasLeftOut(t *testing.T) {
 	for added := 1; added < len(meshtest.TreeShares); added++ {
 		t.Run(fmt.Sprintf("after %d tasks", added), func(t *testing.T) {

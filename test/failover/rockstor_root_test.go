@@ -210,6 +210,7 @@ func twoRockstors(t *testing.T) (a, b *lab.Appliance) {
 	return a, b
 }
 
+//test:full
 func TestRockstor_RefusesGivenNames(t *testing.T) {
 	t.Parallel()
 	a, b := twoRockstors(t)

@@ -35,6 +35,7 @@ func wantSearchShown(m *meshtest.Member, command func(send func(control.ShareOpe
 	}
 }
 
+//test:full
 func TestFailover_WaitsForALongSearchOnTheSource(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Write("photos", map[string]string{"one": "last"})
@@ -47,6 +48,7 @@ func TestFailover_WaitsForALongSearchOnTheSource(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailover_GivesUpOnASearchThatKeepsFailing(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		busy := &btrfs.InUseError{By: []string{"postgres (812)"}}
@@ -56,6 +58,7 @@ func TestFailover_GivesUpOnASearchThatKeepsFailing(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_ShowsItsSearchesAndRepeatsNoneOnTheStandIn(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.HandOverAll(b)
@@ -114,6 +117,7 @@ func TestRollback_PagesShowItsSearch(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_FormAndNextRunVisitNoWholeShare(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		good := meshtest.SpoilTree(a)

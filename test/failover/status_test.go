@@ -22,6 +22,7 @@ func wantCauseHints(m *meshtest.Member, code string, want ...string) {
 	}
 }
 
+//test:full
 func TestStatus_LeadsThroughAFailback(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	for name, isGranted := range map[string]bool{"with a grant": true, "without a grant": false} {

@@ -23,6 +23,7 @@ func withReplacedStandIn(t *testing.T, test func(a, successor *meshtest.Member))
 	})
 }
 
+//test:full
 func TestReplace_SuccessorOfAStandInEndsTheFailover(t *testing.T) {
 	for hint, end := range map[string]func(a, successor *meshtest.Member){
 		"on nas-c: sudo btrmesh handover photos --to nas-a": func(a, successor *meshtest.Member) {
@@ -63,6 +64,7 @@ func TestFailback_TakesTheCopiesThatASuccessorHasInherited(t *testing.T) {
 	})
 }
 
+//test:full
 func TestReplace_StandInIsLostSecondsAfterTheFailover(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/say"
 )
 
+//test:full
 func TestFailback_TakesTwoCommandsAndEndsHealthy(t *testing.T) {
 	for name, pause := range map[string]time.Duration{"at once": 5 * time.Second, "with pauses": 11 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
@@ -106,6 +107,7 @@ func TestFailover_WarnsOfAShareThatIsStillInUse(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailover_KeepsACopyWhileTheSourceIsAway(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
 		c.Grant(a)

@@ -26,6 +26,7 @@ func tidyUp(m *meshtest.Member, shares ...string) control.Tidied {
 	return done
 }
 
+//test:full
 func TestTidy_DeletesWhatAFailbackLeaves(t *testing.T) {
 	for _, first := range []string{"nas-a", "nas-b"} {
 		t.Run(first, func(t *testing.T) {

@@ -160,6 +160,7 @@ func TestPromote_NoticeDeletesOldShare(t *testing.T) {
 	}
 }
 
+//test:full
 func TestManual_Rollback(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)

@@ -72,6 +72,7 @@ func wantRockstorWarning(a *lab.Appliance, want string, command ...string) {
 	}
 }
 
+//test:full
 func TestManual_Rockstor(t *testing.T) {
 	t.Parallel()
 	r := rockstorReader(t)

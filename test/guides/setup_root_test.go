@@ -70,6 +70,7 @@ func TestManual_SecondNASAndAlerts(t *testing.T) {
 	r.Follow("alerts.md", "Snooze alerts")
 }
 
+//test:full
 func TestManual_SingleTask(t *testing.T) {
 	t.Parallel()
 	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b"))

@@ -65,6 +65,7 @@ func TestManual_SSHServer(t *testing.T) {
 	lab.WantShares("safe safe", r.A)
 }
 
+//test:full
 func TestManual_Vaults(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)

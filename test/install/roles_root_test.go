@@ -15,6 +15,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestSocket_EachGroupHasItsRole(t *testing.T) {
 	const readers, admins, strangers = lab.ReadGroup, lab.AdminGroup, 61003
 	a := lab.New(t, "nas-a").Nodes[0]

@@ -17,6 +17,8 @@ import (
 
 // The test process has more capabilities than the daemon, so the daemon needs CAP_SYS_PTRACE
 // to see its open files.
+//
+//test:full
 func TestService_HandoverWaitsForWriter(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)

@@ -65,6 +65,7 @@ func TestCauses_OfflineTargetIsOneAlert(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCauses_FullPoolIsOneAlert(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 6, func(int) string { return "x" })
@@ -86,6 +87,7 @@ func TestCauses_FullPoolIsOneAlert(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCauses_UnpluggedSourcePoolIsOneCause(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 6, func(int) string { return "x" })
@@ -98,6 +100,7 @@ func TestCauses_UnpluggedSourcePoolIsOneCause(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCauses_FullSourcePoolIsOneCause(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 6, func(int) string { return "x" })
@@ -117,6 +120,7 @@ func TestCauses_FullSourcePoolIsOneCause(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCauses_FullTargetPoolIsOneCause(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 6, func(int) string { return "x" })
@@ -133,6 +137,7 @@ func TestCauses_FullTargetPoolIsOneCause(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCauses_MassChangeAlertsAtOnceInQuietHours(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		quiet, err := plan.ParseWindow("23:00-07:00") // virtual time starts at midnight
@@ -191,6 +196,7 @@ func TestCauses_ProgressingFirstCopiesSendNoAlert(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCauses_StuckFirstCopyAlerts(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 3, func(i int) string { return meshtest.Blob(byte(i), 1<<20) })
@@ -200,6 +206,7 @@ func TestCauses_StuckFirstCopyAlerts(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSnooze_HoldsAlertsUntilItEnds(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		newShares(m, 2, func(int) string { return "x" })
@@ -225,6 +232,7 @@ func TestSnooze_HoldsAlertsUntilItEnds(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSnooze_CoversOnlyItsShare(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		for _, share := range []string{"docs", "home"} {
@@ -256,6 +264,7 @@ func TestSnooze_CoversOnlyItsShare(t *testing.T) {
 	})
 }
 
+//test:full
 func TestAlertChannels_AreManagedWithoutShowingSecrets(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		a := m.A

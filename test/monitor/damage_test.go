@@ -79,6 +79,7 @@ func TestDamage_IsNotRelayed(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVerify_ScheduleGivesWayToRunsOnlyForAWhile(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {

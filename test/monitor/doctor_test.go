@@ -14,6 +14,8 @@ import (
 )
 
 // Each fault is injected and repaired in turn.
+//
+//test:full
 func TestDoctor_ReportsEachFault(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		time.Sleep(5 * time.Second)

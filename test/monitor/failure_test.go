@@ -14,6 +14,7 @@ import (
 // fillsUp makes every run fail after some data, as on a disk with little room.
 var fillsUp = btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.ENOSPC, Bytes: 900 << 10, Every: true}
 
+//test:full
 func TestFailure_StaysUntilARunSucceeds(t *testing.T) {
 	for name, interfere := range map[string]func(m *meshtest.AlertMesh, task string){
 		"slow retry": func(*meshtest.AlertMesh, string) {},
@@ -56,6 +57,7 @@ func TestFailure_StaysUntilARunSucceeds(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFailure_StaysWhileItsDiskIsAway(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.Usb1.Fake.Inject(fillsUp)
@@ -90,6 +92,7 @@ func TestFailure_RefusalEndsWhenTheTargetAccepts(t *testing.T) {
 	})
 }
 
+//test:full
 func TestAlert_OutlastsTheRenamingOfItsMember(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		meshtest.SmallShare(m.A)

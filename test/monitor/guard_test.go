@@ -162,6 +162,7 @@ func rotate(m *meshtest.Member, first, runs int) {
 	}
 }
 
+//test:full
 func TestGuard_RotationStopsAlarmingOnceDeclared(t *testing.T) {
 	meshtest.WithGuardedShare(t, func(a, b *meshtest.Member, _ string) {
 		rotate(a, 0, 4)
@@ -243,6 +244,7 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 	})
 }
 
+//test:full
 func TestAcknowledge_OneHintEndsTheAlarmsAtTheEndOfARelay(t *testing.T) {
 	meshtest.WithCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
@@ -290,6 +292,7 @@ func TestAcknowledge_OneHintEndsTheAlarmsAtTheEndOfARelay(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuard_RestoredShareRaisesAnAlarmOnlyIfItLacksThePinnedFiles(t *testing.T) {
 	for content, wantAlarms := range map[string]int{"good": 1, "encrypted again": 2} {
 		t.Run(content, func(t *testing.T) {

@@ -35,6 +35,7 @@ func acknowledge(m *meshtest.Member, wantShares ...string) {
 	}
 }
 
+//test:full
 func TestIncident_DiskIsUnplugged(t *testing.T) {
 	for name, setup := range map[string]meshtest.DiskSetup{"local": {Found: true}, "remote": {Remote: true, Found: true}} {
 		t.Run(name, func(t *testing.T) {
@@ -180,6 +181,7 @@ func TestIncident_IsOneWarningThatTheTargetsCanEnd(t *testing.T) {
 	})
 }
 
+//test:full
 func TestIncident_PlanOffersSmallShare(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		for share, files := range map[string]int{"docs": 20, "videos": 9, "notes": 9} {

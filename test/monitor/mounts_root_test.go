@@ -42,6 +42,7 @@ func wantMention(a *lab.Appliance, text string, command ...string) {
 	}
 }
 
+//test:full
 func TestMountInsideShare_WithholdsSafeUntilAccepted(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)
@@ -82,6 +83,7 @@ func TestMountInsideShare_EndsWhenItsShareIsProtected(t *testing.T) {
 	lab.WantShares("safe safe", a, b)
 }
 
+//test:full
 func TestMountInsideShare_BackupDiskWithOtherFiles(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)
@@ -102,6 +104,7 @@ func TestMountInsideShare_BackupDiskWithOtherFiles(t *testing.T) {
 	lab.WantShares("safe", a)
 }
 
+//test:full
 func TestMountInsideShare_SkippedIsNotExcluded(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)
@@ -117,6 +120,7 @@ func TestMountInsideShare_SkippedIsNotExcluded(t *testing.T) {
 	lab.WantShares("safe", a)
 }
 
+//test:full
 func TestOverwrite_RefusesFilesThatNoSnapshotWouldHave(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)
@@ -169,6 +173,7 @@ func TestRestore_DoesNotWriteBeneathAMountInAnExport(t *testing.T) {
 	}
 }
 
+//test:full
 func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)

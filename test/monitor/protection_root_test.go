@@ -28,6 +28,7 @@ func wantDeletedReplicaResent(t *testing.T, source, target *lab.Appliance, obser
 	lab.WantEqual(source, target, "photos-"+target.Name, "photos")
 }
 
+//test:full
 func TestProtection_ReplicaDeletedOrModifiedOnDisk(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -62,6 +63,7 @@ func TestProtection_PreviousReleaseAsPeer(t *testing.T) {
 	}
 }
 
+//test:full
 func TestProtection_NestedSubvolume(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)

@@ -69,6 +69,7 @@ func TestProtection_ShelvedDiskAgesAcrossRestarts(t *testing.T) {
 	})
 }
 
+//test:full
 func TestProtection_TargetKnowsTheSchedule(t *testing.T) {
 	for name, change := range map[string]string{"disabled": "", "window": `{"window":"02:00-03:00"}`, "interval": `{"every_seconds":3600}`} {
 		t.Run(name, func(t *testing.T) {

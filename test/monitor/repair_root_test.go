@@ -32,6 +32,7 @@ func remount(f *lab.FileLab, options string) {
 	}
 }
 
+//test:full
 func TestGuard_HintsRestoreTheShareAfterAnAttack(t *testing.T) {
 	f := lab.NewFileLab(t, lab.PoolSize)
 	f.Commit(`mkdir old; for i in {1..40}; do echo -n good >old/$i; done; seq 99999 >vm`)
@@ -114,6 +115,7 @@ func TestRepair_ScheduledVerificationRepairs(t *testing.T) {
 	lab.WantEqual(f.A, f.B, "photos-nas-b", "photos")
 }
 
+//test:full
 func TestRepair_SourceDamageHintsRestoreTheFile(t *testing.T) {
 	f := lab.NewFileLab(t, lab.PoolSize)
 	f.Commit(`seq 99999 >file`)

@@ -42,6 +42,7 @@ const (
 	swapComment   = "  # puts the restored share in place"
 )
 
+//test:full
 func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		replacePhotos(a)
@@ -72,6 +73,7 @@ func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_PutsNoOutdatedCopyInPlace(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored"}))
@@ -115,6 +117,7 @@ func deletePhotosWithSnapshots(a *meshtest.Member) {
 	a.DeleteShares("photos/raw", "photos")
 }
 
+//test:full
 func TestStatus_OffersToArchiveAShareDeletedWithItsSnapshots(t *testing.T) {
 	hints := []string{
 		"sudo btrmesh recover", "sudo btrmesh task restore photos-nas-b --as photos",
@@ -152,6 +155,7 @@ func TestStatus_OffersToArchiveAShareDeletedWithItsSnapshots(t *testing.T) {
 	}
 }
 
+//test:full
 func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
 	for name, begin := range map[string]func(*meshtest.Member){
 		"partial": func(*meshtest.Member) {},
@@ -191,6 +195,7 @@ func rollBackPhotosByHand(a *meshtest.Member) {
 	a.Move("target", "photos")
 }
 
+//test:full
 func TestStatus_WarnsOfAStrandedPartUntilTheOwnerDecides(t *testing.T) {
 	const code = "share.part_stranded"
 	for name, decide := range map[string]func(*meshtest.Member){
@@ -245,6 +250,7 @@ func TestStatus_MovesAPartBackAfterARollbackByHand(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_SuggestsTheFailbackOfAMissingShareAfterItsHandover(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.ReplaceDisk()

@@ -33,6 +33,7 @@ func TestShareCount_AfterAFailover(t *testing.T) {
 	})
 }
 
+//test:full
 func TestShareCount_BetweenTwoRecoveries(t *testing.T) {
 	t.Run("vault first", func(t *testing.T) { testCountsBetweenRecoveries(t, true) })
 	t.Run("member first", func(t *testing.T) { testCountsBetweenRecoveries(t, false) })

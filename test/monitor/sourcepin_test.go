@@ -8,6 +8,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestSourceGuard_YieldsOnlyToExplicitDeletions(t *testing.T) {
 	tests := map[string]struct {
 		command func(a *meshtest.Member, good string) error

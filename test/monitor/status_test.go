@@ -208,6 +208,7 @@ func TestStatus_RemovedTargetDoesNotCountAsCopy(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_WarnsOfPeerThatLostState(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 3, func(f *meshtest.Cluster) {

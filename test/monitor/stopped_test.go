@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/say"
 )
 
+//test:full
 func TestStopped_PlaceOfADisabledPolicyIsNotOK(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.MustAddVault("usb")
@@ -36,6 +37,7 @@ func TestStopped_NameOfAShareLeadsToItsArchivedTasks(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStopped_TasksOfAFinishedFailback(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Grant(b)

@@ -13,6 +13,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	lab.Mutate(t, share, 1, 600)

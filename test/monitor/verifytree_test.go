@@ -34,6 +34,7 @@ func verifications(m *meshtest.Member) int {
 	}))
 }
 
+//test:full
 func TestVerifyTree_NamesDamagedPart(t *testing.T) {
 	for name, byPolicy := range map[string]bool{"policy": true, "tasks": false} {
 		t.Run(name, func(t *testing.T) {
@@ -92,6 +93,7 @@ func TestVerifyTree_ReadsEachPartOnce(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVerifyTree_ScheduleReadsEachPartOnce(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		change := control.SetPolicy{}

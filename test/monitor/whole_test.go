@@ -104,6 +104,7 @@ func TestWhole_DisablingItsTaskAcceptsAPart(t *testing.T) {
 	}
 }
 
+//test:full
 func TestWhole_RetentionKeepsThePartsOfKeptSnapshots(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
 		inner := a.Add("photos/raw", b, 3600)

@@ -16,6 +16,8 @@ import (
 
 // The disk that holds the state is not mounted when the daemon starts. The daemon finds an empty
 // directory and creates a new identity.
+//
+//test:full
 func TestPool_RequiresAdoptionAfterStateLoss(t *testing.T) {
 	t.Parallel()
 	a := lab.New(t, "nas-a").Nodes[0]

@@ -111,6 +111,8 @@ func TestExport_OmitsAwayWhenOff(t *testing.T) {
 }
 
 // Each fixture is the output of "btrmesh export" of the release that it is named after.
+//
+//test:full
 func TestApply_ExportOfRelease(t *testing.T) {
 	for _, release := range []string{"eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
 		t.Run(release, func(t *testing.T) { applyExportOf(t, release) })
@@ -190,6 +192,7 @@ func applyFile(m *meshtest.Member, document string) control.Applied {
 	return applied
 }
 
+//test:full
 func TestApply_ExportGivesTheSameHolders(t *testing.T) {
 	for name, test := range map[string]struct {
 		decide func(a, b, c *meshtest.Member)
@@ -276,6 +279,7 @@ func TestApply_NewHolderGetsNothingThatTheFileExcludes(t *testing.T) {
 	})
 }
 
+//test:full
 func TestApply_RecoveredPolicyImpliesNoTrust(t *testing.T) {
 	meshtest.WithRecoveredHolder(t, meshtest.ProtectByPolicy, func(c, d *meshtest.Member) {
 		document := d.MustExport()

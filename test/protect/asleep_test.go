@@ -28,6 +28,7 @@ func withSleeper(t *testing.T, policy control.SetPolicy, test func(m *meshtest.A
 	})
 }
 
+//test:full
 func TestSleepingNAS_IsCalmUntilOverdue(t *testing.T) {
 	withSleeper(t, sleepsFor(time.Hour), func(m *meshtest.AlertMesh) {
 		m.B.Halt()
@@ -61,6 +62,7 @@ func TestSleepingNAS_IsCalmUntilOverdue(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSleepingNAS_MayBeSwitchedOffDuringARun(t *testing.T) {
 	for name, switchOff := range map[string]func(*meshtest.AlertMesh){
 		"shutdown": func(m *meshtest.AlertMesh) { m.B.Halt() },
@@ -92,6 +94,7 @@ func TestSleepingNAS_MayBeSwitchedOffDuringARun(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSleepingNAS_WarnsIfSomethingElseNeedsIt(t *testing.T) {
 	warns := sleepsFor(time.Hour)
 	warns.Set.AwayMode = new(task.AwayWarn)
@@ -124,6 +127,7 @@ func TestSleepingNAS_WarnsIfSomethingElseNeedsIt(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSleepingNAS_GetsNoDefaultFromADisk(t *testing.T) {
 	for name, order := range map[string][]string{"disk first": {"disk", "nas-b"}, "appliance first": {"nas-b", "disk"}} {
 		t.Run(name, func(t *testing.T) {
@@ -144,6 +148,7 @@ func TestSleepingNAS_GetsNoDefaultFromADisk(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSleepingNAS_IsCalmBesideAVault(t *testing.T) {
 	withSleeper(t, sleepsFor(time.Hour), func(m *meshtest.AlertMesh) {
 		m.A.MustAddVault("usb")

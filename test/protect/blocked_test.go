@@ -8,6 +8,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestDisk_ReadOnlyWarnsOnceItBlocksACopy(t *testing.T) {
 	for name, needCopy := range map[string]func(*meshtest.Member){
 		"requested": func(a *meshtest.Member) { a.WantSyncFailure("read-only") },

@@ -177,6 +177,7 @@ func TestPolicy_KeepsRestoredCopyOnRequest(t *testing.T) {
 	}
 }
 
+//test:full
 func TestPolicy_ReportsContainerSubvolumesThatStay(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.NewShare("docker/btrfs/subvolumes/1f", nil)

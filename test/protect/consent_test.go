@@ -21,6 +21,7 @@ func drain(m *meshtest.Member, holder *meshtest.Member, undo bool) {
 	time.Sleep(2 * time.Minute)
 }
 
+//test:full
 func TestPolicy_SendsNothingToHolderThatOffersItself(t *testing.T) {
 	for name, loseHolder := range map[string]func(a, b, c *meshtest.Member){
 		"removed": func(_, b, c *meshtest.Member) { c.Remove(b) },
@@ -93,6 +94,7 @@ func TestPolicies_DoNotWaitForReconciliation(t *testing.T) {
 	})
 }
 
+//test:full
 func TestTrust_EndsShortageAndCanBeWithdrawn(t *testing.T) {
 	meshtest.WithStranger(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.ProtectAll()

@@ -154,6 +154,7 @@ func TestStatus_PointsToAnUnusedVault(t *testing.T) {
 	})
 }
 
+//test:full
 func TestProtect_BtrfsDiskIsAPool(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		a := r.A
@@ -199,6 +200,7 @@ func passDays(a *meshtest.Member, days int) {
 	a.Cluster.Advance(10 * time.Minute)
 }
 
+//test:full
 func TestAway_OnlyDiskWarnsWhenItIsOverdue(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		disk := a.NewPlainDisk()
@@ -261,6 +263,7 @@ func TestProtect_DiskJoinsTheRotationOfAllShares(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_SuggestsAMountedDiskForARestoredCopy(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		a := r.A

@@ -154,6 +154,7 @@ func withOlderCopy(t *testing.T, test func(f *meshtest.Cluster, a *meshtest.Memb
 	}
 }
 
+//test:full
 func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 	withOlderCopy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		const task = "photos-nas-c"
@@ -172,6 +173,7 @@ func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDeleteReplica_OlderCopyElsewhereDoesNotSilenceTheWarning(t *testing.T) {
 	withOlderCopy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.Fake.HideShare("photos")

@@ -89,6 +89,7 @@ func TestSync_IncludesNewAndNestedShares(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSync_NamesOfflineApplianceAndCopiesTheRest(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
@@ -140,6 +141,7 @@ func TestSync_FailsForNestedSubvolumeWithoutTask(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_OfShareOnSourceAndTarget(t *testing.T) {
 	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.MustProtect(control.SetPolicy{Copies: 2})

@@ -18,6 +18,7 @@ func forget(m *meshtest.Member, share string, dry bool) control.Tidied {
 	return done
 }
 
+//test:full
 func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.MustAddVault("usb")

@@ -12,6 +12,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestPoolAllow_KeepsOmittedLimits(t *testing.T) {
 	_, b, _ := lab.TwoPaired(t)
 	limits := func() string {

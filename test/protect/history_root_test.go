@@ -18,6 +18,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestRetention_KeepsMountedSnapshotsAndPrintedPaths(t *testing.T) {
 	a, b, _ := lab.TwoPaired(t)
 	a.Stamp("mounted", "photos")
@@ -54,6 +55,7 @@ func TestTaskAdd_DryRunLeavesThePoolAlone(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSeeding_FirstRunAfterTheDiskIsIncremental(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
@@ -83,6 +85,7 @@ func TestSeeding_FirstRunAfterTheDiskIsIncremental(t *testing.T) {
 	}
 }
 
+//test:full
 func TestPromote_ReportsLostInodeFlags(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	a.Must("task", "add", "photos", "--to", "nas-b", "--every", "1h")

@@ -9,6 +9,7 @@ import (
 	"btrmesh/state/task"
 )
 
+//test:full
 func TestProtect_NamesIneffectiveParts(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		want := func(text string, req control.SetPolicy) {

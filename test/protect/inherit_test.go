@@ -34,6 +34,7 @@ func wantAllDrafts(a, holder *meshtest.Member, share string) {
 	}
 }
 
+//test:full
 func TestRetention_OutlivesBothDatabases(t *testing.T) {
 	for _, name := range []string{"docs", "renamed"} {
 		t.Run(name, func(t *testing.T) {
@@ -67,6 +68,7 @@ func TestRetention_IsInheritedFromATargetThatWasOffline(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRetention_OutlivesAnOlderCopyOfTheTask(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		old, err := state.Read(a.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask("docs-nas-b") })
@@ -80,6 +82,7 @@ func TestRetention_OutlivesAnOlderCopyOfTheTask(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRetention_StaysWithAVaultThatIsAddedAgain(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
 		a.NewShare("docs", map[string]string{"letter": "good"})

@@ -29,6 +29,7 @@ func keepWorking(a *meshtest.Member, share string) {
 	}
 }
 
+//test:full
 func TestRetention_KeepsFilesThatMovedIntoAPausedPart(t *testing.T) {
 	for name, c := range map[string]struct {
 		part      string

@@ -45,6 +45,7 @@ func TestQuotas_InconsistencyIsReportedWithFix(t *testing.T) {
 	wantText(false, "inconsistent", "status")
 }
 
+//test:full
 func TestPool_KeepsWorkingBesideItsClone(t *testing.T) {
 	a, b, _ := lab.TwoPaired(t)
 	task, share := a.Replicates("music", b)

@@ -10,6 +10,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestDisk_MountedWithSubvolIsNotAway(t *testing.T) {
 	for name, setup := range map[string]meshtest.DiskSetup{"found": {Found: true}, "configured": {}} {
 		t.Run(name, func(t *testing.T) {

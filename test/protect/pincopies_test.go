@@ -62,6 +62,7 @@ func TestPin_WithCopiesCoversOwnDisksUntilUnpinned(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPin_NamesUnpinnedCopiesAndLeavesTheirOwnPins(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		change := pinLatest(r.A, control.PinSnapshot{Share: "photos"})

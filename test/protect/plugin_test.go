@@ -35,6 +35,7 @@ func wantNoteInVault(a *meshtest.Member, as, note string) {
 	a.WantFile(as, "note", note)
 }
 
+//test:full
 func TestVault_FollowsItsDiskToANewMountPoint(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		disk := a.NewPlainDisk()
@@ -58,6 +59,7 @@ func TestVault_FollowsItsDiskToANewMountPoint(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_FollowsACopyOnlyOnRequest(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		disk, archive := a.NewPlainDisk(), a.NewPlainDisk()
@@ -134,6 +136,7 @@ func TestSync_ToOnePlaceIgnoresTheOthers(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSync_ToADiskWaitsForItsCheck(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		disk := a.NewPlainDisk()
@@ -153,6 +156,7 @@ func TestSync_ToADiskWaitsForItsCheck(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_IdleDiskIsNotRead(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		disk := a.NewPlainDisk()
@@ -176,6 +180,7 @@ func TestVault_IdleDiskIsNotRead(t *testing.T) {
 	})
 }
 
+//test:full
 func TestForgetPool_EndsTheWaitForAVisitingDisk(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]

@@ -87,6 +87,7 @@ func wantOnlyIncrements(a *lab.Appliance) {
 	}
 }
 
+//test:full
 func TestRecover_RebuildsATree(t *testing.T) {
 	t.Parallel()
 	l, a, b := lab.NewTreeLab(t, 3)
@@ -106,6 +107,7 @@ func TestRecover_RebuildsATree(t *testing.T) {
 	b.WantSameTree("again", c)
 }
 
+//test:full
 func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
 	t.Parallel()
 	_, a, b := lab.NewTreeLab(t, 2)
@@ -135,6 +137,7 @@ func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
 	b.Refuses(control.ExitConflict, "exists", restore...)
 }
 
+//test:full
 func TestSet_RestoreFromDiskNamesSubvolumeWithoutReplica(t *testing.T) {
 	t.Parallel()
 	_, a, b := lab.NewTreeLab(t, 2)

@@ -108,6 +108,7 @@ func TestPolicy_IdleReconcilerWritesNothing(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDrain_CopiesFirstAndNamesOtherSources(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		b, c, d := f.Nodes[1], f.Nodes[2], f.Nodes[3]

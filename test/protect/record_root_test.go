@@ -17,6 +17,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestFullPool_PinsAndAlarmsCanBeRemoved(t *testing.T) {
 	l := lab.NewWithPoolSize(t, 512<<20, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
@@ -51,6 +52,8 @@ func TestFullPool_PinsAndAlarmsCanBeRemoved(t *testing.T) {
 }
 
 // A restored share inherits the transaction ID of the old state, which must not make later snapshots look older.
+//
+//test:full
 func TestRollback_UnchangedShareIsNotSentAgain(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	lab.Fill(t, share, "kept", 1<<20)

@@ -64,6 +64,7 @@ func reinstallOnPool(a *meshtest.Member) {
 	a.Check(err)
 }
 
+//test:full
 func TestProtect_StopsAtItsEarlierVault(t *testing.T) {
 	for name, c := range map[string]struct {
 		isReplaced, isUnlabelled bool
@@ -154,6 +155,7 @@ func TestRecover_BesideASecondVault(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_NamesANewerVaultOnTheDisk(t *testing.T) {
 	withVaultDisk(t, func(a, spare *meshtest.Member, disk string, first meshtest.Vault) {
 		reinstallOnPool(a)
@@ -186,6 +188,7 @@ func TestRecover_NamesANewerVaultOnTheDisk(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_RenamesAVaultInTheSetupOfTheOthers(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, usb meshtest.Vault) {
 		attic := a.MustAddVault("attic")

@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/testkit/meshtest"
 )
 
+//test:full
 func TestHints_LetAPolicyReplaceALostRelay(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 4, func(f *meshtest.Cluster) {
 		a, relay, end, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2], f.Nodes[3]

@@ -112,6 +112,7 @@ func TestRunTask_QueuesNewRunWhilePruning(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
@@ -142,6 +143,7 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRetention_LoweringUnblocksFullSource(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withRetention(t, 5, "5", func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {

@@ -14,6 +14,8 @@ import (
 )
 
 // A disk that the status calls ready can be unmounted. It catches up incrementally after it was away across a restart.
+//
+//test:full
 func TestRotation_UnmountsAndCatchesUp(t *testing.T) {
 	t.Parallel()
 	a, d := lab.New(t, "nas-a").Nodes[0], lab.NewDisk(t)

@@ -72,6 +72,7 @@ func localSnapshots(r *meshtest.Rotation) int {
 	return len(all)
 }
 
+//test:full
 func TestRotation_SwapsQuietly(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		a := r.A
@@ -107,6 +108,7 @@ func TestRotation_SwapsQuietly(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRotation_WarnsOnceAboutOverdueDisk(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.PlugIn(r.Usb2)
@@ -139,6 +141,7 @@ func TestRotation_WarnsOnceAboutOverdueDisk(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRotation_ReturningDiskDoesNotWaitForSchedule(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.PlugIn(r.Usb2)
@@ -155,6 +158,7 @@ func TestRotation_ReturningDiskDoesNotWaitForSchedule(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRotation_NoDiskIsNotSafe(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.Usb1.Unmount(fs.ErrNotExist)
@@ -178,6 +182,7 @@ func TestRotation_NoDiskIsNotSafe(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRotation_BrokenDiskIsNotAway(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		if r.Holder.AutoPools { // the test's mount table omits such a pool
@@ -194,6 +199,7 @@ func TestRotation_BrokenDiskIsNotAway(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRotation_DiskIsNotReadyDuringRun(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.Usb1.Slow(10 << 10)
@@ -207,6 +213,7 @@ func TestRotation_DiskIsNotReadyDuringRun(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRotation_RestoresWhileDiskIsAway(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.PlugIn(r.Usb2)

@@ -189,6 +189,7 @@ func wantOnlyShares(m *meshtest.Member, want int) {
 	}
 }
 
+//test:full
 func TestPurge_NamesLossesAndNothingReturns(t *testing.T) {
 	withProtectedPhotos(t, func(a, b *meshtest.Member) {
 		wantLosses(a)

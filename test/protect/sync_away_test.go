@@ -8,6 +8,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestSync_NeedsThePresentStateInSomePlace(t *testing.T) {
 	toVault := func(change func(*control.SetPolicy)) func(*meshtest.Member) {
 		return func(a *meshtest.Member) {

@@ -67,6 +67,7 @@ func TestSync_FailsIfTheOnlyTaskIsRetiredMeanwhile(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSync_SucceedsWhileADrainRetiresATask(t *testing.T) {
 	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.MustProtect(control.SetPolicy{To: []string{"nas-b"}}, "photos")
@@ -119,6 +120,8 @@ func TestStatus_ExplainsARunThatACrashInterrupted(t *testing.T) {
 }
 
 // The run of a part may find nothing to do just before the run of its share snapshots both.
+//
+//test:full
 func TestSync_WaitsForUnchangedPart(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{}, func(r *meshtest.Rotation) {
 		a := r.A

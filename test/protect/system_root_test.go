@@ -42,6 +42,7 @@ func wantTasksFor(a *lab.Appliance, want string) {
 	}
 }
 
+//test:full
 func TestProtect_LeavesOutSystemSubvolumes(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -75,6 +76,7 @@ func TestProtect_LeavesOutSystemSubvolumes(t *testing.T) {
 	}
 }
 
+//test:full
 func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 	t.Parallel()
 	a, b := pairOn(t, distro.OpenSUSE)
@@ -180,6 +182,7 @@ func moveState(a *lab.Appliance) {
 	a.Start()
 }
 
+//test:full
 func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
 	t.Parallel()
 	a, b := pairOn(t, distro.OpenSUSE)
@@ -206,6 +209,7 @@ func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
 	lab.WantShares("safe", a)
 }
 
+//test:full
 func TestKeysExposed_CoversClones(t *testing.T) {
 	t.Parallel()
 	a, b := pairOn(t, distro.OpenSUSE)

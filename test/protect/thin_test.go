@@ -93,6 +93,7 @@ func (p *fillingPlace) wantUnthinned(reason string) {
 	}
 }
 
+//test:full
 func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
 	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
 		p.fill(5, 0)
@@ -112,6 +113,7 @@ func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
 	})
 }
 
+//test:full
 func TestThin_StaysCurrentAndKeepsThirtyDays(t *testing.T) {
 	const week = 7 * 24 * time.Hour
 	withFillingPlace(t, task.Patch{WhenFull: new(task.Thin)}, func(p *fillingPlace) {
@@ -139,6 +141,7 @@ func TestThin_StaysCurrentAndKeepsThirtyDays(t *testing.T) {
 	})
 }
 
+//test:full
 func TestThin_KeepsAPinnedSnapshotWithItsParts(t *testing.T) {
 	withFillingPlace(t, thinTo("last=1"), func(p *fillingPlace) {
 		p.fill(5, 48*time.Hour)
@@ -151,6 +154,7 @@ func TestThin_KeepsAPinnedSnapshotWithItsParts(t *testing.T) {
 	})
 }
 
+//test:full
 func TestThin_ObeysTheMinimumOfTheTarget(t *testing.T) {
 	withFillingPlace(t, thinTo("last=1"), func(p *fillingPlace) {
 		meshtest.Allow(t, p.b, control.AllowPool{MinKeepSeconds: 30 * 24 * 3600})
@@ -160,6 +164,7 @@ func TestThin_ObeysTheMinimumOfTheTarget(t *testing.T) {
 	})
 }
 
+//test:full
 func TestThin_MakesRoomInAQuota(t *testing.T) {
 	withFillingPlace(t, thinTo("last=1"), func(p *fillingPlace) {
 		meshtest.Allow(t, p.b, control.AllowPool{QuotaBytes: 5*videoBytes + videoBytes/2})
@@ -173,6 +178,7 @@ func TestThin_MakesRoomInAQuota(t *testing.T) {
 	})
 }
 
+//test:full
 func TestThin_SparesTheSharesOfOtherPolicies(t *testing.T) {
 	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
 		p.a.MustEditPolicy(control.SetPolicy{Exclude: []string{"music"}, Set: thinTo("last=1")})
@@ -185,6 +191,7 @@ func TestThin_SparesTheSharesOfOtherPolicies(t *testing.T) {
 	})
 }
 
+//test:full
 func TestThin_DeletesNothingForRansomware(t *testing.T) {
 	withFillingPlace(t, thinTo("last=1"), func(p *fillingPlace) {
 		p.fill(5, 48*time.Hour)
@@ -218,6 +225,7 @@ func TestThin_ApplyRestoresTheExportedSetting(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWhenFull_HintsNoDeletionThatWouldNotSuffice(t *testing.T) {
 	withFillingPlace(t, thinTo("last=2"), func(p *fillingPlace) {
 		p.fill(5, 48*time.Hour)
@@ -229,6 +237,7 @@ func TestWhenFull_HintsNoDeletionThatWouldNotSuffice(t *testing.T) {
 	})
 }
 
+//test:full
 func TestThin_ReachIncludesParts(t *testing.T) {
 	withFillingPlace(t, thinTo("last=2"), func(p *fillingPlace) {
 		p.fill(3, 48*time.Hour)

@@ -87,6 +87,7 @@ func hasVersion(m *meshtest.Member, source *meshtest.Member, version string) boo
 	})
 }
 
+//test:full
 func TestWrongClock_LongPauseCountsOnceAMemberAgrees(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.Set(task, `{"keep_target":"1"}`)
@@ -97,6 +98,7 @@ func TestWrongClock_LongPauseCountsOnceAMemberAgrees(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWrongClock_DisplacesNoHistory(t *testing.T) {
 	for _, skew := range []time.Duration{meshtest.TenYears, -meshtest.TenYears, 366 * 24 * time.Hour} {
 		t.Run(skew.String(), func(t *testing.T) {
@@ -148,6 +150,7 @@ func TestWrongClock_KeepsTheBacklogInOrder(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRetention_CountsDaysInTheZoneOfTheSource(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
@@ -257,6 +260,7 @@ func TestWrongClock_ProlongsNoAbsenceOfADisk(t *testing.T) {
 	}
 }
 
+//test:full
 func TestWrongClock_LeavesTheDueDateOnceItIsFixed(t *testing.T) {
 	for _, skew := range []time.Duration{meshtest.TenYears, -meshtest.TenYears} {
 		t.Run(skew.String(), func(t *testing.T) {

@@ -137,6 +137,7 @@ func TestSet_SendsAPartThatWasSnapshottedDuringItsOwnRun(t *testing.T) {
 
 // The outer run finds no change while the inner run takes a snapshot of the whole set.
 //
+//test:full
 //test:race
 func TestSet_SimultaneousRunsSendTheOuterSnapshot(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {

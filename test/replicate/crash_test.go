@@ -110,6 +110,7 @@ func TestCrash_AfterStreamIsSent(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRun_RecoversFromCrash(t *testing.T) {
 	for _, after := range []time.Duration{0, 3 * time.Second, 9 * time.Second} {
 		for who, name := range []string{"source", "target"} {

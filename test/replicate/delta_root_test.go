@@ -43,6 +43,7 @@ func wantDelta(t *testing.T, source, target *lab.Appliance, want bool) {
 	}
 }
 
+//test:full
 func TestDelta_FollowsTaskSetting(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	d := replicatedDocument(t, a, share)
@@ -74,6 +75,7 @@ func TestDelta_ReachesPreviousRelease(t *testing.T) {
 	wantFallback(t, a, b, d, 0)
 }
 
+//test:full
 func TestDelta_FallsBackIfTargetCannotReadParent(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	wantFallback(t, a, b, replicatedDocument(t, a, share), 1<<20) // the damage is in an aligned clone

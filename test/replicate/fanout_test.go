@@ -27,6 +27,7 @@ func withoutTask(tasks []string, task string) []string {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t string) bool { return t == task })
 }
 
+//test:full
 func TestFanout_ReadsShareOnce(t *testing.T) {
 	for name, n := range map[string]int{"two": 2, "three": 3} {
 		t.Run(name, func(t *testing.T) {
@@ -217,6 +218,7 @@ func TestFanout_LaterTaskSendsSeparately(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFanout_SurvivesLongTargetOutage(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withHalfSentFanout(t, 3, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {

@@ -15,6 +15,8 @@ import (
 )
 
 // The share is replicated with btrfs send and receive before the task is added.
+//
+//test:full
 func TestFirstRun_ReusesSnapshotOfAnotherTool(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	const size = 8 << 20
@@ -49,6 +51,8 @@ func TestFirstRun_ReusesSnapshotOfAnotherTool(t *testing.T) {
 }
 
 // The share is attacked between the last run of the other tool and the first of btrmesh.
+//
+//test:full
 func TestFirstRun_AlarmsAboutLossSinceSnapshotOfAnotherTool(t *testing.T) {
 	for name, attack := range map[string]string{
 		"wiped":     "rm photos/doc*",
@@ -115,6 +119,7 @@ func TestFirstRun_PartsReturnToSnapshotsOfAnotherTool(t *testing.T) {
 	a.InPool("diff -r original photos")
 }
 
+//test:full
 func TestFirstRun_DeletedParentDoesNotReturn(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	replicated(a, b, "photos", "photos.20261201")
@@ -146,6 +151,8 @@ func TestFirstRun_OfReleasedSourceIsComparedWithItsParent(t *testing.T) {
 }
 
 // Neither loss is a mass change by itself.
+//
+//test:full
 func TestFirstRun_SnapshotOfAnotherToolIsABaseline(t *testing.T) {
 	a, b, _ := lab.TwoPaired(t)
 	a.InPool(`for i in $(seq 10 49); do echo $i >photos/doc$i; done`)

@@ -17,6 +17,8 @@ import (
 
 // The share is deduplicated, rolled back and renamed. Each following run must be incremental and send
 // little more than the changes.
+//
+//test:full
 func TestRun_IncrementalAfterDedupeRollbackRename(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	const size = 4 << 20

@@ -12,6 +12,8 @@ import (
 )
 
 // An unpaired appliance replicates a share to a second local pool.
+//
+//test:full
 func TestRun_CopiesToLocalPool(t *testing.T) {
 	t.Parallel()
 	a := lab.New(t, "nas-a").Nodes[0]

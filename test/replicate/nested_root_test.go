@@ -11,6 +11,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestNestedSubvolume_EmptyInReplicaAndReported(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	albums := filepath.Join(share, "albums")

@@ -162,6 +162,8 @@ func saturate(f *meshtest.Cluster, target *meshtest.Member) {
 }
 
 // Five sources each start a full run to a target that accepts four at a time.
+//
+//test:full
 func TestSchedule_RetriesBusyTarget(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithCluster(t, 6, func(f *meshtest.Cluster) {
@@ -190,6 +192,7 @@ func TestSchedule_RetriesBusyTarget(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSchedule_RetriesBusyTargetAfterRestart(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithCluster(t, 6, func(f *meshtest.Cluster) {

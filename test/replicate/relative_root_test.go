@@ -130,6 +130,7 @@ func TestRelatives_TakeTheSpaceOfTheSource(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRelatives_UnknownDamageLeadsToPlainData(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)
@@ -181,6 +182,8 @@ func TestRelatives_InterruptedFirstCopyResumes(t *testing.T) {
 }
 
 // The only common snapshot is of a share that was written at the same time as the one that replaces it.
+//
+//test:full
 func TestRun_ReplacedShareIsNoBlindParent(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)

@@ -32,6 +32,7 @@ func wantRelayedReplica(m *meshtest.Member, a, b *meshtest.Member, share string)
 	}
 }
 
+//test:full
 func TestRelay_ForwardsReplica(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithCluster(t, 3, func(f *meshtest.Cluster) {
@@ -60,6 +61,8 @@ func TestRelay_ForwardsReplica(t *testing.T) {
 }
 
 // The original source is offline, but the relay is up to date with the replica that it forwards.
+//
+//test:full
 func TestRelay_LagIsRelativeToReplica(t *testing.T) {
 	meshtest.WithCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
@@ -102,6 +105,7 @@ func TestReplica_NotLateAfterSourceRemoval(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRelay_FullRunReplacesCopyThatWasMadeWritable(t *testing.T) {
 	meshtest.WithRelay(t, func(f *meshtest.Cluster, a, b, c, _ *meshtest.Member) {
 		const replica = "photos@nas-a@nas-b"

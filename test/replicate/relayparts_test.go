@@ -30,6 +30,7 @@ func restoreRelayed(m *meshtest.Member, as string) {
 	m.Check(err)
 }
 
+//test:full
 func TestRelay_FollowsTheParts(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
 		b.Add("photos@nas-a", c, 60)

@@ -16,6 +16,7 @@ func wantSameNewest(source, b, c *meshtest.Member, share string) {
 	}
 }
 
+//test:full
 func TestReuse_NewAndSlowerPlaceGetsTheExistingTree(t *testing.T) {
 	for _, byPolicy := range []bool{true, false} {
 		t.Run(fmt.Sprint("policy=", byPolicy), func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/state"
 )
 
+//test:full
 func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 	for name, n := range map[string]int{"two": 2, "three": 3} {
 		t.Run(name, func(t *testing.T) {
@@ -62,6 +63,7 @@ func TestSnapshot_BaseSurvivesPruningByOtherTasks(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSnapshot_CrashNeitherLosesNorLeaks(t *testing.T) {
 	for _, after := range []time.Duration{
 		0, 2 * time.Millisecond, 10 * time.Millisecond, 3 * time.Second, 9 * time.Second,

@@ -31,6 +31,7 @@ func wantStatus(t *testing.T, a *lab.Appliance, fragments ...string) {
 	}
 }
 
+//test:full
 func TestSync_PartThatBecameADirectoryNeedsOneHint(t *testing.T) {
 	t.Parallel()
 	a, b := newNestedLab(t)
@@ -57,6 +58,7 @@ func TestSync_PartThatBecameADirectoryNeedsOneHint(t *testing.T) {
 	b.InPool(`test "$(cat now/raw/*)" = new; cmp now/2 then/2`)
 }
 
+//test:full
 func TestSync_FollowsAPartWhosePathADirectoryHasTaken(t *testing.T) {
 	t.Parallel()
 	a, b := newNestedLab(t)
@@ -66,6 +68,7 @@ func TestSync_FollowsAPartWhosePathADirectoryHasTaken(t *testing.T) {
 	b.InPool(`cd .btrmesh/replicas/nas-a; cmp photos/latest/raw/1 photos%2Fraw/latest/later`)
 }
 
+//test:full
 func TestRestore_BringsADeletedPartBackAsASubvolume(t *testing.T) {
 	t.Parallel()
 	a, b := newNestedLab(t)

@@ -38,6 +38,7 @@ func withUnequalPlaces(t *testing.T, test func(a, b *meshtest.Member, good map[s
 	})
 }
 
+//test:full
 func TestRollback_BeforeAlarmTakesTheNewestStateBeforeTheAttack(t *testing.T) {
 	for name, steps := range map[string]string{
 		"at once":                           "all slow",
@@ -184,6 +185,7 @@ func rollBackUnderAttack(m *meshtest.Member, files int) control.ShareOperation {
 	return result
 }
 
+//test:full
 func TestRollback_StopsWhileTheAttackContinues(t *testing.T) {
 	for name, repeat := range map[string]control.Rollback{
 		"repeated": {BeforeAlarm: true},
@@ -203,6 +205,7 @@ func TestRollback_StopsWhileTheAttackContinues(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRollback_BeforeAlarmReversesAnAttackThatOutlastedARollback(t *testing.T) {
 	for name, test := range map[string]struct {
 		during, total int // encrypted files
@@ -270,6 +273,7 @@ func attackAndStopFastPlace(a, b *meshtest.Member, runSlow func()) string {
 	return last
 }
 
+//test:full
 func TestRollback_BeforeAlarmRefusesWhileANewerPinIsOutOfReach(t *testing.T) {
 	withUnequalPlaces(t, func(a, b *meshtest.Member, good map[string]string, runSlow func()) {
 		last := attackAndStopFastPlace(a, b, runSlow)
@@ -285,6 +289,7 @@ func TestRollback_BeforeAlarmRefusesWhileANewerPinIsOutOfReach(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_BeforeAlarmNamesTheNewerPinThatItPassesOver(t *testing.T) {
 	for name, isAway := range map[string]bool{"allowed": false, "away on purpose": true} {
 		t.Run(name, func(t *testing.T) {
@@ -306,6 +311,7 @@ func TestRollback_BeforeAlarmNamesTheNewerPinThatItPassesOver(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRollback_BeforeAlarmReversesASlowAttackAfterARollback(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, runSlow func()) {
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted"))

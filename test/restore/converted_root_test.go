@@ -41,6 +41,7 @@ func namedRestore(t *testing.T, a *lab.Appliance, args ...string) []string {
 	return strings.Fields(hint[1])
 }
 
+//test:full
 func TestRestore_NamesTheFolderOfAPartWithoutCopy(t *testing.T) {
 	t.Parallel()
 	a, b, before := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
@@ -67,6 +68,7 @@ func wantOutput(t *testing.T, a *lab.Appliance, want string, args ...string) str
 	return stdout
 }
 
+//test:full
 func TestRollback_ReturnsToBeforeAConversion(t *testing.T) {
 	t.Parallel()
 	a, b, before := newFolderLab(t, "protect", "--to", "nas-b", "--every", "1h", "--yes")
@@ -102,6 +104,7 @@ func TestRollback_ReturnsToBeforeAConversion(t *testing.T) {
 	a.InPool(`diff -r later photos`)
 }
 
+//test:full
 func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
 	t.Parallel()
 	a, b, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
@@ -116,6 +119,7 @@ func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
 	b.InPool(`cd .btrmesh/replicas/nas-a/photos/latest` + isWhole)
 }
 
+//test:full
 func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ place, copied, paused, move, keep, prepare string }{
@@ -151,6 +155,7 @@ func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRestore_UndoIncludesARecoveredPartWithDisabledTasks(t *testing.T) {
 	t.Parallel()
 	a := lab.NewMesh(t, 2).Nodes[0]
@@ -172,6 +177,7 @@ func TestRestore_UndoIncludesARecoveredPartWithDisabledTasks(t *testing.T) {
 	a.InPool(`diff -r before photos`)
 }
 
+//test:full
 func TestRestore_ReturnsADeletedPartAsItsFormerFolder(t *testing.T) {
 	t.Parallel()
 	a, b, before := newFolderLab(t, "protect", "--to", "nas-b", "--every", "1h", "--yes")

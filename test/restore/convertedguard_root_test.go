@@ -9,6 +9,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
 	t.Parallel()
 	const (

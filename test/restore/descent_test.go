@@ -90,6 +90,7 @@ func TestClonedDisk_NewerWorkAwaitsTheOwner(t *testing.T) {
 	})
 }
 
+//test:full
 func TestClonedDisk_RaisesNoAlarmIfItIsCurrent(t *testing.T) {
 	inEachPlace(t, func(a, _ *meshtest.Member) {
 		for i := range 3 {
@@ -100,6 +101,7 @@ func TestClonedDisk_RaisesNoAlarmIfItIsCurrent(t *testing.T) {
 	})
 }
 
+//test:full
 func TestClonedDisk_OriginalReturns(t *testing.T) {
 	inEachPlace(t, func(a, _ *meshtest.Member) {
 		a.WantSynced()
@@ -162,6 +164,7 @@ func TestRestoreByHand_RaisesTheAlarmUnlessItUsedTheNewestCopy(t *testing.T) {
 	}
 }
 
+//test:full
 func TestVaultTakenBack_RaisesTheAlarmOnlyForWorkOnTheSpare(t *testing.T) {
 	for _, hasWorked := range []bool{false, true} {
 		t.Run(fmt.Sprint("worked=", hasWorked), func(t *testing.T) {

@@ -25,6 +25,7 @@ var waysToStop = map[string]func(a *meshtest.Member, policy string){
 	},
 }
 
+//test:full
 func TestRecover_AfterADeadDiskRestoresSharesWhoseTasksHadStopped(t *testing.T) {
 	for name, stop := range waysToStop {
 		t.Run(name, func(t *testing.T) {
@@ -62,6 +63,7 @@ func TestRecover_FromAVaultRestoresSharesWhoseTasksHadStopped(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_RestoresAnExcludedShareOnlyByName(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		a.NewShare("docs", map[string]string{"letter": "good"})

@@ -29,6 +29,7 @@ func syncShares(f *lab.FileLab, script string) {
 	f.A.Must("sync")
 }
 
+//test:full
 func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 	f := lab.NewFileLab(t, 1<<30)
 	f.Shell("btrfs subvolume create raw; mkdir 2026; printf one | tee 2026/{a,b,edited} raw/{r,s} report")

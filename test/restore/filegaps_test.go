@@ -108,6 +108,7 @@ func TestFile_PlaceOfArchivedTaskIsOnlyNamed(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFile_RotatedDiskIsOnlyNamed(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.PlugIn(r.Usb2)

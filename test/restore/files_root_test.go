@@ -69,6 +69,7 @@ func discardBody(r io.Reader) error {
 	return err
 }
 
+//test:full
 func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	t.Parallel()
 	f := lab.NewFileLab(t, lab.PoolSize)
@@ -182,6 +183,7 @@ func TestFileRestore_ReproducesTree(t *testing.T) {
 	lab.WantSame(t, original, f.A.Pool.Path()+"/rescued")
 }
 
+//test:full
 func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 	t.Parallel()
 	f := lab.NewFileLab(t, lab.PoolSize)

@@ -13,6 +13,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestFileTest_FailureStandsUntilItsFilePasses(t *testing.T) {
 	t.Parallel()
 	f := lab.NewFileLab(t, lab.PoolSize)

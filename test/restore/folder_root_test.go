@@ -50,6 +50,7 @@ func wantPrinted(t *testing.T, output, pattern string) {
 	}
 }
 
+//test:full
 func TestFolder_RestoresKeepApplicationsIntact(t *testing.T) {
 	f, _ := newAppLab(t)
 	f.Shell(appScript + `rm app/obsolete; sql "$(rows 500)"; commit three; repo gc -q`)
@@ -124,6 +125,7 @@ func TestFolder_RollbackAndUndoKeepApplicationsIntact(t *testing.T) {
 	f.A.Refuses(control.ExitConflict, "files of photos/app are open", "rollback", "photos/app", "--undo", "--yes")
 }
 
+//test:full
 func TestFolder_RollbackRecreatesItsSubvolumesAndSendsLittle(t *testing.T) {
 	f := lab.NewFileLab(t, 1<<30)
 	f.Shell("mkdir -p srv/app; btrfs subvolume create srv/app/data; printf good | tee srv/app/data/f; head -c 4M /dev/urandom >srv/app/big")

@@ -117,6 +117,7 @@ func TestRollbackFolder_ResumesAfterACrash(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollbackFolder_ReversesNoAlarmOfTheShare(t *testing.T) {
 	for _, untilRollback := range []time.Duration{0, time.Hour} {
 		t.Run(untilRollback.String(), func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+//test:full
 func TestRecover_FollowsAConvertedPartToItsFolder(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ copied, from, to string }{
@@ -37,6 +38,7 @@ func TestRecover_FollowsAConvertedPartToItsFolder(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_DoesNotCallAPartInARestoredFolderLost(t *testing.T) {
 	t.Parallel()
 	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
@@ -56,6 +58,7 @@ func TestRecover_DoesNotCallAPartInARestoredFolderLost(t *testing.T) {
 	}
 }
 
+//test:full
 func TestConvert_RefusesMoreThanASnapshotCanRecord(t *testing.T) {
 	t.Parallel()
 	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
@@ -73,6 +76,7 @@ func TestConvert_RefusesMoreThanASnapshotCanRecord(t *testing.T) {
 	a.Must("task", "run", "photos-nas-b", "--wait")
 }
 
+//test:full
 func TestRecover_HintFindsAFolderThatWasRenamedBeforeItsConversion(t *testing.T) {
 	t.Parallel()
 	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")

@@ -241,6 +241,7 @@ func TestFailback_SendsNothingBackThatTheTargetWrote(t *testing.T) {
 	lab.WantShares("safe", a, b)
 }
 
+//test:full
 func TestRollback_StopsForAnOpenWriter(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)
@@ -287,6 +288,7 @@ func TestRollback_BeforeTwoAlarmsChangesNothingWhenRepeated(t *testing.T) {
 	lab.WantDigest(t, "a repeated rollback", mount, want)
 }
 
+//test:full
 func TestRollback_BeforeAlarmOffersSmallShare(t *testing.T) {
 	t.Parallel()
 	a, _, _ := lab.TwoPaired(t)

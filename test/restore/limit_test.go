@@ -63,6 +63,7 @@ func loseLarge(m *meshtest.Member) string {
 	return list[0].Snapshot
 }
 
+//test:full
 func TestFileRestore_ObeysLimits(t *testing.T) {
 	withEachLimit(t, func(a, _ *meshtest.Member, _ string) func() {
 		snapshot := loseLarge(a)
@@ -81,6 +82,7 @@ func wantLarge(m *meshtest.Member, share string) {
 	}
 }
 
+//test:full
 func TestRestoreTask_ObeysLimits(t *testing.T) {
 	withEachLimit(t, func(a, _ *meshtest.Member, task string) func() {
 		snapshot := loseLarge(a)
@@ -91,6 +93,7 @@ func TestRestoreTask_ObeysLimits(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_ObeysLimits(t *testing.T) {
 	withEachLimit(t, func(a, _ *meshtest.Member, _ string) func() {
 		snapshot := loseLarge(a)

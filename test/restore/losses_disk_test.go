@@ -47,6 +47,7 @@ func plugInto(m *meshtest.Member, usb *meshtest.Volume) {
 	m.Start()
 }
 
+//test:full
 func TestRecover_ContinuesTheSecondRotatingDiskWhenItIsPluggedIn(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{}, func(r *meshtest.Rotation) {
 		a, b := r.A, r.B
@@ -73,6 +74,7 @@ func TestRecover_ContinuesTheSecondRotatingDiskWhenItIsPluggedIn(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_AddsADiskThatThePolicyOnTheFirstOneLacks(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
@@ -106,6 +108,7 @@ func TestRecover_AddsADiskThatThePolicyOnTheFirstOneLacks(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_MovesANamedShareToAnotherPoolAfterAFailure(t *testing.T) {
 	withSuccessor(t, func(_, c *meshtest.Member, _ meshtest.Vault) {
 		plugInto(c, meshtest.NewVolume(c.Cluster.NewFake("large")))
@@ -123,6 +126,7 @@ func TestRecover_MovesANamedShareToAnotherPoolAfterAFailure(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_FromAVaultDoesNotAskForAGrantOfTheFormerDisk(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

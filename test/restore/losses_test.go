@@ -98,6 +98,7 @@ func withSuccessor(t *testing.T, test func(b, c *meshtest.Member, v meshtest.Vau
 	})
 }
 
+//test:full
 func TestRecover_WarnsAboutAFormerPlaceUntilItIsDismissed(t *testing.T) {
 	withSuccessor(t, func(_, c *meshtest.Member, _ meshtest.Vault) {
 		c.MustRecover(everything)
@@ -113,6 +114,7 @@ func TestRecover_WarnsAboutAFormerPlaceUntilItIsDismissed(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_PlaceStaysBackAfterItsCopiesAreDeleted(t *testing.T) {
 	withSuccessor(t, func(b, c *meshtest.Member, v meshtest.Vault) {
 		c.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: btrfstest.ErrCrashed, Every: true}) // the recovered tasks commit nothing
@@ -129,6 +131,7 @@ func TestRecover_PlaceStaysBackAfterItsCopiesAreDeleted(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_RaisesTheAlarmWhenAPlaceReturnsWithNewerWork(t *testing.T) {
 	for _, isInPlace := range []bool{false, true} {
 		t.Run(fmt.Sprint("in place=", isInPlace), func(t *testing.T) {
@@ -160,6 +163,7 @@ func TestRecover_RaisesTheAlarmWhenAPlaceReturnsWithNewerWork(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_NeverCopiesTheShareThatHasALostName(t *testing.T) {
 	for name, files := range map[string]map[string]string{"empty": nil, "in use": {"profile": "new"}} {
 		t.Run(name, func(t *testing.T) {
@@ -188,6 +192,7 @@ func TestRecover_NeverCopiesTheShareThatHasALostName(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_CompletesAnInterruptedRecoveryInPlace(t *testing.T) {
 	for _, op := range []btrfstest.Op{btrfstest.OpPlanRevert, btrfstest.OpSnapshot, btrfstest.OpRevert, btrfstest.OpRestore} {
 		for _, crashes := range []bool{false, true} {
@@ -214,6 +219,7 @@ func TestRecover_CompletesAnInterruptedRecoveryInPlace(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_FillsAnEmptyShareThatWasProtectedFirst(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.Halt()
@@ -240,6 +246,7 @@ func TestRecover_KeepsFilesThatAreSavedInAnEmptyShareMeanwhile(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_FillsThePlaceholderThatAFailbackLeftForAnExcludedPart(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]

@@ -20,6 +20,7 @@ func wantStored(m *meshtest.Member, path, at, want string) {
 	}
 }
 
+//test:full
 func TestAdoptCopied_ContinuesTheHistory(t *testing.T) {
 	for _, order := range []string{"at once", "after a plain adoption"} {
 		t.Run(order, func(t *testing.T) {
@@ -65,6 +66,7 @@ func TestAdoptCopied_ContinuesTheHistory(t *testing.T) {
 	}
 }
 
+//test:full
 func TestAdoptCopied_LetsRetentionThinTheOldSnapshots(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.MustEditPolicy(control.SetPolicy{Name: "everything", Set: task.Patch{KeepTarget: new("last=2")}})
@@ -86,6 +88,7 @@ func TestAdoptCopied_LetsRetentionThinTheOldSnapshots(t *testing.T) {
 	})
 }
 
+//test:full
 func TestAdoptCopied_KeepsWorkThatTheCopyLacks(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.MustEditPolicy(control.SetPolicy{Name: "everything", Set: task.Patch{KeepTarget: new("last=1")}})

@@ -42,6 +42,7 @@ func TestRestoreTask_UsesUnsentSnapshot(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRestoreTask_UsesNewestOfAllTargetsWhateverTheClock(t *testing.T) {
 	for name, skew := range map[string]time.Duration{"steady": 0, "ahead": 16 * year, "behind": -16 * year} {
 		t.Run(name, func(t *testing.T) {
@@ -112,6 +113,7 @@ func TestRestoreReplica_NamesNewerCopyElsewhere(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRestoreTask_UsesRelayedCopy(t *testing.T) {
 	meshtest.WithRelay(t, func(_ *meshtest.Cluster, a, b, _, _ *meshtest.Member) {
 		b.Halt()
@@ -203,6 +205,7 @@ func TestRecover_NamesUnreadPool(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_RestoresEveryShareOfALongList(t *testing.T) {
 	const shares = 40
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
@@ -236,6 +239,7 @@ func TestRecover_RestoresEveryShareOfALongList(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 	withLostSource(t, func(f *meshtest.Cluster, b, c, d *meshtest.Member) {
 		d.NewShare("private", map[string]string{"secret": "1"})

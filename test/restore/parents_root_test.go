@@ -9,6 +9,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestRestoreTask_RecreatesTheDirectoriesAboveADeletedPart(t *testing.T) {
 	t.Parallel()
 	a := lab.NewMesh(t, 2).Nodes[0]

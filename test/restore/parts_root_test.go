@@ -52,6 +52,7 @@ func TestRestore_PlacesPartsInsideAReadOnlySnapshot(t *testing.T) {
 	restores(b, "photos", "replica", "promote", "photos@nas-c", "--yes")
 }
 
+//test:full
 func TestRestore_FromDiskWarnsOfMassChangeAndPartWithoutTask(t *testing.T) {
 	t.Parallel()
 	f := lab.NewFileLab(t, lab.PoolSize)
@@ -79,6 +80,7 @@ func TestTaskRun_DoesNotWaitForTheWindowOfAPart(t *testing.T) {
 	lab.MustRun(t, "grep", "-q", "new", filepath.Join(f.B.Newest("nas-a", "photos"), "page"))
 }
 
+//test:full
 func TestRepair_OnARelayLeavesTheSourceHealthy(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 3)
@@ -149,6 +151,7 @@ func TestUpgrade_RestoresNamedSnapshotWithSeparatelyCopiedPart(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRestore_FromDiskOfARelayedShareRebuildsItsParts(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 3)

@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestRestore_ReturnsTheTreeOfTheSnapshot(t *testing.T) {
 	for name, byPolicy := range map[string]bool{"policy": true, "tasks": false} {
 		t.Run(name, func(t *testing.T) {
@@ -113,6 +114,7 @@ func TestRestoreTask_NamedSnapshotNeedsItsOwnParts(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRestore_InterruptedSetExposesNothingAndCanBeRepeated(t *testing.T) {
 	type command struct {
 		op  btrfstest.Op

@@ -29,6 +29,7 @@ func withLostSource(t *testing.T, test func(f *meshtest.Cluster, b, c, d *meshte
 	})
 }
 
+//test:full
 func TestRecover_UsesBestCopyAndContinuesAllReplicas(t *testing.T) {
 	withLostSource(t, func(f *meshtest.Cluster, b, c, d *meshtest.Member) {
 		if plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{}); err != nil || len(plan.Shares) > 0 {
@@ -52,6 +53,7 @@ func TestRecover_UsesBestCopyAndContinuesAllReplicas(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_ContinuesAfterFailuresAndOverwritesNothing(t *testing.T) {
 	withLostSource(t, func(f *meshtest.Cluster, b, c, d *meshtest.Member) {
 		c.Replace("nas-a", d)
@@ -76,6 +78,7 @@ func TestRecover_ContinuesAfterFailuresAndOverwritesNothing(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPromote_ContinuesIncrementallyToSecondTarget(t *testing.T) {
 	withLostSource(t, func(_ *meshtest.Cluster, b, c, _ *meshtest.Member) {
 		c.Promote("photos@nas-a")
@@ -168,6 +171,7 @@ func TestRecover_PolicyCoversNewShares(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_JoinsReplicasFromBeforeAndAfterASwap(t *testing.T) {
 	for _, synced := range []bool{true, false} {
 		t.Run(fmt.Sprint("synced=", synced), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 func protectByTask(a, c *meshtest.Member) { a.Add("photos", c, 60) }
 
+//test:full
 func TestRecover_TrustsNoHolderUntilTheOwnerDoes(t *testing.T) {
 	for name, test := range map[string]struct {
 		protect func(a, c *meshtest.Member)
@@ -46,6 +47,7 @@ func TestRecover_TrustsNoHolderUntilTheOwnerDoes(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_PolicySendsNoNewShareToUntrustedTarget(t *testing.T) {
 	meshtest.WithRecoveredHolder(t, meshtest.ProtectByPolicy, func(c, d *meshtest.Member) {
 		d.NewShare("photos/raw", map[string]string{"negative": "1"})
@@ -60,6 +62,7 @@ func TestRecover_PolicySendsNoNewShareToUntrustedTarget(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
 	meshtest.WithRecoveredHolder(t, meshtest.ProtectByPolicy, func(c, d *meshtest.Member) {
 		const hint = "sudo btrmesh appliance trust nas-c"
@@ -94,6 +97,7 @@ func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_TrustLeavesStoppedTaskDisabled(t *testing.T) {
 	for name, stop := range map[string]func(d *meshtest.Member) error{
 		"task": func(d *meshtest.Member) error {
@@ -120,6 +124,7 @@ func TestRecover_TrustLeavesStoppedTaskDisabled(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_ResumesAHolderThatATrustedOneKnows(t *testing.T) {
 	withLostSource(t, func(_ *meshtest.Cluster, b, c, d *meshtest.Member) {
 		d.SetTrust(b, true)

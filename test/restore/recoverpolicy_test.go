@@ -26,6 +26,7 @@ func wantOmission(m *meshtest.Member, command string) {
 	}
 }
 
+//test:full
 func TestRecover_NamesAHoldersPolicyWhoseNameIsTaken(t *testing.T) {
 	withLostSource(t, func(_ *meshtest.Cluster, b, c, d *meshtest.Member) {
 		_, err := d.AddPolicy(d.Ctx(), control.SetPolicy{
@@ -40,6 +41,7 @@ func TestRecover_NamesAHoldersPolicyWhoseNameIsTaken(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_NamesAVaultsPolicyWhoseNameIsTaken(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		a.WantSynced()

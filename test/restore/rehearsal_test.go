@@ -31,6 +31,7 @@ func TestRecoveryTest_OnASpareMachineLeavesTheVaultToItsWriter(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecoveryTest_JudgesEachPlaceAlone(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		v := a.MustAddVault("usb")

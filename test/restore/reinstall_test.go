@@ -53,6 +53,7 @@ func TestReplace_ReinstalledTargetKeepsTasksAndHistory(t *testing.T) {
 	})
 }
 
+//test:full
 func TestReplace_BothDirectionsContinue(t *testing.T) {
 	for _, disk := range []string{"kept", "new"} {
 		t.Run(disk, func(t *testing.T) {

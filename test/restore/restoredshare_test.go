@@ -8,6 +8,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestRestoredShare_IsFollowedOnlyByTasksOfItsOriginal(t *testing.T) {
 	for name, isSnapshotLocal := range map[string]bool{"local snapshot": true, "fetched snapshot": false} {
 		t.Run(name, func(t *testing.T) {
@@ -58,6 +59,7 @@ func TestRestoredShare_DoesNotReplaceAnotherShareWhoseNameItTakes(t *testing.T) 
 	})
 }
 
+//test:full
 func TestRestore_RetriesTheTasksThatMissedTheShare(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithHandMadeTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {

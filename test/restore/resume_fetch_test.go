@@ -53,6 +53,7 @@ func wantResumedFromTarget(a *meshtest.Member, task string, pause time.Duration)
 	a.WantExactly("restored", want)
 }
 
+//test:full
 func TestFetch_ResumesFromAPool(t *testing.T) {
 	for _, pause := range []time.Duration{0, 20 * time.Minute} {
 		t.Run("of a member after "+pause.String(), func(t *testing.T) {

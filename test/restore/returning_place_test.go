@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestRecover_ContinuesTheReplicasOfAMemberThatReturnsLater(t *testing.T) {
 	for _, hasNewerWork := range []bool{false, true} {
 		t.Run(fmt.Sprint("newer work=", hasNewerWork), func(t *testing.T) {
@@ -52,6 +53,7 @@ func TestRecover_ContinuesTheReplicasOfAMemberThatReturnsLater(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_ContinuesTheReplicasOfAVaultThatReturnsLater(t *testing.T) {
 	withSuccessor(t, func(_, c *meshtest.Member, v meshtest.Vault) {
 		c.MustRecover(everything)

@@ -143,6 +143,7 @@ func TestRollback_LosesNothingThatAClientSavesMeanwhile(t *testing.T) {
 	a.WantInPool("photos/raw/files/new", "work")
 }
 
+//test:full
 func TestRollback_FetchesASnapshotOverAnAppendOnlyFile(t *testing.T) {
 	t.Parallel()
 	a, _, _ := lab.TwoPaired(t)
@@ -158,6 +159,7 @@ func TestRollback_FetchesASnapshotOverAnAppendOnlyFile(t *testing.T) {
 	a.InPool("lsattr -l photos/log | grep -q Append_Only")
 }
 
+//test:full
 func TestRollback_StopsForAnImageThatTheKernelHolds(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)

@@ -58,6 +58,7 @@ func TestRollback_WorksInPlaceAndCanBeUndone(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_FetchesASnapshotThatOnlyTheTargetHas(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		good := meshtest.SpoilTree(a)
@@ -76,6 +77,7 @@ func TestRollback_FetchesASnapshotThatOnlyTheTargetHas(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_FetchesInFullIfTheIncrementFails(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		good := meshtest.SpoilTree(a)
@@ -184,6 +186,7 @@ func stopHalfWay(a *meshtest.Member, good string) {
 	a.WantFile("photos/raw", "two", "bad")
 }
 
+//test:full
 func TestRollback_HalfRestoredShareIsNeitherReplicatedNorSafe(t *testing.T) {
 	for name, finish := range map[string]func(a *meshtest.Member, good string){
 		"restart": func(a *meshtest.Member, _ string) { a.Crash(); a.Start() },
@@ -270,6 +273,7 @@ func TestRollback_UndoNamesTheStateBeforeASeries(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_BeforeAlarmReturnsOnlyTheAttackedSubvolumes(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.NewShare("docs", meshtest.NumberedFiles(0, 50, "good"))
@@ -347,6 +351,7 @@ func TestRollback_RecreatedPartIsProtectedWithoutItsFormerTask(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_LeavesTheTaskWithAPartThatWasMovedOut(t *testing.T) {
 	for name, pause := range map[string]time.Duration{"at once": 0, "after a run": 6 * time.Minute} {
 		t.Run(name, func(t *testing.T) {

@@ -34,6 +34,7 @@ func wantSalvaged(a *lab.Appliance, as string, args ...string) {
 	a.InPool(`cd ` + as + `; sha256sum --quiet -c sums; test ! -e dir/10bad; test ! -e link; touch cache/usable`)
 }
 
+//test:full
 func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 	t.Parallel()
 	f := lab.NewFileLab(t, lab.PoolSize)
@@ -118,6 +119,7 @@ func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 	b.Must("replica", "verify", "photos@nas-c", "--deep")
 }
 
+//test:full
 func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -179,6 +181,7 @@ func TestRestore_FetchesFromEachRelease(t *testing.T) {
 	}
 }
 
+//test:full
 func TestTaskRestore_FetchesGoodCopyOfDamagedSnapshot(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	marker := []byte("on the disk of the source ")

@@ -45,6 +45,7 @@ func forEachShareCommand(t *testing.T, test func(*testing.T, shareCommand)) {
 	}
 }
 
+//test:full
 func TestRestore_AcceptsOneCommandForEachPart(t *testing.T) {
 	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
 		t.Helper()
@@ -63,6 +64,7 @@ func TestRestore_AcceptsOneCommandForEachPart(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRestoreTask_ComparesAnExistingPart(t *testing.T) {
 	meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		first := b.NewestName(a, "photos")
@@ -82,6 +84,7 @@ func TestRestoreTask_ComparesAnExistingPart(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRestore_WarnsOfPartThatNeverHadATask(t *testing.T) {
 	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
 		t.Helper()
@@ -115,6 +118,7 @@ func TestPromote_RefusesWithoutPartThatIsCopiedElsewhere(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRestore_ContinuesPastPartWhosePathIsOccupied(t *testing.T) {
 	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
 		t.Helper()

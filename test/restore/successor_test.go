@@ -49,6 +49,7 @@ func wantText(m *meshtest.Member, got any, parts ...string) {
 	}
 }
 
+//test:full
 func TestSuccessor_NamesAHolderThatItHasNeverMet(t *testing.T) {
 	withLateHolder(t, func(_, c *meshtest.Member) { wantText(c, c.ConditionsOf("place.former"), "nas-b, the target of task") })
 }

@@ -33,6 +33,7 @@ func TestRecover_OnlyNamesAVaultThatHasJustLeft(t *testing.T) {
 	})
 }
 
+//test:full
 func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{}, func(r *meshtest.Rotation) {
 		a := r.A

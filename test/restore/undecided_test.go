@@ -35,6 +35,7 @@ func acknowledgeOn(members ...*meshtest.Member) {
 	}
 }
 
+//test:full
 func TestSmallShare_WarnsUntilItIsRolledBack(t *testing.T) {
 	for name, laterRuns := range map[string]int{"local snapshot": 0, "only on the target": 4} {
 		t.Run(name, func(t *testing.T) {

@@ -82,6 +82,7 @@ func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
 	})
 }
 
+//test:full
 func TestUnpluggedDisk_FailsNothingThatItCannotChange(t *testing.T) {
 	withFoundDisk(t, func(a *meshtest.Member, diskTask string) {
 		a.MustAddVault("cloud")
@@ -103,6 +104,7 @@ func TestUnpluggedDisk_FailsNothingThatItCannotChange(t *testing.T) {
 	})
 }
 
+//test:full
 func TestUnpluggedDisk_RecoveryFailsIfItHasNewerWork(t *testing.T) {
 	withFoundDisk(t, func(a *meshtest.Member, diskTask string) {
 		a.MustAddVault("cloud")

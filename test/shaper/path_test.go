@@ -71,6 +71,7 @@ func TestPath_QueueDrainsBetweenPackets(t *testing.T) {
 	}
 }
 
+//test:full
 func TestPath_LossRateAndBurstLength(t *testing.T) {
 	for _, c := range []struct{ loss, burst, wantBurst float64 }{
 		{0.001, 0, 1}, {0.01, 0, 1.01}, {0.05, 1, 1.05}, {0.01, 8, 8}, {0.05, 3, 3},

@@ -11,6 +11,7 @@ import (
 
 // With real daemons, the run that follows a rollback can end before the oracle reads the disks.
 //
+//test:full
 //test:race
 func TestOracle_RunOvertakesTheEndOfARollback(t *testing.T) {
 	t.Parallel()

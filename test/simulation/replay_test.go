@@ -19,6 +19,7 @@ import (
 	"btrmesh/test/internal/ownersim"
 )
 
+//test:full
 func TestCluster_RepeatsKeysAndUUIDs(t *testing.T) {
 	t.Parallel()
 	var runs [2][]string
@@ -40,6 +41,7 @@ func TestCluster_RepeatsKeysAndUUIDs(t *testing.T) {
 	}
 }
 
+//test:full
 func TestReplay_IssuesSameCommands(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	t.Parallel()

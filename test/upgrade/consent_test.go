@@ -38,6 +38,7 @@ func upgrade(m *meshtest.Member, firstStart time.Time) {
 	time.Sleep(2 * time.Minute)
 }
 
+//test:full
 func TestUpgrade_TrustsOnlyTheGrantsThatExist(t *testing.T) {
 	for name, grantsEarly := range map[string]bool{"grant before": true, "grant after": false} {
 		t.Run(name, func(t *testing.T) {
@@ -63,6 +64,7 @@ func TestUpgrade_TrustsOnlyTheGrantsThatExist(t *testing.T) {
 	}
 }
 
+//test:full
 func TestUpgrade_DoesNotWidenAGrant(t *testing.T) {
 	for _, origin := range []string{"exact", "widened by the previous release", "nested"} {
 		t.Run(origin, func(t *testing.T) {

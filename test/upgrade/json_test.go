@@ -32,6 +32,7 @@ func wantJSON(m *meshtest.Member, route string, want map[string]any) {
 	}
 }
 
+//test:full
 func TestJSON_KeepsRunFieldsOfFirstRelease(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
@@ -71,6 +72,7 @@ func TestJSON_KeepsRunFieldsOfFirstRelease(t *testing.T) {
 	})
 }
 
+//test:full
 func TestEditTask_AcceptsTopLevelSettings(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

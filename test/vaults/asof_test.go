@@ -29,6 +29,7 @@ func wantStateRefused(m *meshtest.Member, open control.AddVault, asOf string) {
 	}
 }
 
+//test:full
 func TestAsOf_ExpiredStateLeavesBucketIntact(t *testing.T) {
 	for name, test := range map[string]struct {
 		keep                  string
@@ -71,6 +72,7 @@ func TestAsOf_ExpiredStateLeavesBucketIntact(t *testing.T) {
 	}
 }
 
+//test:full
 func TestAsOf_IncompleteStateAtFriendNeedsConsent(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		const size = 100 << 10

@@ -41,6 +41,7 @@ func TestBucket_RecoversAsOfATimeAfterEverythingWasDeleted(t *testing.T) {
 	})
 }
 
+//test:full
 func TestBucket_ExpiredCredentialsAreReportedAndReplaced(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, add control.AddVault) {
 		server.Inject(s3test.ExpireCredentials())

@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestVault_UnpluggedDiskIsNotWrittenAndCatchesUp(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
 		plugIn := unplug(a.T, v)
@@ -34,6 +35,7 @@ func TestVault_UnpluggedDiskIsNotWrittenAndCatchesUp(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_RepairsDeletedAndAlteredFiles(t *testing.T) {
 	remove := func(pattern string) func(*testing.T, meshtest.Vault) {
 		return func(t *testing.T, v meshtest.Vault) {
@@ -74,6 +76,7 @@ func TestVault_RepairsDeletedAndAlteredFiles(t *testing.T) {
 	}
 }
 
+//test:full
 func TestVault_NoticesThatItWasRolledBack(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		must(a.T, os.CopyFS(v.Dir+".old", os.DirFS(v.Dir)))
@@ -100,6 +103,7 @@ func TestVault_VerificationComparesWithTheSource(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_KeepsWhatIsLeftOfAPinnedSnapshotThatDisappeared(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, v meshtest.Vault) {
 		before := files(a.T, v, "data/*/*")
@@ -162,6 +166,7 @@ func TestVault_UnpluggedDiskIsNamedAsTheCause(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_RecoversWithoutItsIndex(t *testing.T) {
 	for name, harm := range map[string]func(string) error{
 		"deleted": os.Remove,

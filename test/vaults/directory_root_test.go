@@ -24,6 +24,7 @@ func keepVaultAt(a *lab.Appliance, host *lab.Appliance, dir string) {
 	a.Must("protect", "--to", "friend", "--yes")
 }
 
+//test:full
 func TestVault_MemoryIsNoCopy(t *testing.T) {
 	t.Parallel()
 	disk := lab.MountExt4(t, "64M")
@@ -63,6 +64,7 @@ func TestVault_MemoryIsNoCopy(t *testing.T) {
 	}
 }
 
+//test:full
 func TestGuest_LeavesTheReserveFree(t *testing.T) {
 	t.Parallel()
 	disk := lab.MountExt4(t, "128M")

@@ -47,6 +47,7 @@ func wantOtherTip(m *meshtest.Member, command string, warnings any, snapshot, pl
 	}
 }
 
+//test:full
 //test:race
 func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 	withDrill(t, func(a, b, _ *meshtest.Member, v meshtest.Vault, drill string) {
@@ -104,6 +105,7 @@ func TestDrill_FailoverNamesTheOtherTip(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDrill_RecoveryReturnsTheWorkAndNamesTheOtherTip(t *testing.T) {
 	withDrill(t, func(a, b, fresh *meshtest.Member, v meshtest.Vault, drill string) {
 		a.Halt()
@@ -122,6 +124,7 @@ func TestDrill_RecoveryReturnsTheWorkAndNamesTheOtherTip(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDrill_RetentionKeepsTheOtherBranch(t *testing.T) {
 	withDrill(t, func(a, _, _ *meshtest.Member, v meshtest.Vault, drill string) {
 		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: v.Dir, TakeOver: true})
@@ -137,6 +140,7 @@ func TestDrill_RetentionKeepsTheOtherBranch(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDrill_EverySyncSaysHowToTakeTheVaultBack(t *testing.T) {
 	withDrill(t, func(a, _, _ *meshtest.Member, _ meshtest.Vault, _ string) {
 		for range 3 {

@@ -55,6 +55,7 @@ func TestRestic_EditIsNoMassChange(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRestic_FirstRestoreAfterRewriteAndPruneSucceeds(t *testing.T) {
 	for name, restore := range map[string]func(a *meshtest.Member, snapshot string){
 		"file": func(a *meshtest.Member, snapshot string) {

@@ -155,6 +155,7 @@ func asksFor(setting string) func(*http.Request) bool {
 	return func(r *http.Request) bool { return r.URL.Query().Has(setting) }
 }
 
+//test:full
 func TestStatus_ReportsHarmfulLifecycleRules(t *testing.T) {
 	for want, action := range map[string]string{
 		"deletes files": "<Expiration><Days>90</Days></Expiration>",

@@ -56,6 +56,7 @@ func wantHint(m *meshtest.Member, text string) {
 	}
 }
 
+//test:full
 func TestGuest_CodeFillsTheHostsNewDisk(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		f.takeDisk()
@@ -82,6 +83,7 @@ func TestGuest_CodeFillsTheHostsNewDisk(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_OwnHintFillsTheHostsNewDisk(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		f.takeDisk()
@@ -102,6 +104,7 @@ func TestGuest_OwnHintFillsTheHostsNewDisk(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_VaultOutlastsAnUnmountedDisk(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		putBack := f.takeDisk()
@@ -114,6 +117,7 @@ func TestGuest_VaultOutlastsAnUnmountedDisk(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_HistoryReturnsWithADiskThatWasThoughtLost(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		before := f.A.Vault("friend").Snapshots
@@ -136,6 +140,7 @@ func TestGuest_HistoryReturnsWithADiskThatWasThoughtLost(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_NewVaultLeavesTheDeletedOneRecoverable(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		time.Sleep(time.Minute)
@@ -154,6 +159,7 @@ func TestGuest_NewVaultLeavesTheDeletedOneRecoverable(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_HintsCoverAFriendsNewAddress(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		f.Server.Crash()

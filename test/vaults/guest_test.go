@@ -77,6 +77,7 @@ func (f *friends) deleteEverything() {
 	}
 }
 
+//test:full
 func TestGuest_SheetRecoversAsOfATimeAfterEverythingWasDeleted(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		a, spare := f.A, f.spare
@@ -117,6 +118,7 @@ func TestGuest_SheetRecoversAsOfATimeAfterEverythingWasDeleted(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_DeletedFilesExpireOnlyByASteadyClock(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		time.Sleep(time.Minute)
@@ -167,6 +169,7 @@ func TestGuest_QuotaStopsARunUntilItIsRaised(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_PruneSaysThatTheQuotaIsFreedLater(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		a := f.A
@@ -208,6 +211,7 @@ func TestGuest_SurvivesLostDatabasesAtTheHostAndTheGateway(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_EndedGuestIsRefusedUntilItGetsANewCode(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		a, b := f.A, f.B
@@ -267,6 +271,7 @@ func TestGuest_StrangersOpenNothing(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGuest_VaultIsRepairedAfterTheHostAltersIt(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		packs, err := filepath.Glob(filepath.Join(f.dir, "data", "*", "*"))

@@ -71,6 +71,7 @@ func (a ignoring) output(args ...string) string {
 	return out + warnings
 }
 
+//test:full
 func TestIgnore_RollbackLeavesIgnoredFilesAlone(t *testing.T) {
 	t.Parallel()
 	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
@@ -286,6 +287,7 @@ func TestIgnore_DeletingTheLastWholeCopyWarns(t *testing.T) {
 	a.wantSays(b.Must("replica", "delete", "photos@nas-a", "--dry-run"), "the other copies leave out *.iso")
 }
 
+//test:full
 func TestIgnore_ExceptionByFullPathSurvivesARename(t *testing.T) {
 	t.Parallel()
 	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])

@@ -17,6 +17,7 @@ func ignoreInVault(a *meshtest.Member, patterns ...string) {
 	time.Sleep(2 * time.Minute)
 }
 
+//test:full
 func TestIgnore_CopyWithoutAnyFileDoesNotCount(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		a.NewShare("empty", nil)
@@ -118,6 +119,7 @@ func TestIgnore_PreviewSaysThatOlderCopiesExpire(t *testing.T) {
 	})
 }
 
+//test:full
 func TestIgnore_CopyThatLacksAPartIsNotEmpty(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Shares: []string{"photos"}})
@@ -132,6 +134,7 @@ func TestIgnore_CopyThatLacksAPartIsNotEmpty(t *testing.T) {
 	})
 }
 
+//test:full
 func TestIgnore_AppliesToATaskFromTheWebForm(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Shares: []string{"photos"}})

@@ -27,6 +27,7 @@ func wantOpens(t *testing.T, v meshtest.Vault, want bool) {
 	}
 }
 
+//test:full
 func TestRekey_OldSheetWorksUntilTheNewOneIsConfirmed(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, old meshtest.Vault) {
 		_, err := a.RekeyVault(a.Ctx(), control.RekeyVault{Vault: "usb", Key: "password"})

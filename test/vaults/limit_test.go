@@ -97,6 +97,7 @@ func wantPacedSync(a *meshtest.Member, size, limit int64, received func() int64)
 	}
 }
 
+//test:full
 func TestLimit_PacesAllSharesToABucket(t *testing.T) {
 	const size, limit = 5 << 20, 500 << 10
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
@@ -111,6 +112,8 @@ func TestLimit_PacesAllSharesToABucket(t *testing.T) {
 
 // The upload of one pack outlasts every time-out of the client. It stays within the 15 minutes of an S3 signature, because
 // this server checks that only after it has read the body.
+//
+//test:full
 func TestLimit_OfATaskPacesAVerySlowUpload(t *testing.T) {
 	const size, limit = 2 << 20, 3 << 10
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {

@@ -68,6 +68,7 @@ func TestVault_UnlockLetsARecoveryStartAtOnce(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_RecoveryNamesTheLockOfACrashedPruneAndOutlastsIt(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		expiry := dieDuringPrune(a, v)

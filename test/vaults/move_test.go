@@ -128,6 +128,7 @@ func slowData(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	next.ServeHTTP(w, r)
 }
 
+//test:full
 func TestMove_BucketCountsOnlyAfterItsCheck(t *testing.T) {
 	for name, omitted := range map[string]string{"whole": "/locks/", "incomplete": "/data/"} {
 		t.Run(name, func(t *testing.T) {
@@ -188,6 +189,7 @@ func TestMove_IncompleteDiskAtTheSameMountPoint(t *testing.T) {
 	})
 }
 
+//test:full
 func TestMove_IncompleteCopyWithoutAnOutage(t *testing.T) {
 	for name, isOff := range map[string]bool{"between two probes": false, "while the appliance is off": true} {
 		t.Run(name, func(t *testing.T) {
@@ -213,6 +215,7 @@ func TestMove_IncompleteCopyWithoutAnOutage(t *testing.T) {
 	}
 }
 
+//test:full
 func TestMove_FriendsDiskReturnsIncomplete(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		time.Sleep(time.Minute)

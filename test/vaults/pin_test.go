@@ -10,6 +10,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestCreateSnapshot_HintsPinItInEachVault(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		create := func(content string) control.SnapshotChange {

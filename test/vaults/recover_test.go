@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestVault_RecoversEverythingOnANewAppliance(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		pinned := a.Pin("photos@nas-a", 0)
@@ -103,6 +104,7 @@ func TestVault_FormerOwnerDeletesNothing(t *testing.T) {
 	})
 }
 
+//test:full
 //test:race
 func TestVault_RestoresSharesWhoseTasksWereArchived(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {

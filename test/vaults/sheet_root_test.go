@@ -72,6 +72,7 @@ func startWithPhotos(t *testing.T, a *lab.Appliance) {
 	a.Start()
 }
 
+//test:full
 func TestSheet_ReadsADirectory(t *testing.T) {
 	t.Parallel()
 	vault := lab.MountExt4(t, "128M") + "/vault"
@@ -130,6 +131,7 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSheet_ReadsABucketWithoutAWrite(t *testing.T) {
 	t.Parallel()
 	a := lab.New(t, "nas-a").Nodes[0]

@@ -11,6 +11,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestVault_DiskThatIsTooSmallForTheFirstCopy(t *testing.T) {
 	t.Parallel()
 	disk := lab.MountExt4(t, "16M")

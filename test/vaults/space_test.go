@@ -20,6 +20,7 @@ func measureVault(m *meshtest.Member, share string) (last control.VaultSpace) {
 	return last
 }
 
+//test:full
 //test:race
 func TestSpace_SeparatesTheNewestFilesOfAVaultFromItsHistory(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestHint_StoppedCopyIsCheckedBeforeItIsGivenUp(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, old meshtest.Vault) {
 		a.NewShare("docs", map[string]string{"letter": "text"})

@@ -24,6 +24,7 @@ func wantSyncGivesUp(a *meshtest.Member, task string, outage func(), text string
 	}
 }
 
+//test:full
 func TestSync_GivesUpOnAFriendThatGoesOffline(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		usb := f.A.MustAddVault("usb")
@@ -45,6 +46,7 @@ func TestSync_GivesUpOnAFriendThatGoesOffline(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSync_StuckRunsDoNotDelayTheOtherPlaces(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
 		a.MustAddVault("usb")
@@ -61,6 +63,7 @@ func TestSync_StuckRunsDoNotDelayTheOtherPlaces(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSync_GivesUpOnABucketThatGoesOffline(t *testing.T) {
 	for name, fault := range map[string]s3test.Fault{
 		"fails": s3test.Refuse(http.StatusServiceUnavailable, "ServiceUnavailable", "down"),

@@ -72,6 +72,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
+//test:full
 func TestVault_ProtectsAnApplianceWithoutPeers(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		a.WantTasks("photos-raw-usb photos-usb")
@@ -166,6 +167,7 @@ func forgetLocally(a *meshtest.Member) (first string) {
 	return first
 }
 
+//test:full
 func TestVault_RestoresWhatOnlyItStillHas(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		first := forgetLocally(a)
@@ -183,6 +185,7 @@ func TestVault_RestoresWhatOnlyItStillHas(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_RetentionAndPruneReclaimSpace(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		keepInVault(a, "last=2")

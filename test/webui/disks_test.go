@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestWeb_SyncToOneDisk(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		page := r.A.Browse()

@@ -41,6 +41,8 @@ func withPopulatedPages(t *testing.T, test func(a, b *meshtest.Browser)) {
 var changes = regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{7}\b|\b\d+(\.\d+)?(ms|s|m|h|d)(\d\d[smh])?\b|\d+(\.\d+)? [kKMGT]?i?B(/s)?|\b\d+ s\b|\d\.\d\d×|\d\d:\d\d:\d\d|\d{8}T\d{6}Z|y="[\d.]+" height="[\d.]+" rx="1"`)
 
 // TestPages compares each view with its golden file.
+//
+//test:full
 func TestPages(t *testing.T) {
 	meshtest.SkipIfRace(t) // the bytes sent by a failed run depend on goroutine scheduling
 	withPopulatedPages(t, func(a, b *meshtest.Browser) {

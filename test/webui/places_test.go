@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestWeb_AddDisk(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		page := r.A.Browse()
@@ -41,6 +42,7 @@ func TestWeb_AddDisk(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_ReplaceTargetSaysWhyAShareCannotMove(t *testing.T) {
 	meshtest.WithNamedTarget(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		successor := f.Nodes[3]

@@ -27,6 +27,7 @@ func wantRuns(b *meshtest.Browser, path, want string) {
 	}
 }
 
+//test:full
 func TestReceive_ListsTheSameRunsAsSend(t *testing.T) {
 	withPopulatedPages(t, func(a, b *meshtest.Browser) {
 		for path, user := range map[string]*meshtest.Browser{"/tasks/photos-nas-b": a, "/receive": b, "/receive/photos@nas-a": b} {

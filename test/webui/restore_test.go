@@ -16,6 +16,7 @@ import (
 
 var confirmationToken = regexp.MustCompile(`name="confirmed" value="(\w+)"`)
 
+//test:full
 func TestWeb_RollbackDoesOnlyWhatItHasShown(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		for _, content := range []string{"good", "encrypted"} {

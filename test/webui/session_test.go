@@ -12,6 +12,7 @@ import (
 
 func isLoggedIn(b *meshtest.Browser) bool { return b.Get("/jobs").Code == http.StatusOK }
 
+//test:full
 func TestWeb_SessionSurvivesRestartUntilItEnds(t *testing.T) {
 	for name, end := range map[string]func(*meshtest.Browser){
 		"logout":   func(b *meshtest.Browser) { b.Post("/logout", nil) },
@@ -38,6 +39,7 @@ func TestWeb_SessionSurvivesRestartUntilItEnds(t *testing.T) {
 	}
 }
 
+//test:full
 func TestWeb_LoginLeadsOnlyToItsOwnPages(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		f.Nodes[0].Browse()

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestWeb_SharePageInEachState(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		const own, held = "/shares/tank:photos", "/shares/photos@nas-a"
@@ -97,6 +98,7 @@ func move(b *meshtest.Browser, page, label string) {
 	time.Sleep(2 * time.Minute)
 }
 
+//test:full
 func TestWeb_SharePageLeadsThroughFailoverAndBack(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		const own, held = "/shares/tank:photos", "/shares/photos@nas-a"
@@ -116,6 +118,7 @@ func TestWeb_SharePageLeadsThroughFailoverAndBack(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_FailsOverSharesWithAtSigns(t *testing.T) {
 	meshtest.WithRelay(t, func(f *meshtest.Cluster, a, b, c, _ *meshtest.Member) {
 		page := b.Browse()

@@ -160,6 +160,7 @@ func TestWeb_RecoverFromVault(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_VaultOfAnotherMember(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		meshtest.PairNodes(f.Nodes[0], f.Nodes[1])
@@ -179,6 +180,7 @@ func TestWeb_VaultOfAnotherMember(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_BucketVault(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{Versioning: true}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
 		accessKey := regexp.MustCompile(`AWS_ACCESS_KEY_ID=(\S+)`).FindStringSubmatch(server.Credentials)[1]

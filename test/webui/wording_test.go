@@ -50,6 +50,7 @@ func wantPlain(b *meshtest.Browser, path string, texts ...string) {
 	}
 }
 
+//test:full
 func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 	withThreeTwoOne(t, func(a, b *meshtest.Browser) {
 		wantPlain(a, "/", "Both replicated shares are safe")
@@ -89,6 +90,7 @@ func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_DescribesADeadApplianceAndItsVaults(t *testing.T) {
 	withThreeTwoOne(t, func(a, b *meshtest.Browser) {
 		b.Get("/places")

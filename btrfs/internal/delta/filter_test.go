@@ -202,6 +202,8 @@ func wantResult(t *testing.T, base *memoryBase, stream, want []byte) {
 }
 
 // Each attempt is interrupted, cuts the data differently, and may run without the filter.
+//
+//test:full
 func TestFilter_RandomEditsAndResumes(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -74,6 +74,7 @@ func (f *fixture) wantRestored(name, at string) {
 	}
 }
 
+//test:full
 func TestRestore_ContinuesAfterInterruption(t *testing.T) {
 	for name, c := range map[string]struct {
 		path, live            string

@@ -161,6 +161,7 @@ func TestScope_IncludesMountsInLiveShare(t *testing.T) {
 	}
 }
 
+//test:full
 func TestScope_FindsDeletionWhileClientWrites(t *testing.T) {
 	l := newScopeLab(t)
 	l.disk.shell("cd share; seq 1000 1300 | xargs touch")

@@ -67,6 +67,7 @@ func (f *fixture) deletedIn(folder, at string) (lines []string) {
 
 func nameOfDay(day int) string { return btrfs.SnapshotName(december(day)) }
 
+//test:full
 func TestScope_VaultSearchesOnlyDifferences(t *testing.T) {
 	f := newVaultFixture(t)
 	f.Shares[0].Dir = ""

@@ -70,6 +70,7 @@ func TestCreate_RepeatsAfterKill(t *testing.T) {
 	}
 }
 
+//test:full
 func TestWriter_FindsItsOwnBlobs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := inMemory(t)
@@ -142,6 +143,7 @@ func TestWrite_UploadsWhileAnIndexFileIsSaved(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWrite_RepeatsLittleAfterKill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := inMemory(t)

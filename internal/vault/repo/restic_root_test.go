@@ -89,6 +89,7 @@ func TestRestic_SharesOurRepository(t *testing.T) {
 	f.expectResticRestores(t, dir)
 }
 
+//test:full
 func TestRestic_RepositoryOpens(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "vault")
 	restic(t, dir, "init", "--repository-version", "2")
@@ -123,6 +124,7 @@ func TestRestic_HonoursLocksBothWays(t *testing.T) {
 	f.expectRestores()
 }
 
+//test:full
 func TestRestic_AcceptsEveryStateOfPrune(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		base := inMemory(t)

@@ -110,6 +110,8 @@ func TestWriteStream_RestoresExactly(t *testing.T) {
 }
 
 // Each round goes forward in the replica, and back from the newest local snapshot as a rollback does.
+//
+//test:full
 func TestWriteStream_RandomIncrements(t *testing.T) {
 	s := newSite(t)
 	m := newMemory()

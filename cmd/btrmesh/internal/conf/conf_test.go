@@ -93,6 +93,7 @@ func TestParse_FormsAcceptedByReleases(t *testing.T) {
 	}
 }
 
+//test:full
 func TestParse_StopsEarly(t *testing.T) {
 	for _, c := range []struct {
 		head, item, tail, want string

@@ -55,6 +55,8 @@ func (s *site) sendBacklog(keep plan.Keep, now time.Time) {
 }
 
 // After every outage, the target must have exactly the history that it would have without outages.
+//
+//test:full
 func TestRetention_YearWithOutages(t *testing.T) {
 	keep := plan.DefaultKeep()
 	keep.Yearly = 1

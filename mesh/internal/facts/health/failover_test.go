@@ -215,6 +215,7 @@ func (p pair) isHealthy() bool {
 	return p.isSettled() && (isOnlyLive(p[0], p[1]) || isOnlyLive(p[1], p[0]))
 }
 
+//test:full
 func TestRoles_EveryStateHasAnExit(t *testing.T) {
 	start := pair{{role: shares.Live, exists: true}, {hasReplica: true}}
 	states := reachable(map[pair]string{start: ""}, byDaemon, byOwner)

@@ -17,6 +17,7 @@ import (
 	"btrmesh/state/task"
 )
 
+//test:full
 func TestSave_LargestReport(t *testing.T) {
 	store, err := state.OpenMemory()
 	if err != nil {
