@@ -11,8 +11,9 @@ import (
 	"btrmesh/mesh/control"
 )
 
+func isChange(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
+
 func TestUnwritable_BucketIsRecovered(t *testing.T) {
-	isChange := func(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
 	needsRoom := func(r *http.Request) bool { return isChange(r) && !strings.Contains(r.URL.Path, "/locks/") }
 	for name, fault := range map[string]s3test.Fault{
 		"refused":        s3test.When(isChange, s3test.Refuse(http.StatusMethodNotAllowed, "MethodNotAllowed", "")),
@@ -40,4 +41,22 @@ func TestUnwritable_BucketIsRecovered(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestUnwritable_VaultCountsSoonAfterItTakesWrites(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
+		a.Halt()
+		server.Inject(s3test.When(isChange, s3test.Refuse(http.StatusMethodNotAllowed, "MethodNotAllowed", "")))
+		add.TakeOver = true
+		add.MustExist = true
+		_, err := spare.AddVault(spare.Ctx(), add)
+		spare.Check(err)
+		time.Sleep(time.Minute) // the upkeep fails while the owner reads the plan
+		spare.TryRecover(control.RecoveryScope{})
+
+		server.Inject(nil)
+		spare.WantSynced()
+		time.Sleep(time.Minute)
+		spare.WantShare("photos", "safe", 1)
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/fail"
@@ -18,7 +19,10 @@ func (svc *Service) Question(t state.Task) {
 	for _, v := range svc.Vaults.All() {
 		if svc.writesTo(t, v) {
 			v.Question()
-			svc.changeCare(v, func(c *care) { c.hasTriedCheck = false })
+			svc.changeCare(v, func(c *care) { // the owner may have removed the cause of a failure
+				c.hasTriedCheck = false
+				c.failedAt = time.Time{}
+			})
 		}
 	}
 }
