@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/text/apiview"
@@ -50,6 +51,15 @@ func (a *API) noPoolNotes(isNeeded bool) []control.Condition {
 		"%s has no pool, so it finds no shares.", a.Name())}
 }
 
+// blockingPools returns the pools that have a problem, unless another one is usable. They explain why no share is found.
+func (a *API) blockingPools() []pools.View {
+	all := a.Engine.Pools.Last()
+	if slices.ContainsFunc(all, pools.View.IsOpen) {
+		return nil
+	}
+	return seq.Filter(all, func(v pools.View) bool { return v.State != pools.LeftOut && v.Problem != "" })
+}
+
 // firstStepNotes asks for a pool, or else for the use of the empty vaults.
 func (a *API) firstStepNotes(st control.Status, hasPolicy bool) []control.Condition {
 	if notes := a.noPoolNotes(hasPolicy); len(notes) > 0 {
@@ -60,6 +70,11 @@ func (a *API) firstStepNotes(st control.Status, hasPolicy bool) []control.Condit
 
 // withFirstStep gives the error of an appliance without tasks the hints that lead to its first copy.
 func (a *API) withFirstStep(ctx context.Context, e *control.Error) *control.Error {
+	if blocking := a.blockingPools(); len(blocking) > 0 {
+		explained := control.Errorf(e.Code, "%s", e.Msg).Fact("%s", blocking[0].Problem)
+		explained.Hints = blocking[0].Hints
+		return explained
+	}
 	notes := a.noPoolNotes(true)
 	if len(notes) == 0 {
 		return a.withDestinations(ctx, e)

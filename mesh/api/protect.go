@@ -74,6 +74,9 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	}
 	shown.Uncopied = a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs))
 	shown.Uncopied = append(shown.Uncopied, asSentences(a.noPoolNotes(true))...)
+	for _, v := range a.blockingPools() {
+		shown.Uncopied = append(shown.Uncopied, v.Problem+"; for the next step: btrmesh status")
+	}
 	shown.OtherCopies = slices.Concat(disks.others, asSentences(sameNames))
 	shown.HistorySeconds = a.historySeconds(done.Settings)
 	switch {
