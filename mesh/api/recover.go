@@ -94,7 +94,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		shown.Warnings = append(shown.Warnings, warning)
 	}
 	shown.Warnings = append(shown.Warnings, describeNotices(plan.Notices)...)
-	for _, sentence := range asSentences(a.doubledVaultNotes(plan.Policies)) {
+	for _, sentence := range asSentences(a.doubledVaultNotes(plan.Policies, nil)) {
 		shown.Warnings = append(shown.Warnings, "after the recovery, "+sentence)
 	}
 	for _, s := range plan.Shares {

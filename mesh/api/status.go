@@ -159,6 +159,10 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if tested.TestedAt.After(st.Verdict.RestoreTestedAt) {
 		st.Verdict.RestoreTestedAt = tested.TestedAt
 	}
+	tasks, err := state.Read(a.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return st, err
+	}
 	policies, err := state.Read(a.Store, (*state.Tx).Policies)
 	if err != nil {
 		return st, err
@@ -170,7 +174,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
 		a.frozenNotes(ctx), a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), noHistory, returned,
-		a.leftVaultNotes(ctx, st.FoundVaults), a.doubledVaultNotes(policies))
+		a.leftVaultNotes(ctx, st.FoundVaults), a.doubledVaultNotes(policies, tasks))
 	awaitsShares := len(policies) > 0 && len(st.Send) == 0
 	for _, p := range here { // some conditions are detected only by reading the pool
 		isSource := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name })

@@ -28,25 +28,26 @@ func (a *API) leftVaultNotes(ctx context.Context, offered []string) (notes []con
 	return notes
 }
 
-// doubledVaultNotes names the policies that store each share twice on one disk since a recovery.
-func (a *API) doubledVaultNotes(policies []state.Policy) (notes []control.Condition) {
+// doubledVaultNotes names the policies whose shares are stored twice on one disk since a recovery.
+func (a *API) doubledVaultNotes(policies []state.Policy, tasks []state.Task) (notes []control.Condition) {
 	for _, p := range policies {
-		recovered, other, found := a.svc.VaultJobs.Doubled(p)
+		recovered, other, found := a.svc.VaultJobs.Doubled(p, tasks)
 		if !found {
 			continue
 		}
 		hint := shell.Command("to continue only %s and keep both histories: sudo btrmesh policy edit %s", recovered.Name(), p.Name)
+		hint += shell.Command(" --to %s", recovered.Name())
 		for _, to := range p.Targets {
 			name, isVault := model.VaultOf(to.Pool)
 			if !isVault {
 				name = a.Peers.NameOf(to.Appliance) + say.Prefixed(":", to.Pool)
 			}
-			if to.Pool != other.PoolName() {
+			if to.Pool != other.PoolName() && to.Pool != recovered.PoolName() {
 				hint += shell.Command(" --to %s", name)
 			}
 		}
 		notes = append(notes, apiview.Condition("vault.doubled", p.Name, control.Note, []string{hint},
-			"policy %s stores each share twice on one disk, in the vaults %s and %s.", p.Name, recovered.Name(), other.Name()))
+			"shares of policy %s are stored twice on one disk, in the vaults %s and %s.", p.Name, recovered.Name(), other.Name()))
 	}
 	return notes
 }

@@ -155,6 +155,43 @@ func TestRecover_BesideASecondVault(t *testing.T) {
 	})
 }
 
+// The second vault's policy has other rules than the first one's, so the recovery restores only the tasks of that one.
+func TestRecover_BesideASecondVaultWithOtherRules(t *testing.T) {
+	withVaultDisk(t, func(a, _ *meshtest.Member, disk string, v meshtest.Vault) {
+		reinstallOnPool(a)
+		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: disk + "/second", Key: recoverykey.New().Text()})
+		a.Check(err)
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		a.WantSynced()
+		recoverFromVault(a, v)
+		wantNotice(a, "vault.doubled", "policy edit usb --to usb-recovered")
+
+		_, err = a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", To: []string{"usb-recovered"}})
+		a.Check(err)
+		a.WantSynced()
+		for _, task := range a.Overview().Send {
+			if task.Enabled != (task.TargetPool == "vault/usb-recovered") {
+				a.T.Errorf("after the hint, the task to %s is enabled: %t", task.TargetPool, task.Enabled)
+			}
+		}
+		a.WantCondition("vault.doubled", false)
+	})
+}
+
+func TestProtect_NamesThePoolOfAnEarlierInstallation(t *testing.T) {
+	withVaultDisk(t, func(a, _ *meshtest.Member, _ string, _ meshtest.Vault) {
+		a.Reinstall()
+		a.MustAddVault("other")
+		done, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: meshtest.HourlyTo("other")})
+		a.Check(err)
+		if got := strings.Join(done.Uncopied, "\n"); !strings.Contains(got, "last used by another appliance") {
+			a.T.Errorf("protect explains its lack of shares with %q", got)
+		}
+		_, err = syncTo(a, "")
+		meshtest.WantError(a.T, err, control.CodeTaskNotFound, "pool adopt tank")
+	})
+}
+
 //test:full
 func TestRecover_NamesANewerVaultOnTheDisk(t *testing.T) {
 	withVaultDisk(t, func(a, spare *meshtest.Member, disk string, first meshtest.Vault) {

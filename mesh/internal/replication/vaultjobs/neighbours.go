@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/files/ondisk"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/state"
 )
@@ -53,27 +55,42 @@ func (svc *Service) LeftBehind(ctx context.Context) (dirs []string) {
 	return slices.Compact(dirs)
 }
 
-// Doubled returns a vault that this appliance has taken over and another one on the same disk, if a policy copies to both.
-func (svc *Service) Doubled(p state.Policy) (recovered, other *vaultpool.Vault, found bool) {
-	targets := slices.DeleteFunc(slices.Clone(svc.Vaults.All()), func(v *vaultpool.Vault) bool {
-		return !slices.Contains(p.Targets, state.PolicyTarget{Appliance: svc.Me, Pool: v.PoolName()}) || !v.View().IsOpen()
-	})
-	if p.Disabled || len(targets) < 2 {
+// Doubled returns a vault that this appliance has taken over and another one on the same disk, if a policy copies to the
+// other one and both get the same shares. tasks may lack those that the policy has yet to create.
+func (svc *Service) Doubled(p state.Policy, tasks []state.Task) (recovered, other *vaultpool.Vault, found bool) {
+	open := seq.Filter(svc.Vaults.All(), func(v *vaultpool.Vault) bool { return v.View().IsOpen() })
+	if p.Disabled || len(open) < 2 {
 		return nil, nil, false
 	}
+	isTarget := func(v *vaultpool.Vault) bool {
+		return slices.Contains(p.Targets, state.PolicyTarget{Appliance: svc.Me, Pool: v.PoolName()})
+	}
 	mounted := svc.mounted()
-	for _, recovered := range targets {
+	for _, recovered := range open {
 		at := recovered.State().Location
 		disk := localDiskUnder(mounted, at)
 		isTakenOver := recovered.State().Epoch > 1
 		if !isTakenOver || disk.Path == "" {
 			continue
 		}
-		for _, other := range targets {
-			if beside := other.State().Location; beside != at && localDiskUnder(mounted, beside) == disk {
+		for _, other := range seq.Filter(open, isTarget) {
+			beside := other.State().Location
+			isNeighbour := beside != at && localDiskUnder(mounted, beside) == disk
+			if isNeighbour && (isTarget(recovered) || svc.haveCommonShare(recovered, other, tasks)) {
 				return recovered, other, true
 			}
 		}
 	}
 	return nil, nil, false
+}
+
+// haveCommonShare reports whether enabled tasks copy one share to both vaults.
+func (svc *Service) haveCommonShare(v, w *vaultpool.Vault, tasks []state.Task) bool {
+	inFirst := map[btrfs.UUID]bool{}
+	for _, t := range tasks {
+		if t.Enabled && svc.writesTo(t, v) {
+			inFirst[t.ShareUUID] = true
+		}
+	}
+	return slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Enabled && svc.writesTo(t, w) && inFirst[t.ShareUUID] })
 }
