@@ -259,7 +259,7 @@ func TestFanout_SlowTargetContinuesSeparately(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		to[0].WantReplicaOf(a, "photos")
 		a.WantHistory(tasks[0], "1 full ok")
-		f.Advance(5 * time.Minute)
+		time.Sleep(5 * time.Minute)
 		to[1].WantReplicaOf(a, "photos")
 		a.WantHistory(tasks[1], "1 full paused", "2 full ok")
 		to[1].WantReceived("photos@nas-a", "1 full paused", "2 full ok")

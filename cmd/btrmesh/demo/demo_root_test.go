@@ -248,10 +248,22 @@ func TestDemo_KillStopsDaemons(t *testing.T) {
 		t.Errorf("daemons outlived the demo: %v", left)
 	}
 	for _, mount := range glob(t, s.temporary+"/*/nas-*/"+poolName) { // the killed demo cannot clean up
-		must(t, syscall.Unmount(mount, 0))
+		must(t, unmountWhenFree(mount))
 	}
 	for _, dir := range glob(t, s.temporary+"/*") {
 		must(t, os.RemoveAll(dir))
+	}
+}
+
+// unmountWhenFree waits for killed processes to close their files, which they do after /proc has stopped naming their program.
+func unmountWhenFree(mount string) error {
+	deadline := time.Now().Add(time.Minute)
+	for {
+		err := syscall.Unmount(mount, 0)
+		if !errors.Is(err, syscall.EBUSY) || time.Now().After(deadline) {
+			return err
+		}
+		<-time.After(20 * time.Millisecond)
 	}
 }
 
