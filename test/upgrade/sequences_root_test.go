@@ -37,7 +37,7 @@ func compareReleases(t *testing.T, s lab.Script, current string) {
 	if !upgrades {
 		got = playSequence(t, "current", s, lab.Release{}, current, current)
 	}
-	for _, r := range lab.ReleasesSince(t, s.Since) {
+	for _, r := range lab.NewestUnlessLong(lab.ReleasesSince(t, s.Since)) {
 		old := r.Binary(t)
 		want := playSequence(t, r.Commit, s, r, old, old)
 		if upgrades {

@@ -39,7 +39,7 @@ func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 //test:full
 func TestUpgrade_ResumesInterruptedRun(t *testing.T) {
 	t.Parallel()
-	for _, r := range lab.Releases() {
+	for _, r := range lab.NewestUnlessLong(lab.Releases()) {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			sides := []string{"source", "target"}

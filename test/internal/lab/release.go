@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/test/internal/daemon"
 )
 
@@ -36,6 +37,12 @@ func ReleasesSince(tb testing.TB, commit string) []Release {
 		tb.Fatalf("%q is not a release", commit)
 	}
 	return Releases()[i:]
+}
+
+// NewestUnlessLong returns all given releases under test/run -long, and otherwise only the newest. It is for costly
+// tests, in which the newest release has already been compared with the others.
+func NewestUnlessLong(releases []Release) []Release {
+	return testtier.Choose(releases[len(releases)-1:], releases)
 }
 
 // ForReleasesSince runs a parallel subtest for a release and for each later one.
