@@ -106,7 +106,7 @@ func TestSend_RestoresTheEndOfATruncatedBlock(t *testing.T) {
 	}
 }
 
-//test:full
+//test:long
 func TestSend_RandomTreesAroundARollback(t *testing.T) {
 	for seed := range *revertSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -173,7 +173,7 @@ var ancestries = map[string]func(t *testing.T, share, work string, seed uint64) 
 	},
 }
 
-//test:full
+//test:long
 func TestRevert_RandomTrees(t *testing.T) {
 	if revertIfChild(t) {
 		return

@@ -99,6 +99,7 @@ func TestFeed_DeliversToAllSessions(t *testing.T) {
 }
 
 //test:full
+//test:race
 func TestFeed_SurvivesFailedSession(t *testing.T) {
 	data := randomBytes(4 << 20)
 	ends := map[string]func(f *testNet, n *fanOut){

@@ -89,6 +89,7 @@ func policy(p transfer.Kind) func(certs.ID) transfer.Kind {
 }
 
 //test:full
+//test:race
 func TestLoopback_Run(t *testing.T) {
 	size := 64 << 20
 	if raceEnabled {

@@ -45,6 +45,7 @@ func onUDP(tb testing.TB, conns ...net.PacketConn) (a, b *node) {
 }
 
 //test:full
+//test:race
 func TestRun_OverUDP(t *testing.T) {
 	for _, listen := range []string{":0", "127.0.0.1:0", "[::1]:0"} {
 		t.Run(listen, func(t *testing.T) {

@@ -35,7 +35,7 @@ func (s *site) byOurs(t *testing.T, stream []byte) string {
 	return path
 }
 
-//test:full
+//test:long
 func TestApply_EdgeCaseTrees(t *testing.T) {
 	for _, with := range []string{"", "zstd", "zlib", "lzo"} {
 		t.Run("compression "+with, func(t *testing.T) {

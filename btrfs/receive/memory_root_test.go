@@ -46,7 +46,7 @@ func TestApply_BoundedMemory(t *testing.T) {
 // The measurement runs in a child process, because other tests have raised this one's peak
 // memory.
 //
-//test:full
+//test:long
 func TestApply_HugeTreeUnder100MiB(t *testing.T) {
 	files := testtier.Choose(100_000, 1_000_000)
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestApply_BoundedMemory$",

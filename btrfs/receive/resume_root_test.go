@@ -113,7 +113,7 @@ func (s *site) tree(t *testing.T, seed uint64) {
 	must(t, btrfstest.Mutate(s.dir(), seed, 150))
 }
 
-//test:full
+//test:long
 func TestResume_RepeatedInterruptions(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		for _, options := range []btrfstest.PoolOptions{{}, compressed("zstd")} {

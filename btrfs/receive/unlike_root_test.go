@@ -21,7 +21,7 @@ import (
 // Every source sends the same history to every target. A copy that is sent back from there equals
 // the original, including the properties that the target could not apply.
 //
-//test:full
+//test:long
 func TestReceive_UnlikePools(t *testing.T) {
 	mounts := []string{"defaults", "nodatacow", "nodatasum", "compress=zlib", "compress-force=lzo", "noacl,max_inline=0,autodefrag"}
 	targets := map[string]*btrfs.Pool{}

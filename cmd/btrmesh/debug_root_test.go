@@ -140,7 +140,7 @@ func wantEntries(t *testing.T, dir string, names ...string) {
 	}
 }
 
-//test:full
+//test:long
 func TestDebug_InteroperatesWithBtrfsProgs(t *testing.T) {
 	o := newOrigin(t, "compress=zstd")
 	for range 3 {

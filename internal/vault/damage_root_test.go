@@ -14,7 +14,7 @@ import (
 	"btrmesh/internal/vault/repo"
 )
 
-//test:full
+//test:long
 func TestResume_RepeatsAtMost64MB(t *testing.T) {
 	const size, killedAt, allowed = 176 * mib, 144 * mib, 64_000_000
 	f := newFixture(t, btrfstest.PoolOptions{})

@@ -82,7 +82,7 @@ func wantRows(t *testing.T, line string, rows ...string) {
 	wantNothingLeft(t, dir, os.Getpid())
 }
 
-//test:full
+//test:long
 func TestRun_CleansUpAfterInterrupt(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "bench")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, ".").CombinedOutput(); err != nil {

@@ -75,7 +75,7 @@ func TestWebSetup_OnlyItsLinkSetsThePassword(t *testing.T) {
 	}
 }
 
-//test:full
+//test:long
 func TestJourney_FirstLoginAndNames(t *testing.T) {
 	a := start(t, "nas-a")
 	page := startBrowser(t, chromiumOptions("BackForwardCache"), a.Name)

@@ -53,7 +53,7 @@ func TestJourney_FailOverAndBack(t *testing.T) {
 	a.wantFile(t, "home/kids/essay", "finished at home")
 }
 
-//test:full
+//test:long
 func TestJourney_EndAFailoverWithoutAFailback(t *testing.T) {
 	a, b := paired(t)
 	a.share(t, "home")

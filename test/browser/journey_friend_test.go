@@ -4,7 +4,7 @@ package browser
 
 import "testing"
 
-//test:full
+//test:long
 func TestJourney_VaultAtAFriendsBehindAGateway(t *testing.T) {
 	a, friend, server := start(t, "nas-a"), start(t, "nas-b"), start(t, "server")
 	a.share(t, "documents")

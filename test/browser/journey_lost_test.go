@@ -15,7 +15,7 @@ import (
 
 // TestJourney_LostAppliance rehearses and then recovers a 3-2-1 set-up: copies on nas-b and in a vault.
 //
-//test:full
+//test:long
 func TestJourney_LostAppliance(t *testing.T) {
 	source, holder := paired(t)
 	album, negative := noise(3<<20), noise(1<<20)

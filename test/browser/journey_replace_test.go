@@ -22,7 +22,7 @@ func (a *appliance) wantCopy(t *testing.T, share, name, want string) {
 
 // TestJourney_ReplaceTarget pairs a new appliance, moves the copies to it, and removes the old one.
 //
-//test:full
+//test:long
 func TestJourney_ReplaceTarget(t *testing.T) {
 	source, old := paired(t)
 	successor := start(t, "nas-c", `web.base_path = "/backup"`)
@@ -80,7 +80,7 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 
 // TestLayout_ActivityAndPools checks the pages below Activity and Places that no other test checks.
 //
-//test:full
+//test:long
 func TestLayout_ActivityAndPools(t *testing.T) {
 	a, b := paired(t)
 	a.share(t, "photos")

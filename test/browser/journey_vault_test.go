@@ -13,7 +13,7 @@ func TestJourney_VaultAndRecovery(t *testing.T) {
 	playVaultAndRecovery(t, (*tab).checkLinksAndWidths)
 }
 
-//test:full
+//test:long
 func TestAccessibility_VaultAndRecovery(t *testing.T) {
 	playVaultAndRecovery(t, (*tab).checkLayout)
 }

@@ -4,7 +4,7 @@ package browser
 
 import "testing"
 
-//test:full
+//test:long
 func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	a, b := start(t, "nas-a"), start(t, "nas-b")
 	a.share(t, "photos")

@@ -4,7 +4,7 @@ package browser
 
 import "testing"
 
-//test:full
+//test:long
 func TestOverview_ProgressSurvivesReloadAndRestart(t *testing.T) {
 	a, b := paired(t)
 	movie := noise(16 << 20)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-//test:full
+//test:long
 func TestJourney_Settings(t *testing.T) {
 	a, _ := paired(t)
 	a.share(t, "photos")

@@ -22,7 +22,7 @@ func TestJourney_FirstSetUp(t *testing.T) {
 	playFirstSetUp(t, (*tab).checkLinksAndWidths)
 }
 
-//test:full
+//test:long
 func TestAccessibility_FirstSetUp(t *testing.T) {
 	playFirstSetUp(t, (*tab).checkLayout)
 }

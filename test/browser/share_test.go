@@ -14,7 +14,7 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	playRestoreDeletedFile(t, (*tab).checkLinksAndWidths)
 }
 
-//test:full
+//test:long
 func TestAccessibility_RestoreDeletedFile(t *testing.T) {
 	playRestoreDeletedFile(t, (*tab).checkLayout)
 }

@@ -43,7 +43,7 @@ type badLink struct {
 	profile shaper.Profile
 }
 
-//test:full
+//test:long
 func TestRun_SucceedsOverBadLinks(t *testing.T) {
 	t.Parallel()
 	s := lab.NewShapedPair(t)
@@ -147,7 +147,7 @@ func killAndResume(t *testing.T, victim func(s *lab.ShapedPair) *lab.Appliance, 
 	s.WantDone(run, 4*time.Minute)
 }
 
-//test:full
+//test:long
 func TestShapedLink_ResumesAfterTargetKilled(t *testing.T) {
 	t.Parallel()
 	killAndResume(t, func(s *lab.ShapedPair) *lab.Appliance { return s.B }, 0)

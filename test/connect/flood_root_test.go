@@ -186,7 +186,7 @@ func measure(l *lab.Lab, from, to *lab.Appliance, task, share string, size int) 
 	return m
 }
 
-//test:full
+//test:long
 func TestRun_SurvivesHandshakeFlood(t *testing.T) {
 	if target := os.Getenv(floodTarget); target != "" {
 		os.Exit(runFlood(target))

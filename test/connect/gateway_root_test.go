@@ -23,7 +23,7 @@ func receivedBytes(a *lab.Appliance) int64 {
 	return lab.Number(a.T, strings.Fields(counters)[0])
 }
 
-//test:full
+//test:long
 func TestGateway_SharesReplicateBehindEveryKindOfRouter(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -107,7 +107,7 @@ func TestGateway_RealRunSurvivesItsRestart(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestGateway_RealRunSurvivesTheEndOfAPunchedPath(t *testing.T) {
 	t.Parallel()
 	n := lab.NewInternet(t)

@@ -15,7 +15,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
-//test:full
+//test:long
 func TestMesh_StatusAndRemovalWithFiveAppliances(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 5)

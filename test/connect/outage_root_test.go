@@ -95,7 +95,7 @@ func TestMesh_StaysOnlineWithPacketLoss(t *testing.T) {
 	l.WantOnlineFor(testtier.Choose(20*time.Second, time.Minute))
 }
 
-//test:full
+//test:long
 func TestMesh_StaysOnlineDuringTransfers(t *testing.T) {
 	l := lab.NewMesh(t, 4)
 	senders := []*lab.Appliance{l.Nodes[0], l.Nodes[2]}

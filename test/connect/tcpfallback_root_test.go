@@ -16,7 +16,7 @@ import (
 // UDP is dropped at the receiver, so the sender sees no error. The connection must fall back to TCP, and
 // return to UDP once that works again.
 //
-//test:full
+//test:long
 func TestMesh_FallsBackToTCP(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)

@@ -40,7 +40,7 @@ func TestReference_Examples(t *testing.T) {
 
 // The demo runs alone, because its mount namespace would keep the disks of other tests mounted.
 //
-//test:full
+//test:long
 func TestReference_Demo(t *testing.T) {
 	lab.NewPlayer(t, lab.ReadScripts(t, "demo")[0], lab.Program(t)).Play()
 }

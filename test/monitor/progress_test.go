@@ -97,7 +97,7 @@ func wantHonest(a *meshtest.Member, p control.PlaceProgress) {
 	}
 }
 
-//test:full
+//test:long
 func TestProgress_EstimatesTheRest(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	for name, c := range map[string]struct {

@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-//test:full
+//test:long
 func TestReport_ArrivesDailyWhenAllIsWell(t *testing.T) {
 	meshtest.WithAlerts(t, func(a *meshtest.Member, check *meshtest.ConfigCheck, receiver *meshtest.AlertReceiver) {
 		_, err := a.SetAlertReport(a.Ctx(), control.SetAlertReport{Name: "webhook", Report: control.ReportDaily})

@@ -72,7 +72,7 @@ func localSnapshots(r *meshtest.Rotation) int {
 	return len(all)
 }
 
-//test:full
+//test:long
 func TestRotation_SwapsQuietly(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		a := r.A
@@ -108,7 +108,7 @@ func TestRotation_SwapsQuietly(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestRotation_WarnsOnceAboutOverdueDisk(t *testing.T) {
 	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
 		r.PlugIn(r.Usb2)

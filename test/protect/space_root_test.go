@@ -29,7 +29,7 @@ func wantFreed(a *lab.Appliance, option control.SpaceOption, action string, marg
 	}
 }
 
-//test:full
+//test:long
 func TestSpace_EstimatesMatchTheSpaceThatIsFreed(t *testing.T) {
 	t.Parallel()
 	l := lab.NewMesh(t, 2)

@@ -146,7 +146,7 @@ func TestSpace_AdviceFollowsADeletedFile(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestSpace_ForecastsFromSamplesThatSurviveARestart(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {

@@ -155,7 +155,7 @@ func (p *thinnedPlace) killWhileThinning() {
 	p.holder.Start()
 }
 
-//test:full
+//test:long
 func TestThin_RealPlaces(t *testing.T) {
 	for name, newPlace := range map[string]func(*testing.T) *thinnedPlace{"pool": newThinnedPool, "vault": newThinnedVault} {
 		t.Run(name, func(t *testing.T) {
@@ -220,7 +220,7 @@ func TestThin_OlderTargetStops(t *testing.T) {
 	}
 }
 
-//test:full
+//test:long
 func TestThin_IgnoredFilesNeedNoRoom(t *testing.T) {
 	t.Parallel()
 	p := newThinnedVault(t)
@@ -237,7 +237,7 @@ func TestThin_IgnoredFilesNeedNoRoom(t *testing.T) {
 	p.check()
 }
 
-//test:full
+//test:long
 func TestThin_PausesAfterFreeingNothingEvenAcrossARestart(t *testing.T) {
 	t.Parallel()
 	p := newThinnedVault(t)

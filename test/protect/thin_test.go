@@ -113,7 +113,7 @@ func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestThin_StaysCurrentAndKeepsThirtyDays(t *testing.T) {
 	const week = 7 * 24 * time.Hour
 	withFillingPlace(t, task.Patch{WhenFull: new(task.Thin)}, func(p *fillingPlace) {

@@ -87,7 +87,7 @@ func awaitCopies(a *lab.Appliance, tasks int) {
 	})
 }
 
-//test:full
+//test:long
 func TestRelatives_TakeTheSpaceOfTheSource(t *testing.T) {
 	t.Parallel()
 	for name, readOnly := range map[string]bool{"image with a task": false, "read-only image": true} {

@@ -130,7 +130,7 @@ func TestRun_KilledTargetLeavesNothingVisible(t *testing.T) {
 	killMidRun(t, func(_, b *lab.Appliance) *lab.Appliance { return b })
 }
 
-//test:full
+//test:long
 func TestRun_KilledSourceLeavesNothingVisible(t *testing.T) {
 	killMidRun(t, func(a, _ *lab.Appliance) *lab.Appliance { return a })
 }
@@ -159,7 +159,7 @@ func cutAfterCheckpoint(t *testing.T, victim func(a, b *lab.Appliance) *lab.Appl
 	lab.Outcomes(a, b, "photos-nas-b", "photos@nas-a")
 }
 
-//test:full
+//test:long
 func TestRun_ResumesAfterTargetKilled(t *testing.T) {
 	cutAfterCheckpoint(t, func(_, b *lab.Appliance) *lab.Appliance { return b })
 }

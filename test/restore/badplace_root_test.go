@@ -82,7 +82,7 @@ func mainThreadIO(t *testing.T, a *lab.Appliance) string {
 
 // The log has the real delays.
 //
-//test:full
+//test:long
 func TestHungMount_CommandsCompleteWhileItHangs(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range map[string]func(*testing.T, *lab.Appliance) (target string, hang func(bool)){

@@ -150,7 +150,7 @@ func (p *fourPlaces) everydayWork() map[string]func() {
 	return work
 }
 
-//test:full
+//test:long
 func TestBadPlace_DelaysNoOtherWork(t *testing.T) {
 	withBadPlaces(t, allFour, func(p *fourPlaces, bad badPlace) {
 		work := p.everydayWork()

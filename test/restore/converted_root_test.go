@@ -119,7 +119,7 @@ func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
 	b.InPool(`cd .btrmesh/replicas/nas-a/photos/latest` + isWhole)
 }
 
-//test:full
+//test:long
 func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ place, copied, paused, move, keep, prepare string }{

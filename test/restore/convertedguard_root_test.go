@@ -9,7 +9,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
-//test:full
+//test:long
 func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
 	t.Parallel()
 	const (

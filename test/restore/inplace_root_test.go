@@ -102,7 +102,7 @@ func (k killer) complete(name string, args ...string) {
 	k.took[name] = time.Since(began)
 }
 
-//test:full
+//test:long
 func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	t.Parallel()
 	a, b, mount := newInPlaceLab(t)
@@ -160,7 +160,7 @@ func sentSince(a *lab.Appliance, task string, number uint64) (bytes int64) {
 	return bytes
 }
 
-//test:full
+//test:long
 func TestRollback_AfterRansomwareSendsAlmostNothing(t *testing.T) {
 	t.Parallel()
 	for name, laterRuns := range map[string]int{"local snapshot": 0, "fetched snapshot": 3} {
@@ -263,7 +263,7 @@ func TestRollback_StopsForAnOpenWriter(t *testing.T) {
 
 // The outer subvolume does not change between the first alarm and the second.
 //
-//test:full
+//test:long
 func TestRollback_BeforeTwoAlarmsChangesNothingWhenRepeated(t *testing.T) {
 	t.Parallel()
 	a, _, mount := newInPlaceLab(t)

@@ -13,7 +13,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-//test:full
+//test:long
 func TestRollback_KeepsWorkInAPartWithItsOwnSchedule(t *testing.T) {
 	for _, way := range []string{"to a time", "before the alarm", "before the alarms of both"} {
 		t.Run(way, func(t *testing.T) {

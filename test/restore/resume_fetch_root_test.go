@@ -69,7 +69,7 @@ func restoreWithAKill(t *testing.T, a *lab.Appliance, task string, files int, re
 	}
 }
 
-//test:full
+//test:long
 func TestFetch_ResumesFromAVaultAfterAKill(t *testing.T) {
 	t.Parallel()
 	for _, files := range []int{1, 384} {
@@ -102,7 +102,7 @@ func TestFetch_ResumesFromAVaultAfterAKill(t *testing.T) {
 	}
 }
 
-//test:full
+//test:long
 func TestFetch_ResumesFromAMemberThatHasGivenUp(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)

@@ -54,7 +54,7 @@ func TestHousehold_ThreeYears(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestHousehold_OneMonth(t *testing.T) {
 	withHousehold(t, func(h *household) {
 		h.liveUntil(10)

@@ -30,7 +30,7 @@ import (
 
 var realOwnerSeeds = flag.Uint64("owner.real-seeds", 2, "number of owner simulations on real daemons; select one with -run")
 
-//test:full
+//test:long
 //test:split
 func TestOwnerSimulation_RealDaemons(t *testing.T) {
 	t.Parallel()

@@ -19,7 +19,7 @@ import (
 
 const migratedShares = 12
 
-//test:full
+//test:long
 func TestUpgrade_CompletesAfterAKillDuringTheMigration(t *testing.T) {
 	t.Parallel()
 	// Later releases have share records, and need no migration.

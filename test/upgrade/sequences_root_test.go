@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/testkit/testtier"
 	"btrmesh/test/internal/lab"
 )
 
@@ -16,18 +17,18 @@ var currentRelease = flag.String("sequences.current", "", "let this `release` pl
 // TestSequences runs the same commands on a release and on the current code, and compares their results.
 //
 //test:full
+//test:split
 func TestSequences(t *testing.T) {
 	t.Parallel()
 	current := lab.Program(t)
 	if *currentRelease != "" {
 		current = lab.ReleasesSince(t, *currentRelease)[0].Binary(t)
 	}
-	for _, s := range lab.ReadScripts(t, "sequences/*") {
-		t.Run(s.Name, func(t *testing.T) {
-			t.Parallel()
-			compareReleases(t, s, current)
-		})
-	}
+	testtier.Split(t, lab.ReadScripts(t, "sequences/*"), func(t *testing.T, s lab.Script) {
+		t.Helper()
+		t.Parallel()
+		compareReleases(t, s, current)
+	})
 }
 
 func compareReleases(t *testing.T, s lab.Script, current string) {

@@ -65,7 +65,7 @@ func TestBucket_ExpiredCredentialsAreReportedAndReplaced(t *testing.T) {
 
 // The manual gives these figures.
 //
-//test:full
+//test:long
 func TestBucket_RequestsPerDay(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {

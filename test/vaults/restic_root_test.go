@@ -191,7 +191,7 @@ func onlyVault(m *meshtest.Member) string {
 	return all[0].Name
 }
 
-//test:full
+//test:long
 func TestRestic_LiveApplianceCarriesOn(t *testing.T) {
 	for name, c := range resticUses {
 		t.Run(name, func(t *testing.T) {

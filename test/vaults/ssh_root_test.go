@@ -205,7 +205,7 @@ func TestSSH_SurvivesADowngrade(t *testing.T) {
 	a.Must("vault", "check", "box")
 }
 
-//test:full
+//test:long
 func TestSSH_StatusNoticesALostSnapshot(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a")

@@ -165,7 +165,7 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 	s.wantNothingLeft(t)
 }
 
-//test:full
+//test:long
 func TestDemo_WaitsForInterrupt(t *testing.T) {
 	s := newTestEnv(t)
 	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
@@ -230,7 +230,7 @@ func TestDemo_FailsWhenDaemonDies(t *testing.T) {
 	}
 }
 
-//test:full
+//test:long
 func TestDemo_KillStopsDaemons(t *testing.T) {
 	s := newTestEnv(t)
 	c := s.demo(t, "--from", sampleTree(t))

@@ -77,7 +77,7 @@ func (l *scopeLab) wantSameAsWalk(question string, ask func() []string) {
 	}
 }
 
-//test:full
+//test:long
 func TestScope_AnswersLikeWalk(t *testing.T) {
 	l := newScopeLab(t)
 	for step, script := range searchSteps {

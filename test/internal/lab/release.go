@@ -40,7 +40,7 @@ func ReleasesSince(tb testing.TB, commit string) []Release {
 }
 
 // NewestUnlessLong returns all given releases under test/run -long, and otherwise only the newest. It is for costly
-// tests, in which the newest release has already been compared with the others.
+// tests, which the newest release has passed against the others.
 func NewestUnlessLong(releases []Release) []Release {
 	return testtier.Choose(releases[len(releases)-1:], releases)
 }

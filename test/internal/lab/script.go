@@ -15,6 +15,8 @@ type Script struct {
 	Steps []ScriptStep
 }
 
+func (s Script) String() string { return s.Name }
+
 type ScriptStep struct {
 	Line       int
 	host       string

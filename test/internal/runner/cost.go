@@ -10,8 +10,8 @@ import (
 
 // budgets is the CPU time that the tests of each tier may take. Exceeding it fails nothing, because machines differ.
 var budgets = map[tier]time.Duration{
-	defaultTier: 8 * time.Minute,
-	fullTier:    45 * time.Minute,
+	defaultTier: 6 * time.Minute,
+	fullTier:    50 * time.Minute,
 	longTier:    8 * time.Hour,
 }
 

@@ -27,7 +27,7 @@ const (
 
 	fullDirective  = "//test:full"  // moves the test to the full tier
 	longDirective  = "//test:long"  // moves the test to the long tier
-	raceDirective  = "//test:race"  // repeats a scenario under the race detector in the full tier, instead of the long one
+	raceDirective  = "//test:race"  // repeats a scenario or a slow test under the race detector in the full tier, instead of the long one
 	splitDirective = "//test:split" // each case that the test passes to testtier.Split counts as a test
 )
 

@@ -42,17 +42,17 @@ func (s selection) includesCase(j job, name string) bool {
 }
 
 // tierIn returns the tier that runs a test in mode m. Under the race detector, the full tier has
-// the unit tests and a sample of the scenarios, and the long tier has the others.
+// the unit tests of the default tier and the marked samples, and the long tier has the others.
 func (s suite) tierIn(t test, m mode) tier {
 	switch {
 	case m == fuzzMode || m == benchMode:
 		return longTier
 	case m != raceMode || t.tier == longTier:
 		return t.tier
-	case s.hasScenarios() && !t.isRaceSample:
-		return longTier
-	default:
+	case t.isRaceSample, t.tier == defaultTier && !s.hasScenarios():
 		return fullTier
+	default:
+		return longTier
 	}
 }
 

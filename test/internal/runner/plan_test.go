@@ -36,8 +36,8 @@ func TestPlan_TiersRunEachTestOnce(t *testing.T) {
 	}
 	for level, want := range map[string][]string{
 		"default": {"root TestC", "root TestD", "plain TestF TestG", "plain TestA TestBulk"},
-		"full":    {"race TestG", "plain FuzzB", "race TestA FuzzB"},
-		"long":    {"root TestE", "race TestF", "fuzz FuzzB", "bench BenchmarkH"},
+		"full":    {"race TestG", "plain FuzzB", "race TestA"},
+		"long":    {"root TestE", "race TestF", "race FuzzB", "fuzz FuzzB", "bench BenchmarkH"},
 	} {
 		selected, err := parseSelection(level, "")
 		if err != nil {

@@ -94,7 +94,7 @@ func (m *mesh) checkDay(t *testing.T, fates []fate) (added, short int) {
 	return added, short
 }
 
-//test:full
+//test:long
 func TestReconcile_YearOfFailures(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	fates, sources := make([]fate, simulatedAppliances), make([]*mesh, simulatedAppliances)
