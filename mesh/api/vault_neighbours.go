@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
@@ -35,17 +36,18 @@ func (a *API) doubledVaultNotes(policies []state.Policy, tasks []state.Task) (no
 		if !found {
 			continue
 		}
-		hint := shell.Command("to continue only %s and keep both histories: sudo btrmesh policy edit %s", recovered.Name(), p.Name)
-		hint += shell.Command(" --to %s", recovered.Name())
+		targets := []string{shell.Command("--to %s", recovered.Name())}
 		for _, to := range p.Targets {
 			name, isVault := model.VaultOf(to.Pool)
 			if !isVault {
 				name = a.Peers.NameOf(to.Appliance) + say.Prefixed(":", to.Pool)
 			}
 			if to.Pool != other.PoolName() && to.Pool != recovered.PoolName() {
-				hint += shell.Command(" --to %s", name)
+				targets = append(targets, shell.Command("--to %s", name))
 			}
 		}
+		hint := shell.Command("to continue only %s and keep both histories: sudo btrmesh policy edit %s ", recovered.Name(), p.Name) +
+			strings.Join(targets, " ")
 		notes = append(notes, apiview.Condition("vault.doubled", p.Name, control.Note, []string{hint},
 			"shares of policy %s are stored twice on one disk, in the vaults %s and %s.", p.Name, recovered.Name(), other.Name()))
 	}
