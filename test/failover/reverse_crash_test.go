@@ -154,6 +154,7 @@ func TestHandover_AddsTheTasksThatAKillHasLeftOut(t *testing.T) {
 	}
 }
 
+//test:full
 func TestReverse_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare    func(a, b *meshtest.Member) reversal

@@ -96,6 +96,8 @@ func TestRetention_KeepsFilesThatMovedIntoAPausedPart(t *testing.T) {
 }
 
 // To delete a part that was made by hand is to delete its files. The guard and retention must treat both alike.
+//
+//test:full
 func TestRetention_DeletedPartMadeByHandEqualsDeletedFiles(t *testing.T) {
 	for name, throughPart := range map[string]bool{"deleted files": false, "deleted part": true} {
 		for lost, isMassChange := range map[int]bool{4: false, 50: true} {

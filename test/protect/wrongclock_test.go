@@ -40,6 +40,7 @@ func TestWrongClock_ReachesEveryRecord(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWrongClock_EndsNoProtection(t *testing.T) {
 	protections := map[string]func(a, b *meshtest.Member){
 		"pin":         func(_, b *meshtest.Member) { b.Pin("photos@nas-a", 3600) },
@@ -226,6 +227,7 @@ func withDiskAway(t *testing.T, skew time.Duration, test func(a *meshtest.Member
 	})
 }
 
+//test:full
 func TestWrongClock_ProlongsNoAbsenceOfADisk(t *testing.T) {
 	for name, clock := range map[string]struct{ before, after time.Duration }{
 		"back by a day":          {0, -day},
