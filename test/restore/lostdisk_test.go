@@ -59,7 +59,7 @@ func TestLostDisk_EveryPlaceContinuesAfterTheRestore(t *testing.T) {
 	}
 }
 
-//test:full
+//test:long
 func TestLostDisk_RestoreSurvivesACrashAndAWrongClock(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, ahead := range []string{"photos-nas-b", "photos-usb"} {
