@@ -39,6 +39,8 @@ func mixedSnapshot(t *testing.T, p *btrfs.Pool) btrfs.Snapshot {
 }
 
 // The test corrupts a file's data on disk.
+//
+//test:full
 func TestSend_ReportsUnreadableFile(t *testing.T) {
 	for _, mount := range []string{"", "compress-force=zstd"} {
 		for _, r := range formats {

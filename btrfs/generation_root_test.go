@@ -105,6 +105,8 @@ func wantNil(t *testing.T, err error) {
 }
 
 // A change that only the log tree holds reaches the subvolume at the next mount.
+//
+//test:full
 func TestGeneration_DetectsLogReplay(t *testing.T) {
 	for _, name := range []string{
 		"write", "append", "write in place", "truncation", "hole", "mode", "owner", "times", "attribute",

@@ -323,6 +323,7 @@ func TestRevert_NextSendIsSmall(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRevert_StaysWithinQuota(t *testing.T) {
 	const fill = "fill() { for i in $(seq 30); do head -c 1M /dev/urandom > $i.$1; done; sync -f .; }; "
 	c := newRevertCase(t, fill+"btrfs quota enable ..; btrfs quota rescan -w ..; fill doc",
@@ -346,6 +347,7 @@ func TestRevert_DroppedLeaves(t *testing.T) {
 	}
 }
 
+//test:full
 func TestPlanRevert_BusyShare(t *testing.T) {
 	c := newRevertCase(t, "mkdir d; for i in $(seq 200); do echo old > d/$i; done", "")
 	stop, stopped := make(chan struct{}), make(chan error)

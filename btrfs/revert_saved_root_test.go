@@ -35,6 +35,7 @@ func (c *revertCase) save() {
 	}
 }
 
+//test:full
 func TestRevert_KeepsWritesThatFollowTheSavedState(t *testing.T) {
 	for name, tc := range map[string]struct {
 		meanwhile string

@@ -33,6 +33,7 @@ func forgeRecords(sound [][]byte) [][]byte {
 	return list
 }
 
+//test:full
 func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
 	meshtest.WithSerialCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, evil := f.Nodes[0], f.Nodes[1], f.Nodes[2]

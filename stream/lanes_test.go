@@ -46,6 +46,7 @@ func beginOn(t *testing.T, a, b *node, change func(serial int, c transfer.Conn) 
 	return out
 }
 
+//test:full
 func TestRun_SurvivesBreakWithinChunk(t *testing.T) {
 	const whole = chunkHead + mib
 	data := randomBytes(3 << 20)

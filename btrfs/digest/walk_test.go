@@ -51,6 +51,7 @@ func makeWideTree(t *testing.T, dir string, count int) {
 	}
 }
 
+//test:full
 func TestDirectories_OrderAndResume(t *testing.T) {
 	dir := t.TempDir()
 	makeWideTree(t, dir, 1000)

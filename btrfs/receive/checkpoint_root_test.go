@@ -84,6 +84,7 @@ func (s *site) wantOnlyCheckpoint(t *testing.T, snap btrfs.Snapshot) {
 	}
 }
 
+//test:full
 func TestCheckpoint_TakenOnCancel(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	s.tree(t, 1)

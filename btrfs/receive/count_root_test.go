@@ -20,6 +20,7 @@ func (s *site) shell(t *testing.T, script string) {
 	}
 }
 
+//test:full
 func TestCountChanges_OnSourceAndTarget(t *testing.T) {
 	const block = 4096
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
@@ -61,6 +62,7 @@ func TestCountChanges_OnSourceAndTarget(t *testing.T) {
 	}
 }
 
+//test:full
 func TestCountChanges_TracksFileCountOfRandomTrees(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	var parent btrfs.Snapshot

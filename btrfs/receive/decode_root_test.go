@@ -18,6 +18,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
+//test:full
 func TestApply_WithoutEncodedWrites(t *testing.T) {
 	for _, algorithm := range []string{"zlib", "zstd", "lzo"} {
 		t.Run(algorithm, func(t *testing.T) {

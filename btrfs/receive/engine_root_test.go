@@ -149,6 +149,7 @@ func TestApplier_HeldCommandError(t *testing.T) {
 	}
 }
 
+//test:full
 func TestReceive_DecompressesOnNoCOWPool(t *testing.T) {
 	for _, algorithm := range []string{"zlib", "zstd", "lzo"} {
 		t.Run(algorithm, func(t *testing.T) {

@@ -142,6 +142,7 @@ func (o *outage) wantBoth(t *testing.T) {
 	wantSame(t, o.at(o.second), o.latest(t))
 }
 
+//test:full
 func TestCommit_SurvivesPowerLoss(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Fill(s.dir(), 300, 100, 20000, 1))

@@ -222,6 +222,7 @@ func (s *site) infoOf(t *testing.T, snap btrfs.Snapshot) btrfs.Subvolume {
 	return info
 }
 
+//test:full
 func TestResume_RejectsMismatchedCheckpoint(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	s.tree(t, 1)

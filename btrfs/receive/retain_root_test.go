@@ -246,6 +246,8 @@ func fillMetadata(t *testing.T, dir string) {
 }
 
 // Checkpoints are read-only, so Sweep cannot empty them first.
+//
+//test:full
 func TestSweep_ExhaustedQuota(t *testing.T) {
 	r := newRetained(t, func(pool string) { enableSimple(t, pool) })
 	pool := r.pool.Path()

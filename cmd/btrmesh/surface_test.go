@@ -26,6 +26,8 @@ const surfaceFile = "testdata/surface.txt"
 
 // TestSurface_OnlyGrows fails if a recorded line is no longer true, or if something new is not recorded.
 // The -update flag records additions and never removes a line.
+//
+//test:full
 func TestSurface_OnlyGrows(t *testing.T) {
 	content, err := os.ReadFile(surfaceFile)
 	if err != nil {

@@ -95,6 +95,7 @@ func TestDistrust_HealsOlderSnapshots(t *testing.T) {
 	f.wantHealed(second, third, f.store(third, backup.Request{Distrust: true}))
 }
 
+//test:full
 func TestDistrust_RebuildsLostTrees(t *testing.T) {
 	f := newFixture(t, btrfstest.PoolOptions{})
 	f.write("large", 0, 3*mib)

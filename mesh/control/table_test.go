@@ -84,6 +84,8 @@ func renderLike(code, sentence string) *Error {
 
 // TestFail_CallsSupplyArguments checks that every call of Fail supplies the arguments of some template, and
 // no unknown ones.
+//
+//test:full
 func TestFail_CallsSupplyArguments(t *testing.T) {
 	source, err := os.ReadFile("code.go")
 	if err != nil {

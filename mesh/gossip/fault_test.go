@@ -84,6 +84,7 @@ func TestGossip_ToleratesOneWayPartition(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGossip_ToleratesSlowMember(t *testing.T) {
 	for _, size := range []int{2, 3, 8} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {

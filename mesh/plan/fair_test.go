@@ -59,6 +59,8 @@ func (v View) step(list []*simulated, now time.Time) {
 
 // Even with hour-long first runs, every task eventually runs, and short runs wait only minutes. The
 // simulation advances a minute per step.
+//
+//test:full
 func TestPlan_NoStarvation(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		list := simulatedTasks(rt)

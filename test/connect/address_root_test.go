@@ -61,6 +61,7 @@ func TestDaemon_StartsBeforeNetwork(t *testing.T) {
 	}
 }
 
+//test:full
 func TestAddresses_ReachableOneIsAnnounced(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b", "nas-c")

@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestAddress_MovedApplianceIsFound(t *testing.T) {
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {
 		t := f.T

@@ -68,6 +68,7 @@ func TestGateway_MembersLearnOfItWithoutWaitingForGossip(t *testing.T) {
 	})
 }
 
+//test:full
 func TestGateway_RentedServerPairsAndIntroducesWithoutBecomingAMember(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		a, b := h.A, h.B
@@ -93,6 +94,7 @@ func TestGateway_RentedServerPairsAndIntroducesWithoutBecomingAMember(t *testing
 	})
 }
 
+//test:full
 func TestGateway_OnlyTheCalleeNeedsToBeRegistered(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		h.IsStrict.Store(true)

@@ -148,6 +148,7 @@ func usedInvites(m *meshtest.Member) []uint64 {
 	}
 }
 
+//test:full
 func TestMembership_IgnoresClockSkew(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	const year = 365 * 24 * time.Hour

@@ -78,6 +78,8 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 }
 
 // The target loses its key, so the source no longer knows which share each replica belongs to.
+//
+//test:full
 func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T

@@ -95,6 +95,7 @@ func TestOverload_StarvedMembersAccuseNobody(t *testing.T) {
 	})
 }
 
+//test:full
 func TestOverload_StarvedSourceReplacesNothingUntilItRecovers(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.Starve(4 * time.Second)

@@ -129,6 +129,7 @@ func TestInvite_SingleUse(t *testing.T) {
 	})
 }
 
+//test:full
 func TestInvite_Expired(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {

@@ -44,6 +44,8 @@ func TestPresence_EveryCrashIsDetectedInTime(t *testing.T) {
 }
 
 // Gossip considers both nodes alive because the other members can reach them.
+//
+//test:full
 func TestPresence_BrokenLinkBetweenTwoPeers(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {
@@ -90,6 +92,8 @@ func TestPresence_RecoversFromPartition(t *testing.T) {
 }
 
 // Packets are dropped in one direction, which looks like a complete outage to the two nodes.
+//
+//test:full
 func TestPresence_RecoversFromOneWayLoss(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {
@@ -102,6 +106,7 @@ func TestPresence_RecoversFromOneWayLoss(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPresence_MutedPeerIsOffline(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {

@@ -47,6 +47,7 @@ func wantRemovalWarning(m *meshtest.Member, timeout time.Duration, by *meshtest.
 	})
 }
 
+//test:full
 //test:race
 func TestRemove_FailsRunOnBothSides(t *testing.T) {
 	for i, name := range []string{"source", "target"} {
@@ -87,6 +88,7 @@ func TestRemove_FailsRunOnBothSides(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRemove_PropagatesAfterPartition(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 6, func(f *meshtest.Cluster) {
@@ -187,6 +189,7 @@ func resetIdentity(m *meshtest.Member) {
 	m.LoseState()
 }
 
+//test:full
 func TestRemove_KeepsAdmittedMembersByDefault(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 7, func(f *meshtest.Cluster) { // nas-b admitted nas-d and nas-e; nas-c admitted nas-f and nas-g
@@ -238,6 +241,7 @@ func TestLeave_PropagatesToAllMembers(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRemove_MutualRemovalRemovesBoth(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithMesh(t, 6, func(f *meshtest.Cluster) {

@@ -60,6 +60,7 @@ func TestHandover_AfterAPromotionByHandSparesTheOwnShares(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_AdoptsTheDiskForAFailback(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.SwapDisk()

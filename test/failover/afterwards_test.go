@@ -20,6 +20,7 @@ func moveAndReturn(a, b *meshtest.Member) {
 	a.WantSynced()
 }
 
+//test:full
 func TestFailback_StaysCompleteAfterTheShareIsDeleted(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		moveAndReturn(a, b)

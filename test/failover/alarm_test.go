@@ -98,6 +98,7 @@ func TestRollback_AfterAFailbackIgnoresAnAttackThatTheStandInReversed(t *testing
 	})
 }
 
+//test:full
 func TestFailback_BringsPinsHome(t *testing.T) {
 	withWorkOnStandIn(t, func(a, b *meshtest.Member) {
 		b.Pin("photos", 0) // the guard on nas-a keeps this first one anyway
@@ -116,6 +117,7 @@ func TestFailback_BringsPinsHome(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_AfterAFailbackNamesAGoodStateThatOnlyTheStandInHas(t *testing.T) {
 	withWorkOnStandIn(t, func(a, b *meshtest.Member) {
 		encrypt(b, "photos")

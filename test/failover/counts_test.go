@@ -10,6 +10,7 @@ import (
 	"btrmesh/mesh/say"
 )
 
+//test:full
 func TestStatus_CountsWholeSharesWhileAPartHasDiverged(t *testing.T) {
 	meshtest.WithTwoTargets(t, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
 		for _, share := range []string{"docs", "docs/sub", "photos"} {

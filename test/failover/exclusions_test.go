@@ -87,6 +87,7 @@ func TestExclusions_RestoreNamesThePartOfAnUnreachablePlace(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_KeepsAnExclusionOnTheSuccessor(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]

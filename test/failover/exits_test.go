@@ -99,6 +99,7 @@ func TestFailover_EndsWhenTheStandInIsDeleted(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailover_ReportsAStandInThatIsRestoredAfterItsEnd(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		a.Start()

@@ -66,6 +66,8 @@ func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 }
 
 // The share stays handed over after an interruption, and the next run completes the handover.
+//
+//test:full
 func TestHandover_CompletesAfterInterruption(t *testing.T) {
 	for name, cut := range map[string]func(a, b *meshtest.Member){
 		"the source crashes":    func(a, _ *meshtest.Member) { a.Crash(); a.Start() },

@@ -89,6 +89,7 @@ func TestHandover_IsNotCompleteUntilEveryPartIs(t *testing.T) {
 	})
 }
 
+//test:full
 func TestTakeBack_CompletesAfterInterruption(t *testing.T) {
 	for name, complete := range map[string]func(a *meshtest.Member){
 		"repeated": func(a *meshtest.Member) {

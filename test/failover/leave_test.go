@@ -91,6 +91,7 @@ func TestLeave_RefusesAShareThatWouldBeLiveNowhere(t *testing.T) {
 	})
 }
 
+//test:full
 func TestLeave_AllowsAFailbackAfterTheOldSharesAreDeleted(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		first := b.Committed(a, "photos")[0].Dir

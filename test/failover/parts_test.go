@@ -134,6 +134,7 @@ func TestFailback_OfAnAttackedShareDoesNotCountAsARollback(t *testing.T) {
 	})
 }
 
+//test:full
 func TestHandover_RepeatedLeavesAnExcludedPartOut(t *testing.T) {
 	policies := map[string]control.SetPolicy{
 		"all shares":  {Exclude: []string{"photos/raw"}},

@@ -101,6 +101,7 @@ func TestRollback_ShowsItsSearch(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_PagesShowItsSearch(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		req := control.Rollback{Shares: []string{"photos"}, To: meshtest.SpoilTree(a)}

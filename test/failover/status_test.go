@@ -103,6 +103,7 @@ func TestStatus_NamesAShareAsItIsCalledOnItsStandIn(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_IgnoresAFailedBackShareThatARestoreReplaced(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {

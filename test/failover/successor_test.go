@@ -93,6 +93,7 @@ func TestReplace_StandInIsLostSecondsAfterTheFailover(t *testing.T) {
 	})
 }
 
+//test:full
 func TestReplace_SuccessorTakesOverAPlannedMove(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, successor := f.Nodes[0], f.Nodes[1], f.Nodes[2]

@@ -142,6 +142,7 @@ func TestFailover_KeepsACopyWhileTheSourceIsAway(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_ResumesAfterACrash(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.HandOverAll(b)
@@ -248,6 +249,7 @@ func TestFailback_ContinuesTheReplicaOfARenamedShare(t *testing.T) {
 	})
 }
 
+//test:full
 //test:race
 func TestStatus_LeadsFromAnEmptyPoolToTheFailback(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {

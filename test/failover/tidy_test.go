@@ -163,6 +163,7 @@ func TestTidy_CompletesAnInterruptedDeletion(t *testing.T) {
 	})
 }
 
+//test:full
 func TestTidy_DeletesLeftoversOfAnIdleShare(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		b.Succeeds(b.TryFailover(a))
@@ -182,6 +183,7 @@ func TestTidy_DeletesLeftoversOfAnIdleShare(t *testing.T) {
 	})
 }
 
+//test:full
 func TestTidy_FilteredCopyDoesNotReplaceAWholeOne(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		moveAndReturn(a, b)

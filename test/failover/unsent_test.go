@@ -47,6 +47,7 @@ func TestUnpin_ReleasesTheSavedStateOfAllParts(t *testing.T) {
 	})
 }
 
+//test:full
 func TestUndoOfFailback_HintsOnlyASnapshotThatExists(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Grant(b)

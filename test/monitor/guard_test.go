@@ -29,6 +29,7 @@ func wantGuarded(m *meshtest.Member, source *meshtest.Member, good int) {
 	m.T.Errorf("alarm %+v names no snapshot with %d good files: %s", replicas[0].MassChange, good, m.KeptBy("docs@nas-a"))
 }
 
+//test:full
 func TestGuard_SlowAttackWarnsUntilAcknowledged(t *testing.T) {
 	meshtest.WithGuardedShare(t, func(a, b *meshtest.Member, _ string) {
 		for i := 0; i < 30; i += 5 {
@@ -202,6 +203,7 @@ func TestGuard_SettingOfOneReplicaLeavesTheOthers(t *testing.T) {
 	})
 }
 
+//test:full
 func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		for _, content := range []string{"good", "encrypted"} {

@@ -67,6 +67,7 @@ func TestFailover_TakesTheSharesOfARemovedAppliance(t *testing.T) {
 	})
 }
 
+//test:full
 func TestHints_OfferToKeepARemovedTargetFirst(t *testing.T) {
 	meshtest.WithTwoTargets(t, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.NewShare("docs", map[string]string{"letter": "good"})

@@ -157,6 +157,7 @@ func TestIncident_SourceKeepsTheExceptionOfAPlaceThatIsOff(t *testing.T) {
 	})
 }
 
+//test:full
 func TestIncident_IsOneWarningThatTheTargetsCanEnd(t *testing.T) {
 	meshtest.WithAlertMesh(t, func(m *meshtest.AlertMesh) {
 		a := m.A

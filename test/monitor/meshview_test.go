@@ -76,6 +76,7 @@ func TestStatus_ShowsWholeMesh(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_UsesCacheForUnresponsivePeer(t *testing.T) {
 	withRing(t, 4, func(f *meshtest.Cluster) {
 		t := f.T

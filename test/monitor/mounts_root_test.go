@@ -73,6 +73,7 @@ func TestMountInsideShare_WithholdsSafeUntilAccepted(t *testing.T) {
 	lab.WantShares("safe", a, b)
 }
 
+//test:full
 func TestMountInsideShare_EndsWhenItsShareIsProtected(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)
@@ -149,6 +150,7 @@ func TestOverwrite_RefusesFilesThatNoSnapshotWouldHave(t *testing.T) {
 	wantRefusal("excluded", "excluded/cut", ".")
 }
 
+//test:full
 func TestRestore_DoesNotWriteBeneathAMountInAnExport(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)
@@ -214,6 +216,7 @@ func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 	lab.WantSame(t, share+"-old", b.Newest("nas-a", "photos-old"))
 }
 
+//test:full
 func TestFailover_ReportsTheMountOfAnEarlierOne(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -234,6 +237,7 @@ func TestFailover_ReportsTheMountOfAnEarlierOne(t *testing.T) {
 	lab.WantShares("safe", b)
 }
 
+//test:full
 func TestReplicaMountedForAShare_IsReported(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -248,6 +252,7 @@ func TestReplicaMountedForAShare_IsReported(t *testing.T) {
 	b.Must("status", "--check")
 }
 
+//test:full
 func TestUncopiedData_GetsOneNote(t *testing.T) {
 	t.Parallel()
 	a, _, share := lab.TwoPaired(t)

@@ -86,6 +86,8 @@ func TestProtection_NestedSubvolume(t *testing.T) {
 }
 
 // snapper rolls back by making a writable snapshot the default subvolume.
+//
+//test:full
 func TestProtection_RollbackByDefaultSubvolume(t *testing.T) {
 	t.Parallel()
 	a, b, share := lab.TwoPaired(t)

@@ -226,6 +226,7 @@ func TestStatus_WarnsOfAStrandedPartUntilTheOwnerDecides(t *testing.T) {
 	}
 }
 
+//test:full
 func TestStatus_MovesAPartBackAfterARollbackByHand(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		rollBackPhotosByHand(a)

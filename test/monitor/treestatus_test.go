@@ -45,6 +45,7 @@ func TestStatus_SaysThatACopyIsDamaged(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_ReportsResumedTaskAndReadOnlyOldShare(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		a.Grant(b)

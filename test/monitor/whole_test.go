@@ -26,6 +26,7 @@ func TestWhole_PartsOnAnotherApplianceDoNotCount(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWhole_RelayCountsOnlyWithItsParts(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
 		a.Add("photos", b, 60)
@@ -79,6 +80,7 @@ func TestWhole_PartWithoutACopyIsReported(t *testing.T) {
 	}
 }
 
+//test:full
 func TestWhole_DisablingItsTaskAcceptsAPart(t *testing.T) {
 	for name, hasCopy := range map[string]bool{"never copied": false, "copied before": true} {
 		t.Run(name, func(t *testing.T) {

@@ -38,6 +38,7 @@ func TestDisk_ReadOnlyWarnsOnceItBlocksACopy(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDisk_ReadOnlyOnAnotherApplianceIsBlocked(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Remote: true, Found: true}, func(r *meshtest.Rotation) {
 		r.Usb1.Remount(true)

@@ -153,6 +153,7 @@ func TestPolicy_SkipsShortLivedContainer(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPolicy_KeepsRestoredCopyOnRequest(t *testing.T) {
 	for name, keep := range map[string]func(a, b *meshtest.Member){
 		"task": func(a, b *meshtest.Member) { a.Add("copy", b, 300) },
@@ -245,6 +246,7 @@ func TestTask_CountsLocalDaysUnlessItContinuesAnOlderOne(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPolicy_DeletingShareThatHasMovedRaisesNothing(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		b := f.Nodes[1]

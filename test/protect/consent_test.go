@@ -44,6 +44,7 @@ func TestPolicy_SendsNothingToHolderThatOffersItself(t *testing.T) {
 	}
 }
 
+//test:full
 func TestDrain_EarlierDrainDoesNotCountAsReplacement(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 4, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

@@ -84,6 +84,7 @@ func TestReplicaSnapshots_ReportsAbsentPool(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRelease_KeepsLastCopy(t *testing.T) {
 	for name, loseReplica := range map[string]func(a, b *meshtest.Member){
 		"replica deleted":  func(_, b *meshtest.Member) { b.EraseReplicas() },

@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 //test:race
 func TestFolders_PageMeasuresOnRequestAndOpensAFolder(t *testing.T) {
 	withProtectedPhotos(t, func(a, _ *meshtest.Member) {

@@ -117,6 +117,7 @@ func TestAllMembers_GivesNoTrust(t *testing.T) {
 	})
 }
 
+//test:full
 func TestAllMembers_RemovedMemberGetsNothing(t *testing.T) {
 	withOpenPool(t, control.AllowPool{}, func(a, b, c *meshtest.Member) {
 		c.MustProtect(control.SetPolicy{To: []string{"nas-b"}})
@@ -152,6 +153,7 @@ func TestAllMembers_DenyStopsRuns(t *testing.T) {
 	})
 }
 
+//test:full
 func TestAllMembers_InWebUI(t *testing.T) {
 	withOpenPool(t, control.AllowPool{QuotaBytes: 1 << 30}, func(a, b, c *meshtest.Member) {
 		page := b.Browse()

@@ -53,6 +53,7 @@ func TestRetention_OutlivesBothDatabases(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRetention_IsInheritedFromATargetThatWasOffline(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		writeDrafts(a, "docs-nas-b")

@@ -15,6 +15,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestQuotas_InconsistencyIsReportedWithFix(t *testing.T) {
 	a, _, share := lab.TwoPaired(t)
 	pool := a.Pool.Path()
@@ -62,6 +63,7 @@ func TestPool_KeepsWorkingBesideItsClone(t *testing.T) {
 	}
 }
 
+//test:full
 func TestTaskAdd_RefusesNameTooLongForReplica(t *testing.T) {
 	a, _, _ := lab.TwoPaired(t)
 	for _, name := range []string{strings.Repeat("directory/", 30) + "x", strings.Repeat("d/", 70) + "x"} {
@@ -72,6 +74,7 @@ func TestTaskAdd_RefusesNameTooLongForReplica(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRun_ReadingMakesNoSnapshot(t *testing.T) {
 	a, b, _ := lab.TwoPaired(t)
 	lab.MustRun(t, "mount", "-o", "remount,strictatime", a.Pool.Path())
@@ -86,6 +89,7 @@ func TestRun_ReadingMakesNoSnapshot(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRun_NamesUnreadableFile(t *testing.T) {
 	a, b, _ := lab.TwoPaired(t)
 	task, share := a.Replicates("music", b)
@@ -97,6 +101,7 @@ func TestRun_NamesUnreadableFile(t *testing.T) {
 	a.Refuses(control.ExitTransfer, `the file "song" in music cannot be read`, "task", "run", task, "--wait")
 }
 
+//test:full
 func TestVerify_CompressionPropertyOnPoolWithoutChecksums(t *testing.T) {
 	a, b, _ := lab.TwoPaired(t)
 	lab.MustRun(t, "mount", "-o", "remount,nodatasum", b.Pool.Path())

@@ -90,6 +90,7 @@ func protectTwice(a *meshtest.Member) {
 	}
 }
 
+//test:full
 func TestSnapshotCreate_SendsItsPartsToEveryPlace(t *testing.T) {
 	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		protectTwice(a)

@@ -110,6 +110,7 @@ func TestProtect_LeavesAnUnknownVaultAloneAndAddsAnother(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSync_ToOnePlaceIgnoresTheOthers(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		first, second := a.NewPlainDisk(), a.NewPlainDisk()

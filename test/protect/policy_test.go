@@ -14,6 +14,7 @@ import (
 	"btrmesh/state/task"
 )
 
+//test:full
 func TestPolicy_ReplacesOfflineTargetAndReportsSurplus(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		f.Nodes[1].Halt()
@@ -95,6 +96,7 @@ func TestPolicy_EditCountsSnapshotsOfAllTasks(t *testing.T) {
 	})
 }
 
+//test:full
 func TestPolicy_IdleReconcilerWritesNothing(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.MustEditPolicy(control.SetPolicy{Copies: 4}) // a lasting shortage takes the longest path
@@ -168,6 +170,7 @@ func TestPolicy_ReportsPatternsThatMatchNothing(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_PolicyEditThatStopsTasksNeedsConfirmation(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		page := a.Browse().Post("/policies/everything", url.Values{"do": {"edit-policy"}, "shares": {"fotos"}}).Body.String()

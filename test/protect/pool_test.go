@@ -55,6 +55,8 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 
 // The source loses the disk of a share that has two targets. After a restore from one target, neither
 // needs a full send.
+//
+//test:full
 func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 	meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		t := f.T

@@ -46,6 +46,7 @@ func wantPreview(m *meshtest.Member, req control.SetPolicy, phrases ...string) c
 	return preview.Loads[0]
 }
 
+//test:full
 func TestPreview_PredictsTheTimeAtTheLimitOfEachTask(t *testing.T) {
 	withFourShares(t, func(a, _ *meshtest.Member) {
 		req := meshtest.HourlyTo("nas-b")

@@ -108,6 +108,7 @@ func TestProtect_StopsAtItsEarlierVault(t *testing.T) {
 	}
 }
 
+//test:full
 func TestProtect_OffersBothFormsAtItsEarlierVault(t *testing.T) {
 	withVaultDisk(t, func(a, _ *meshtest.Member, disk string, v meshtest.Vault) {
 		a.Reinstall()
@@ -140,6 +141,7 @@ func TestProtect_AddsANeighbourToAnotherMachinesVault(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_BesideASecondVault(t *testing.T) {
 	withVaultDisk(t, func(a, _ *meshtest.Member, disk string, v meshtest.Vault) {
 		a.Reinstall()
@@ -156,6 +158,8 @@ func TestRecover_BesideASecondVault(t *testing.T) {
 }
 
 // The second vault's policy has other rules than the first one's, so the recovery restores only the tasks of that one.
+//
+//test:full
 func TestRecover_BesideASecondVaultWithOtherRules(t *testing.T) {
 	withVaultDisk(t, func(a, _ *meshtest.Member, disk string, v meshtest.Vault) {
 		reinstallOnPool(a)
@@ -257,6 +261,7 @@ func TestRecover_VaultWithTheNameOfTheAppliance(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_VaultWithTheNameOfARemovedOne(t *testing.T) {
 	withVaultDisk(t, func(a, _ *meshtest.Member, disk string, v meshtest.Vault) {
 		reinstallOnPool(a)

@@ -20,6 +20,7 @@ func withRetention(t *testing.T, source uint32, target string, test func(f *mesh
 	})
 }
 
+//test:full
 func TestRetention_KeepsNewestOnBothSides(t *testing.T) {
 	withRetention(t, 1, "1", func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T

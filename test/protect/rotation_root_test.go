@@ -59,6 +59,7 @@ func TestRotation_UnmountsAndCatchesUp(t *testing.T) {
 	unmountWhenReady(a)
 }
 
+//test:full
 func TestRotation_ReportsADiskThatIsMountedWithSubvol(t *testing.T) {
 	t.Parallel()
 	a, d := lab.New(t, "nas-a").Nodes[0], lab.NewDisk(t)

@@ -234,6 +234,7 @@ func TestRotation_RestoresWhileDiskIsAway(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRotation_SurvivesRecovery(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Remote: true, Found: true}, func(r *meshtest.Rotation) {
 		r.PlugIn(r.Usb2)

@@ -55,6 +55,7 @@ func wantHeld(m *meshtest.Member, use control.SpaceUse, want string) {
 	}
 }
 
+//test:full
 func TestSpace_NamesWhatHoldsDataAndWhatFreesIt(t *testing.T) {
 	withProtectedPhotos(t, func(a, b *meshtest.Member) {
 		b.Pin("photos@nas-a", 0)
@@ -103,6 +104,7 @@ func TestSpace_NamesTheStateBeforeARollback(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSpace_FullTargetNamesADeletionThatIsEnough(t *testing.T) {
 	withProtectedPhotos(t, func(a, b *meshtest.Member) {
 		rewriteVideo(a, "bcdefgh")

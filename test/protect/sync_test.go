@@ -101,6 +101,7 @@ func TestSync_SaysWhatToDoAfterALostConnection(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_ExplainsARunThatACrashInterrupted(t *testing.T) {
 	withSlowChange(t, []string{"nas-b"}, func(a, b, _ *meshtest.Member) {
 		_, err := a.RunTask(a.Ctx(), control.RunTask{Task: "photos-nas-b"})

@@ -139,6 +139,7 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 	}
 }
 
+//test:full
 func TestKeys_AddingATaskOrPolicyWarnsWithoutAsking(t *testing.T) {
 	t.Parallel()
 	a, _ := pairOn(t, distro.OpenSUSE)

@@ -11,6 +11,7 @@ import (
 	"btrmesh/state/task"
 )
 
+//test:full
 func TestBacklog_IsSentOldestFirst(t *testing.T) {
 	for name, block := range map[string]func(a, b *meshtest.Member, task string) (unblock func()){
 		"target offline": func(_, b *meshtest.Member, _ string) func() {

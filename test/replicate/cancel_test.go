@@ -92,6 +92,8 @@ func TestDisableTask_NowCancelsRun(t *testing.T) {
 }
 
 // A requested run must replicate the share as it was at the time of the request.
+//
+//test:full
 func TestRunTask_IncludesChangesBeforeRequest(t *testing.T) {
 	for name, cancel := range map[string]bool{"during a run": false, "after a cancelled run": true} {
 		t.Run(name, func(t *testing.T) {

@@ -63,6 +63,7 @@ func TestCheckpoint_RunsResumeTogether(t *testing.T) {
 	})
 }
 
+//test:full
 func TestCheckpoint_MismatchRestartsRun(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withInterruptedFanout(t, func(to []*meshtest.Member) {

@@ -97,6 +97,7 @@ func TestRestart_TargetDuringRun(t *testing.T) {
 	testRecovery(t, 60, func(_, b *meshtest.Member) { b.Restart() })
 }
 
+//test:full
 func TestCrash_AfterStreamIsSent(t *testing.T) {
 	for who, name := range []string{"source", "target"} {
 		t.Run(name, func(t *testing.T) {

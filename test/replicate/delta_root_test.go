@@ -97,6 +97,7 @@ func wantFallback(t *testing.T, source, target *lab.Appliance, d *lab.Document, 
 	wantDelta(t, source, target, true)
 }
 
+//test:full
 func TestDelta_IsNotUsedForDamagedReplica(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	d := replicatedDocument(t, a, share)

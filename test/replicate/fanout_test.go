@@ -125,6 +125,7 @@ func TestFanout_SurvivesDisabledTask(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFanout_SurvivesTargetCrash(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withHalfSentFanout(t, 3, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
@@ -182,6 +183,7 @@ func TestFanout_OfflineTargetCausesNoDelay(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFanout_RecoversFromSourceCrash(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithFanout(t, 2, 60, func(a *meshtest.Member) {

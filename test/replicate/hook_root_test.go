@@ -14,6 +14,7 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
+//test:full
 func TestHooks_RunAroundSnapshotAndRun(t *testing.T) {
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]

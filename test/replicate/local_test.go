@@ -34,6 +34,7 @@ func TestLocalTarget_Replicates(t *testing.T) {
 	})
 }
 
+//test:full
 func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {

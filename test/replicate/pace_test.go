@@ -122,6 +122,8 @@ func TestWindow_RemovalStartsRun(t *testing.T) {
 }
 
 // Two full runs occupy both slots for nas-b.
+//
+//test:full
 func TestSchedule_SmallRunBypassesFullRuns(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
@@ -351,6 +353,7 @@ func pauseCommittingRun(m *meshtest.Member, task string) {
 	live.Cancel(&runs.PausedError{Until: "until 22:00"})
 }
 
+//test:full
 func TestWindow_TargetDecidesOutcomeOfLatePause(t *testing.T) {
 	for name, c := range map[string]struct {
 		slow func(a, b *meshtest.Member)

@@ -84,6 +84,8 @@ func TestRelay_LagIsRelativeToReplica(t *testing.T) {
 }
 
 // A removed source sends no more snapshots, so its replica needs no attention.
+//
+//test:full
 func TestReplica_NotLateAfterSourceRemoval(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)

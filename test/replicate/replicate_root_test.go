@@ -57,6 +57,7 @@ func TestRun_ReplicaEqualsShare(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRetention_KeepsNewestCommonSnapshot(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--keep-source", "1",

@@ -48,6 +48,8 @@ func TestReplicate_UnchangedShareSendsNothing(t *testing.T) {
 
 // Neither side writes to its store for an unchanged share, yet both report the correct lag, even after a
 // restart.
+//
+//test:full
 func TestReplicate_UnchangedShareLetsDisksSleep(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
@@ -103,6 +105,7 @@ func TestReplicate_BothDirections(t *testing.T) {
 	})
 }
 
+//test:full
 func TestReplicate_TwoTargets(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {

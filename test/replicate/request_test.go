@@ -30,6 +30,7 @@ func followRun(m *meshtest.Member, r control.RunStarted) error {
 	return m.FollowRun(ctx, control.FollowRun{Task: r.Task, Run: r.Run}, func(control.Run) error { return nil })
 }
 
+//test:full
 func TestRunTask_ListsTheRunsOfNestedSubvolumes(t *testing.T) {
 	for name, byPolicy := range map[string]bool{"policy": true, "tasks": false} {
 		t.Run(name, func(t *testing.T) {

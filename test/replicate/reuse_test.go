@@ -40,6 +40,7 @@ func TestReuse_NewAndSlowerPlaceGetsTheExistingTree(t *testing.T) {
 	}
 }
 
+//test:full
 func TestReuse_OldSnapshotIsCurrentInANewPlace(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.NewShare("docs", map[string]string{"one": "1"})
@@ -67,6 +68,7 @@ func TestReuse_OldSnapshotIsCurrentInANewPlace(t *testing.T) {
 	})
 }
 
+//test:full
 func TestReuse_PartThatIsAddedLaterCompletesTheSnapshot(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
 		a.Add("photos/raw", b, 3600)

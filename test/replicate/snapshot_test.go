@@ -34,6 +34,7 @@ func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSnapshot_BaseSurvivesPruningByOtherTasks(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithFanout(t, 2, 60, meshtest.SmallShare, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {

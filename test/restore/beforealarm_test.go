@@ -82,6 +82,7 @@ func TestRollback_BeforeAlarmTakesTheNewestStateBeforeTheAttack(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRollback_BeforeAlarmComparesAShareThatWasRolledBack(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, _ func()) {
 		rollBack := func() control.ShareChange {
@@ -106,6 +107,7 @@ func TestRollback_BeforeAlarmComparesAShareThatWasRolledBack(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_BeforeAlarmNamesTheStateBeforeAFewEarlierChanges(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, _ func()) {
 		before := a.Shown("docs-nas-b").Base
@@ -154,6 +156,7 @@ func TestRollback_BeforeAlarmReversesAnUndoThatBroughtTheAttackBack(t *testing.T
 	})
 }
 
+//test:full
 func TestRollback_BeforeAlarmNamesTheStateAfterALargerCleanUp(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, _ map[string]string, _ func()) {
 		a.Write("docs", meshtest.NumberedFiles(0, 10, "edited"))
@@ -229,6 +232,7 @@ func TestRollback_BeforeAlarmReversesAnAttackThatOutlastedARollback(t *testing.T
 	}
 }
 
+//test:full
 func TestRollback_BeforeAlarmReportsFilesThatChangedDuringARollback(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, _ func()) {
 		first := a.Succeeds(rollBackUnderAttack(a, 20)).Shares[0]
@@ -330,6 +334,8 @@ func TestRollback_BeforeAlarmReversesASlowAttackAfterARollback(t *testing.T) {
 }
 
 // The later alarms of the slow place pin encrypted states, which say nothing about the start of the attack.
+//
+//test:full
 func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
 	withUnequalPlaces(t, func(a, b *meshtest.Member, _ map[string]string, runSlow func()) {
 		for i := range 3 {
@@ -344,6 +350,7 @@ func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_BeforeAlarmNamesWorkBetweenARollbackAndTheNextAttack(t *testing.T) {
 	withUnequalPlaces(t, func(a, _ *meshtest.Member, _ map[string]string, _ func()) {
 		a.Write("docs", meshtest.NumberedFiles(0, 105, "encrypted"))

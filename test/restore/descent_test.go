@@ -116,6 +116,7 @@ func TestClonedDisk_OriginalReturns(t *testing.T) {
 	})
 }
 
+//test:full
 func TestClonedDisk_PlaceReturnsLater(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		clone := a.Fake.Image()
@@ -133,6 +134,7 @@ func TestClonedDisk_PlaceReturnsLater(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRestoreByHand_RaisesTheAlarmUnlessItUsedTheNewestCopy(t *testing.T) {
 	for _, isNewest := range []bool{false, true} {
 		t.Run(fmt.Sprint("newest=", isNewest), func(t *testing.T) {

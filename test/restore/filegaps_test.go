@@ -35,6 +35,7 @@ func withOfflineHistory(t *testing.T, test func(a, b *meshtest.Member, pinned st
 	})
 }
 
+//test:full
 func TestFile_NeverPassesOffOlderVersionAsNewest(t *testing.T) {
 	withOfflineHistory(t, func(a, b *meshtest.Member, pinned string) {
 		got, err := a.RestoredFile(control.RestoreFile{Path: "photos/draft"})
@@ -59,6 +60,7 @@ func TestFile_NeverPassesOffOlderVersionAsNewest(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFile_ListsSayWhetherAGapMatters(t *testing.T) {
 	withOfflineHistory(t, func(a, _ *meshtest.Member, _ string) {
 		isIncomplete := func(one control.Silence) bool { return one.Incomplete }

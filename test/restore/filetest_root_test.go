@@ -46,6 +46,7 @@ func TestFileTest_FailureStandsUntilItsFilePasses(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFileTest_RestoresFromTheCopyAndOverwritesNothing(t *testing.T) {
 	f := lab.NewFileLab(t, 512<<20)
 	f.Commit(`mkdir 2026; echo hidden > .cache.db; : > 0-empty.txt; echo sand > 2026/beach.jpg`)

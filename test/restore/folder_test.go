@@ -39,6 +39,7 @@ func wantOnlyAppGood(a *meshtest.Member) {
 	a.WantFile("photos/raw", "two", "bad")
 }
 
+//test:full
 func TestRollbackFolder_UndoKeepsWorkOutside(t *testing.T) {
 	for _, name := range []string{"photos/app", "photos"} {
 		t.Run(name, func(t *testing.T) {
@@ -81,6 +82,7 @@ func TestRollbackFolder_EachHasItsOwnUndo(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollbackFolder_FetchesASnapshotThatOnlyTheTargetHas(t *testing.T) {
 	withFolders(t, func(a, _ *meshtest.Member, good string) {
 		for _, content := range []string{"1", "2", "3", "bad"} {

@@ -47,6 +47,7 @@ func TestRecover_LeavesOutAShareThatWasDeletedOnPurpose(t *testing.T) {
 	})
 }
 
+//test:full
 func TestStatus_AsksWhichShareASubvolumeContinues(t *testing.T) {
 	meshtest.WithMesh(t, 3, func(f *meshtest.Cluster) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]

@@ -87,6 +87,7 @@ func TestSnapshotCreate_DoesNotSendAHalfRestoredState(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_DoesNotChooseAHalfRestoredState(t *testing.T) {
 	for _, to := range []string{"latest", "a time"} {
 		t.Run(to, func(t *testing.T) {

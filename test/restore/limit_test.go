@@ -104,6 +104,7 @@ func TestRollback_ObeysLimits(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRepair_ObeysLimits(t *testing.T) {
 	withEachLimit(t, func(a, b *meshtest.Member, _ string) func() {
 		return func() {

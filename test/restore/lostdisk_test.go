@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestLostDisk_EveryPlaceContinuesAfterTheRestore(t *testing.T) {
 	restores := map[string]func(a *meshtest.Member){
 		"rollback": func(a *meshtest.Member) { a.RollBack("photos", "latest") },

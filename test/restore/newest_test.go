@@ -81,6 +81,7 @@ func TestRestoreTask_UsesNewestOfAllTargetsWhateverTheClock(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRestoreReplica_NamesNewerCopyElsewhere(t *testing.T) {
 	for name, isRemoved := range map[string]bool{"source offline": false, "source removed": true} {
 		t.Run(name, func(t *testing.T) {
@@ -125,6 +126,7 @@ func TestRestoreTask_UsesRelayedCopy(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_UsesRelayedCopyOnlyOnceAuthorised(t *testing.T) {
 	meshtest.WithRelay(t, func(f *meshtest.Cluster, a, b, c, d *meshtest.Member) {
 		if plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{}); err != nil || len(plan.Shares) > 0 {
@@ -148,6 +150,7 @@ func TestRecover_UsesRelayedCopyOnlyOnceAuthorised(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_UsesRelayedCopyOfSurvivingRelay(t *testing.T) {
 	meshtest.WithRelay(t, func(_ *meshtest.Cluster, a, b, c, d *meshtest.Member) {
 		a.Halt()
@@ -192,6 +195,7 @@ func TestRecover_ReportsNewerSnapshotOfLateHolder(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_NamesUnreadPool(t *testing.T) {
 	withLostSource(t, func(f *meshtest.Cluster, b, _, d *meshtest.Member) {
 		b.Replace("nas-a", d)

@@ -69,6 +69,7 @@ func TestRestore_FromDiskWarnsOfMassChangeAndPartWithoutTask(t *testing.T) {
 	}
 }
 
+//test:full
 func TestTaskRun_DoesNotWaitForTheWindowOfAPart(t *testing.T) {
 	t.Parallel()
 	f := lab.NewFileLab(t, lab.PoolSize)

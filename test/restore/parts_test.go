@@ -60,6 +60,7 @@ func TestRestore_IgnoresDeletedNamesakeOfAPart(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFile_FollowsAPathOutOfItsSubvolume(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		nested := b.NewestName(a, "photos")

@@ -90,6 +90,7 @@ func TestPromote_ContinuesIncrementallyToSecondTarget(t *testing.T) {
 	})
 }
 
+//test:full
 func TestOffer_CannotBuildOnAnotherMembersReplica(t *testing.T) {
 	withLostSource(t, func(f *meshtest.Cluster, b, _, d *meshtest.Member) {
 		known := b.Committed(f.Nodes[0], "photos")[0].Snapshot
@@ -159,6 +160,7 @@ func TestRecover_WarnsOfDisabledTask(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_PolicyCoversNewShares(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.Halt()
@@ -216,6 +218,7 @@ func TestRecover_JoinsReplicasFromBeforeAndAfterASwap(t *testing.T) {
 	}
 }
 
+//test:full
 func TestRecover_KeepsAtSignsInRelayedNames(t *testing.T) {
 	meshtest.WithRelay(t, func(_ *meshtest.Cluster, a, b, c, d *meshtest.Member) {
 		names := []string{"@home", "mail@work", "mail@nas-b"}
@@ -238,6 +241,7 @@ func TestRecover_KeepsAtSignsInRelayedNames(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_ShareWithoutATaskCanBeProtected(t *testing.T) {
 	meshtest.WithRelay(t, func(_ *meshtest.Cluster, a, b, c, d *meshtest.Member) {
 		a.Halt()
@@ -255,6 +259,7 @@ func TestRecover_ShareWithoutATaskCanBeProtected(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRecover_EndsAllWarningsDespiteAnArchivedTask(t *testing.T) {
 	meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.DeleteShares("photos/raw/2026")

@@ -83,6 +83,7 @@ func TestReplace_BothDirectionsContinue(t *testing.T) {
 	}
 }
 
+//test:full
 func TestReplace_RevivesTheTasksThatAPolicyArchivedMeanwhile(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

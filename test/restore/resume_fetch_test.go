@@ -68,6 +68,7 @@ func TestFetch_ResumesFromAPool(t *testing.T) {
 	}
 }
 
+//test:full
 func TestFetch_ResumesARecoveryFromAMember(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, spare := f.Nodes[0], f.Nodes[1], f.Nodes[2]
@@ -100,6 +101,7 @@ func withLostVault(t *testing.T, test func(spare *meshtest.Member)) {
 	})
 }
 
+//test:full
 func TestFetch_ResumesARecoveryFromAVault(t *testing.T) {
 	withLostVault(t, func(spare *meshtest.Member) { wantResumed(spare, time.Minute, spare.RecoverAll) })
 }

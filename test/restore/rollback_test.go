@@ -94,6 +94,7 @@ func TestRollback_FetchesInFullIfTheIncrementFails(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_RecreatesDeletedSubvolumes(t *testing.T) {
 	for _, deleted := range [][]string{{"photos/raw"}, {"photos/raw", "photos"}} {
 		t.Run(strings.Join(deleted, " "), func(t *testing.T) {
@@ -141,6 +142,7 @@ func TestRollback_LeavesANewerSubvolumeAndSaysSo(t *testing.T) {
 	})
 }
 
+//test:full
 func TestRollback_ChangesNothingIfOneShareIsRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		obstruct func(a *meshtest.Member)

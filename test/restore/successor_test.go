@@ -54,6 +54,7 @@ func TestSuccessor_NamesAHolderThatItHasNeverMet(t *testing.T) {
 	withLateHolder(t, func(_, c *meshtest.Member) { wantText(c, c.ConditionsOf("place.former"), "nas-b, the target of task") })
 }
 
+//test:full
 func TestSuccessor_TaskAddedByHandContinuesTheInheritedReplica(t *testing.T) {
 	withLateHolder(t, func(b, c *meshtest.Member) {
 		b.Admit(c)
@@ -83,6 +84,7 @@ func restoreNewerWork(m *meshtest.Member) string {
 	return hint[3]
 }
 
+//test:full
 func TestSuccessor_NewerWorkIsOfferedUntilItIsRestored(t *testing.T) {
 	withLateHolder(t, func(b, c *meshtest.Member) {
 		b.Admit(c)
@@ -152,6 +154,8 @@ func TestSuccessor_TellsAnArchivedShareFromItsNamesake(t *testing.T) {
 }
 
 // A power failure that kills the source often stops its target too.
+//
+//test:full
 func TestRecover_UsesThePresentNamesAfterTheHolderCrashed(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]

@@ -13,6 +13,7 @@ import (
 	"btrmesh/state/task"
 )
 
+//test:full
 func TestRecover_OnlyNamesAVaultThatHasJustLeft(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]

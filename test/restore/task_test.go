@@ -65,6 +65,8 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 }
 
 // The requester accepts the snapshot only while it is waiting for the restore.
+//
+//test:full
 func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestFind_MatchesNamesAsTheyAreTyped(t *testing.T) {
 	typed := map[string][]string{
 		"Mu\u0308ller.pdf":       {"Müller", "MÜL*.pdf", "m?ller.pdf", "m[üö]ller.*"},

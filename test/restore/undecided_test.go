@@ -67,6 +67,7 @@ func TestSmallShare_IsAcknowledgedByName(t *testing.T) {
 	})
 }
 
+//test:full
 func TestSmallShare_HasACheckbox(t *testing.T) {
 	withSmallCasualty(t, 0, func(a, _ *meshtest.Member) {
 		if page := a.Browse().Get("/?do=rollback&state=alarm").Body.String(); !strings.Contains(page, `value="tank:videos"`) {
@@ -77,6 +78,7 @@ func TestSmallShare_HasACheckbox(t *testing.T) {
 	})
 }
 
+//test:full
 func TestFailback_StatusNamesTheWorkThatItLeftOut(t *testing.T) {
 	for _, wasSent := range []bool{false, true} {
 		t.Run(fmt.Sprint("sent=", wasSent), func(t *testing.T) {

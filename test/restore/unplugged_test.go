@@ -49,6 +49,7 @@ func recoverOntoNewDisk(a *meshtest.Member) error {
 	return nil
 }
 
+//test:full
 func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
 	withFoundDisk(t, func(a *meshtest.Member, diskTask string) {
 		unplug(a)
@@ -122,6 +123,7 @@ func TestUnpluggedDisk_RecoveryFailsIfItHasNewerWork(t *testing.T) {
 	})
 }
 
+//test:full
 func TestReplacementDisk_IsRecoveredAlthoughItHasSharesAlready(t *testing.T) {
 	withFoundDisk(t, func(a *meshtest.Member, _ string) {
 		a.SwapDisk()

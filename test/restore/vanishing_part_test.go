@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestRestoreTask_HasAPartThatVanishedDuringTheSnapshot(t *testing.T) {
 	deleteAll := func(a *meshtest.Member) { a.DeleteShares("photos/raw", "photos") }
 	rename := func(a *meshtest.Member) { a.Move("photos", "pictures") }

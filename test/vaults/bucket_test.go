@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 func TestBucket_RecoversAsOfATimeAfterEverythingWasDeleted(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{Versioning: true, Restricted: true}, func(a, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
 		time.Sleep(10 * time.Minute)
@@ -89,6 +90,7 @@ func TestBucket_RequestsPerDay(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDoctor_SaysWhetherABucketResistsAnAttacker(t *testing.T) {
 	for want, options := range map[string]s3test.Options{
 		"keeps no versions":      {},

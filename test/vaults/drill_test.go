@@ -88,6 +88,7 @@ func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 	})
 }
 
+//test:full
 func TestDrill_FailoverNamesTheOtherTip(t *testing.T) {
 	withDrill(t, func(a, b, _ *meshtest.Member, v meshtest.Vault, drill string) {
 		a.ReplaceDisk()

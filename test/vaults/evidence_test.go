@@ -47,6 +47,7 @@ func TestSync_AsksABucketOnceForAllShares(t *testing.T) {
 	})
 }
 
+//test:full
 //test:race
 func TestSync_ReplacesLostFilesOfAnUnchangedShare(t *testing.T) {
 	for _, pattern := range []string{"data/*/*", "index/*", "snapshots/*", "config"} {

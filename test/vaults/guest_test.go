@@ -141,6 +141,7 @@ func TestGuest_DeletedFilesExpireOnlyByASteadyClock(t *testing.T) {
 	})
 }
 
+//test:full
 //test:race
 func TestGuest_QuotaStopsARunUntilItIsRaised(t *testing.T) {
 	const quota = 2 << 20
@@ -194,6 +195,7 @@ func TestGuest_PruneSaysThatTheQuotaIsFreedLater(t *testing.T) {
 	})
 }
 
+//test:full
 //test:race
 func TestGuest_SurvivesLostDatabasesAtTheHostAndTheGateway(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {

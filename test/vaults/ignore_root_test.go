@@ -303,6 +303,7 @@ func TestIgnore_ExceptionByFullPathSurvivesARename(t *testing.T) {
 	a.InPool("test ! -e family/big.iso")
 }
 
+//test:full
 func TestIgnore_ExceptionByFullPathSurvivesANewMountPoint(t *testing.T) {
 	t.Parallel()
 	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])

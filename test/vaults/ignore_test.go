@@ -49,6 +49,7 @@ func TestIgnore_CopyWithoutAnyFileDoesNotCount(t *testing.T) {
 	})
 }
 
+//test:full
 func TestIgnore_EmptyCopiesDoNotReplaceTheLastWithFiles(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Set: task.Patch{KeepTarget: new("1")}})

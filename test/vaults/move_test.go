@@ -47,6 +47,7 @@ func loseData(t *testing.T, dir string) {
 	}
 }
 
+//test:full
 func TestMove_IncompleteDirectoryIsFilledAgain(t *testing.T) {
 	for _, pattern := range []string{"data/*/*", "index/*", "snapshots/*"} {
 		for fault, harm := range map[string]func(string) error{
@@ -173,6 +174,7 @@ func TestMove_NewCredentialsNeedNoCheck(t *testing.T) {
 	})
 }
 
+//test:full
 func TestMove_IncompleteDiskAtTheSameMountPoint(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		time.Sleep(time.Minute)

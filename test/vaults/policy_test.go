@@ -68,6 +68,7 @@ func TestSync_WaitsForAVaultThatWasJustPluggedIn(t *testing.T) {
 	})
 }
 
+//test:full
 func TestVault_HidesNoMissingCopyOnAPeer(t *testing.T) {
 	for _, vaults := range [][]string{{"usb"}, {"usb", "usb2"}} {
 		t.Run(strings.Join(vaults, ","), func(t *testing.T) {
@@ -90,6 +91,7 @@ func TestVault_HidesNoMissingCopyOnAPeer(t *testing.T) {
 	}
 }
 
+//test:full
 func TestVault_HidesNoOfflinePeerInEitherOrderOfPolicies(t *testing.T) {
 	for _, targets := range [][]string{{"usb", "nas-b"}, {"nas-b", "usb"}} {
 		t.Run(strings.Join(targets, ","), func(t *testing.T) {

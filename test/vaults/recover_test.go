@@ -166,6 +166,7 @@ func TestVault_RollbackFindsTheAlarmBeforeTheFirstRunAfterARecovery(t *testing.T
 	})
 }
 
+//test:full
 func TestVault_SyncLeadsToAVaultThatWasNotRecovered(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		other := a.MustAddVault("other")

@@ -81,6 +81,7 @@ func TestSync_GivesUpOnABucketThatGoesOffline(t *testing.T) {
 	}
 }
 
+//test:full
 func TestSync_NamesTheSizeLimitOfAProxy(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
 		isLarge := func(r *http.Request) bool { return r.ContentLength > 100<<10 }

@@ -13,6 +13,7 @@ import (
 
 func isChange(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
 
+//test:full
 func TestUnwritable_BucketIsRecovered(t *testing.T) {
 	needsRoom := func(r *http.Request) bool { return isChange(r) && !strings.Contains(r.URL.Path, "/locks/") }
 	for name, fault := range map[string]s3test.Fault{

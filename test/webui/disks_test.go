@@ -26,6 +26,7 @@ func TestWeb_SyncToOneDisk(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_ForgetAVisitingDisk(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		_, err := r.A.EditPolicy(r.A.Ctx(), control.SetPolicy{Name: r.A.Overview().Send[0].Policy, To: []string{"nas-a:usb1"}})

@@ -12,6 +12,7 @@ import (
 	"btrmesh/state/task"
 )
 
+//test:full
 func TestWeb_ProtectStoresWhatItShows(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		a.NewShare("music", nil)
@@ -60,6 +61,7 @@ func TestWeb_OverviewChangesNothing(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_SetupOutlivesItsInvitation(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
@@ -80,6 +82,7 @@ func TestWeb_SetupOutlivesItsInvitation(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_RestoreSelectedNamesItsRestorePoint(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		time.Sleep(time.Minute)

@@ -169,6 +169,7 @@ func attr(n *html.Node, key string) string {
 	return ""
 }
 
+//test:full
 func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
@@ -249,6 +250,7 @@ func TestWeb_RejectsUntrustedRequests(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_ThrottlesLogins(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		m := f.Nodes[0]
@@ -273,6 +275,7 @@ func TestWeb_ThrottlesLogins(t *testing.T) {
 
 // TestWeb_EscapesShareNames replicates a share whose name contains HTML.
 //
+//test:full
 //test:race
 func TestWeb_EscapesShareNames(t *testing.T) {
 	const evil = `<img src=x onerror=alert(1)>"'`

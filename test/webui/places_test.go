@@ -62,6 +62,7 @@ func TestWeb_ReplaceTargetSaysWhyAShareCannotMove(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_ReplaceTargetNamesItsLastingEffects(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]

@@ -55,6 +55,7 @@ func TestReceive_ListsAFirstRunThatLeftNoCopy(t *testing.T) {
 	})
 }
 
+//test:full
 func TestReceive_ListsTheRunsIntoAVault(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0].Browse()

@@ -20,6 +20,7 @@ func wantRefused(b *meshtest.Browser, path string, form url.Values, want string)
 	}
 }
 
+//test:full
 func TestWeb_SetupSurvivesRestart(t *testing.T) {
 	meshtest.WithAlerts(t, func(a *meshtest.Member, _ *meshtest.ConfigCheck, _ *meshtest.AlertReceiver) {
 		user := a.Browse()
@@ -67,6 +68,7 @@ func TestWeb_RetentionNamesWhatItDeletes(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_PolicyChoicesKeepPatterns(t *testing.T) {
 	meshtest.WithPair(t, 300, func(_ *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		a.NewShare("a*b", nil)
@@ -85,6 +87,7 @@ func TestWeb_PolicyChoicesKeepPatterns(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_AccessForms(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		user := f.Nodes[0].Browse()

@@ -48,6 +48,7 @@ func TestWeb_SharePageInEachState(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_SharePageOffersUndoOnlyAfterRollback(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		user := a.Browse()
@@ -135,6 +136,7 @@ func TestWeb_FailsOverSharesWithAtSigns(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_FileBrowserRollsBackOneFolder(t *testing.T) {
 	meshtest.WithPair(t, 300, func(_ *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		const page = "/shares/tank:photos?path=app"

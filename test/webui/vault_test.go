@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
+//test:full
 //test:race
 func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
@@ -130,6 +131,7 @@ func previewTakeover(b *meshtest.Browser, form url.Values, texts ...string) url.
 
 var keptCheckbox = regexp.MustCompile(`name="(keep-typed-(.*?))" value="(.*?)" checked`)
 
+//test:full
 func TestWeb_RecoverFromVault(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		time.Sleep(time.Minute)

@@ -104,6 +104,7 @@ func TestWeb_DescribesADeadApplianceAndItsVaults(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_ProposesHourlyCopiesForAVault(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0].Browse()
@@ -121,6 +122,7 @@ func TestWeb_ProposesHourlyCopiesForAVault(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWeb_KeepsNamesThatLookLikeAddresses(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		meshtest.PairNodes(f.Nodes[0], f.Nodes[1])

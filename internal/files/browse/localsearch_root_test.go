@@ -241,6 +241,7 @@ func TestLocalSearch_SurvivesDeletionOfComparedSnapshot(t *testing.T) {
 
 func pick[T any](random *rand.Rand, values ...T) T { return values[random.IntN(len(values))] }
 
+//test:full
 func TestPathsNotIn_ReadsOnlyChanges(t *testing.T) {
 	l := newSearchLab(t)
 	l.shell(`mkdir share/big replica; cd share/big; seq 20000 | xargs touch; cd ../..

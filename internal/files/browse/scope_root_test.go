@@ -115,6 +115,7 @@ func (l *scopeLab) wantAnswersLikeWalk(folder string) {
 	l.wantSameAsWalk(fmt.Sprint("restore ", restore), func() []string { return l.missingIn(restore) })
 }
 
+//test:full
 func TestScope_SmallJobsSearchOnlyChanges(t *testing.T) {
 	l := newScopeLab(t)
 	l.disk.shell("cd share; mkdir a b; for n in $(seq 200); do echo $n | tee a/$n >b/$n; done; ln a/3 b/link")

@@ -122,6 +122,7 @@ func TestWrite_SurvivesKillAtEveryRequest(t *testing.T) {
 	})
 }
 
+//test:full
 func TestWrite_UploadsWhileAnIndexFileIsSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := inMemory(t)

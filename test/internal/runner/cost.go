@@ -11,8 +11,8 @@ import (
 // budgets is the CPU time that the tests of each tier may take. Exceeding it fails nothing, because machines differ.
 // On two cores, the first two budgets keep .ci/run within 40 minutes.
 var budgets = map[tier]time.Duration{
-	defaultTier: 6 * time.Minute,
-	fullTier:    54 * time.Minute,
+	defaultTier: 5 * time.Minute,
+	fullTier:    55 * time.Minute,
 	longTier:    8 * time.Hour,
 }
 
