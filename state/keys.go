@@ -23,6 +23,7 @@ import (
 //	01 ‖ 11                                 Gateways
 //	01 ‖ 12 ‖ name                          Guest
 //	01 ‖ 13 ‖ subvolume                     Share
+//	01 ‖ 14                                 Overrides
 //	02 ‖ peer                               Peer
 //	03 ‖ peer ‖ pool                        Grant; see also AllMembers
 //	04 ‖ task                               Task

@@ -32,6 +32,11 @@ type PolicyTarget struct {
 // Policies returns all policies by name. See [Tx] for corrupt entries.
 func (tx *Tx) Policies() ([]Policy, error) { return list[Policy](tx, []byte{kindPolicy}) }
 
+// Policy returns the policy called name and whether it exists.
+func (tx *Tx) Policy(name string) (Policy, bool, error) {
+	return get[Policy](tx, keyOf(kindPolicy, []byte(name)))
+}
+
 // PutPolicy adds or replaces a policy.
 func (tx *Tx) PutPolicy(p Policy) error { return tx.put(p, kindPolicy, []byte(p.Name)) }
 

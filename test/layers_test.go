@@ -176,6 +176,7 @@ var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/test
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
 	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "health", "advice", "placement"),
+	inFolder("facts", "effective", "loss"),
 	inFolder("facts", "ignored"),
 	inFolder("facts", "traffic", "progress"),
 	inFolder("replication", "guard", "thinning", "vaultpool", "vaultjobs", "source", "target", "places"),

@@ -103,6 +103,9 @@ func (k Keep) Union(other Keep) Keep {
 	return k
 }
 
+// Covers reports whether no count of k is lower than that of other.
+func (k Keep) Covers(other Keep) bool { return k.Union(other) == k }
+
 // WithoutYearly returns a policy that keeps at least the snapshots of k and has no yearly rule, for
 // targets that do not know that rule.
 func (k Keep) WithoutYearly() Keep {

@@ -127,6 +127,16 @@ func (s Setting) Copy(to *task.Settings, from task.Settings) {
 	}
 }
 
+// IsIn reports whether a patch gives the setting.
+func (s Setting) IsIn(p task.Patch) bool {
+	return slices.ContainsFunc(s.fields, func(name string) bool { return !reflect.ValueOf(p).FieldByName(name).IsNil() })
+}
+
+// Input returns the input that can give the setting as it is in of.
+func (s Setting) Input(of task.Settings) Input {
+	return s.Inputs[max(slices.IndexFunc(s.Inputs, func(in Input) bool { return in.Text(of) != "" }), 0)]
+}
+
 // Changed lists the settings that differ between a and b.
 func Changed(a, b task.Settings) []Setting {
 	return slices.DeleteFunc(slices.Clone(All), func(s Setting) bool { return s.Equal(a, b) })

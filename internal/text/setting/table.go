@@ -9,6 +9,14 @@ import (
 	"btrmesh/state/task"
 )
 
+// The names of the settings that decide how much history is kept. The names of all settings are stored in state.Overrides.
+const (
+	KeepHere    = "keep here"
+	KeepThere   = "keep there"
+	WhenFull    = "when full"
+	KeepAtLeast = "keep at least"
+)
+
 // All lists the settings in the order in which they are shown. Callers must not modify it.
 //
 // To add a setting, add a field of the same name to task.Settings and task.Patch, and an entry here.
@@ -29,7 +37,7 @@ var All = []Setting{{
 		Label: "Cron schedule", Help: "For example 30 2 * * mon-fri. Replaces the interval.",
 	}},
 }, {
-	Name: "keep here", Kind: Retention, Local: true, fields: []string{"KeepSource", "KeepSourcePolicy"},
+	Name: KeepHere, Kind: Retention, Local: true, fields: []string{"KeepSource", "KeepSourcePolicy"},
 	check:    checkKeepSource,
 	standard: task.Settings{KeepSource: 2}, localStandard: task.Settings{KeepSourcePolicy: plan.DefaultKeep().String()},
 	Inputs: []Input{{
@@ -38,7 +46,7 @@ var All = []Setting{{
 		Label: "Restore points on this appliance", Help: "They take space beside the share, and restore fastest.",
 	}},
 }, {
-	Name: "keep there", Kind: Retention, fields: []string{"KeepTarget"},
+	Name: KeepThere, Kind: Retention, fields: []string{"KeepTarget"},
 	check: checkKeepTarget, standard: task.Settings{KeepTarget: plan.DefaultKeep().String()},
 	Inputs: []Input{{
 		Name: "keep-target", Read: readKeepTarget, Text: func(s task.Settings) string { return s.KeepTarget },
@@ -88,7 +96,7 @@ var All = []Setting{{
 		Help:  "For USB disks that you rotate or a NAS that sleeps, for example 14 days, or off. 14d,warn also warns while no disk is plugged in.",
 	}},
 }, {
-	Name: "when full", Kind: Option, fields: []string{"WhenFull"},
+	Name: WhenFull, Kind: Option, fields: []string{"WhenFull"},
 	check: checkWhenFull,
 	Inputs: []Input{{
 		Name: "when-full", Read: readWhenFull, Text: func(s task.Settings) string { return string(cmp.Or(s.WhenFull, task.Stop)) },
@@ -96,7 +104,7 @@ var All = []Setting{{
 		Label: "When the place is full", Help: "stop keeps all restore points and makes no new ones; thin deletes the oldest until the new one fits.",
 	}},
 }, {
-	Name: "keep at least", Kind: Option, fields: []string{"KeepAtLeast"},
+	Name: KeepAtLeast, Kind: Option, fields: []string{"KeepAtLeast"},
 	check: checkKeepAtLeast,
 	Inputs: []Input{{
 		Name: "keep-at-least", Read: readKeepAtLeast, Text: task.Settings.MinimumHistory,

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Inherit makes t continue a history that has been kept by the rules found, which are empty if unknown. Unless the
@@ -32,3 +33,15 @@ func KeepBoth(own, other string) string {
 	}
 	return own
 }
+
+// KeepBothOnSource returns own with a retention on the source that also keeps the snapshots of that in other.
+func KeepBothOnSource(own, other task.Settings) task.Settings {
+	if own.KeepSourcePolicy != "" || other.KeepSourcePolicy != "" {
+		own.KeepSourcePolicy = KeepBoth(own.SourceRetention(), other.SourceRetention())
+	}
+	own.KeepSource = max(own.KeepSource, other.KeepSource)
+	return own
+}
+
+// KeepsAll reports whether the retention rules keep the snapshots of other. Rules that cannot be read keep nothing.
+func KeepsAll(rules, other string) bool { return KeepBoth(rules, other) == rules }
