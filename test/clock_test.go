@@ -46,7 +46,7 @@ var systemClockUsers = map[string][]string{
 	"internal/commands/space/space.go":           {"measure"},
 	"internal/commands/tasks/sync.go":            {"awaitPending", "giveUpOnOffline"},
 	"internal/replication/target/admission.go":   {"awaitMembership"},
-	"internal/replication/target/shortage.go":    {"Awaited", "noteShortage"},
+	"internal/replication/thinning/forecast.go":  {"Note", "recent"},
 	"internal/replication/vaultpool/probe.go":    {"probeIf", "contact"},
 	"internal/replication/vaultpool/question.go": {"AwaitAnswer"},
 	"internal/replication/vaultpool/remove.go":   {"awaitIdle"},

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -55,6 +56,9 @@ func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (a
 	case places.Space:
 		listing, err := a.svc.Space.HeldFor(ctx, peer, req.From == 0)
 		return noteGaps(ctx, listing), err
+	case places.Thinning:
+		forecast, err := a.svc.Target.Forecast(ctx, peer, req.Thinning)
+		return []thinning.Forecast{forecast}, err
 	case places.History:
 		return a.localHistory(req.History)
 	case places.Checks:

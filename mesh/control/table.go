@@ -200,10 +200,8 @@ var table = []row{
 	{CodeHostKeyNeeded, ExitNotAllowed, "{text}"},
 	{CodeLoginNeeded, ExitNotAllowed, "{text}"},
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full: the first copy of {first_copy} does not fit. " +
-		"Give it more room, or leave out some shares.\nhint: btrmesh vault list\nhint: sudo btrmesh space {first_copy}"},
-	{CodeNoSpace, ExitTransfer, "vault {vault} is full. Keep fewer snapshots with --keep-target, or give it more room.\n" +
-		"hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}\n" +
-		"hint: to keep fewer snapshots: sudo btrmesh task edit {task} --keep-target {keep} --dry-run" + thinInstead},
+		"Give it more room, or leave out some shares.\n" + remedies + "hint: btrmesh vault list\nhint: sudo btrmesh space {first_copy}"},
+	{CodeNoSpace, ExitTransfer, "vault {vault} is full.\n" + remedies + "hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}"},
 	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: btrmesh space\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.
@@ -269,7 +267,7 @@ var table = []row{
 	{CodeNotGranted, ExitNotAllowed, "{target} does not let {source} write into pool {pool}.\n" +
 		"hint: on {target}: sudo btrmesh pool allow {pool} {source}"},
 	{CodeQuotaExceeded, ExitTransfer, "{source} has used {used} granted in {target}:{pool}; this run needs ~{need}.\n" +
-		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --quota {enough}" + thinInstead},
+		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --quota {enough}\n" + thinning},
 	{CodeQuotaExceeded, ExitTransfer, "a btrfs quota in pool {full} on {source} is used up: " +
 		"there is no room for a snapshot of {share}.\n" + freeSourceSpace},
 	{CodeQuotaExceeded, ExitTransfer, "{target}:{pool}: {why}.\nhint: btrmesh pool list --on {target}"},
@@ -323,26 +321,26 @@ var table = []row{
 	{"", ExitFailure, "{why}."},
 }
 
-// freeSourceSpace explains how to free space in a source pool.
-const freeSourceSpace = "--keep-source 1 keeps only the snapshot that the next run needs, " +
-	"which frees the space of deleted files\n" +
-	"hint: btrmesh space\nhint: sudo btrmesh task edit {task} --keep-source 1"
+// freeSourceSpace leads to the deletions that are measured to free enough of a source pool.
+const freeSourceSpace = "hint: btrmesh space"
 
-// targetSpace says what uses a target pool, and names a deletion if one is known to help.
-const targetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
-	"deleting the snapshots of {crowded} before {before} frees about {frees}\n" +
-	"hint: on {target}: btrmesh space\n" +
-	"hint: on {target}: sudo btrmesh snapshot delete {crowded} --before {before}\n"
+// freeTargetSpace says what uses a target pool, and what makes room there.
+const freeTargetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
+	remedies + "hint: on {target}: btrmesh space"
 
-// firstCopyTooLarge omits the retention of the task, which has no snapshots to delete.
-const firstCopyTooLarge = "The first copy of {first_copy} does not fit.\n" + targetSpace + "hint: on {source}: sudo btrmesh space {first_copy}"
+const firstCopyTooLarge = "The first copy of {first_copy} does not fit.\n" + freeTargetSpace +
+	"\nhint: on {source}: sudo btrmesh space {first_copy}"
 
-// freeTargetSpace explains how to free space in a target pool.
-const freeTargetSpace = targetSpace +
-	"hint: to keep fewer snapshots, on {source}: sudo btrmesh task edit {task} --keep-target {keep} --dry-run" + thinInstead
+// remedies has what a full place has measured.
+const remedies = "{grown} has grown the most; the copies need a disk of at least {disk}\n" +
+	"{grown} has grown the most; the copies need about {missing} more room\n" + thinning + "\n"
 
-const thinInstead = "\nhint: to stay current by deleting the oldest snapshots: sudo btrmesh task edit {stopping_task} --when-full thin" +
-	"\nhint: to stay current by deleting the oldest snapshots: sudo btrmesh policy edit {stopping_policy} --when-full thin"
+// thinning has its hints only if thinning is measured to make room, or if the place could not measure that.
+const thinning = "thinning makes room by deleting {thinned}\n" +
+	"hint: to stay current by deleting the oldest snapshots: sudo btrmesh task edit {stopping_task} --when-full thin\n" +
+	"hint: to stay current by deleting the oldest snapshots: sudo btrmesh policy edit {stopping_policy} --when-full thin\n" +
+	"hint: to ask whether deleting the oldest snapshots helps: sudo btrmesh task edit {unmeasured_task} --when-full thin --dry-run\n" +
+	"hint: to ask whether deleting the oldest snapshots helps: sudo btrmesh policy edit {unmeasured_policy} --when-full thin --dry-run"
 
 // resolveClone explains how to resolve a duplicate of this appliance's key.
 const resolveClone = "stop btrmesh on the clone, remove its state directory and pair it again\n" +

@@ -21,6 +21,12 @@ const ReservePercent = 5
 // Reserve returns the number of bytes that runs must leave free.
 func Reserve(s btrfs.Space) uint64 { return s.Total / 100 * ReservePercent }
 
+// SizeFor returns the size of a pool that has room for its present data, for further bytes and for its reserve.
+func SizeFor(s btrfs.Space, bytes int64) uint64 {
+	const usablePercent = 100 - ReservePercent
+	return ((s.Total-min(s.Free, s.Total)+uint64(max(bytes, 0)))/usablePercent + 1) * 100
+}
+
 // Room describes the space available to a run, in bytes.
 type Room struct {
 	Space btrfs.Space

@@ -99,7 +99,9 @@ func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
 		p.fill(5, 0)
 		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, videoBytes)})
 		p.wantUnthinned("sudo btrmesh policy edit everything --when-full thin")
-		p.a.WantMention("--keep-target")
+		if guessed := p.a.HintsWith("--keep-target"); len(guessed) > 0 {
+			t.Errorf("nothing has measured that these help: %v", guessed)
+		}
 
 		p.a.MustEditPolicy(control.SetPolicy{Set: thinTo("last=2")})
 		time.Sleep(time.Minute)

@@ -1,7 +1,9 @@
 package fail
 
 import (
+	"fmt"
 	"maps"
+	"time"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
@@ -33,35 +35,48 @@ func NotThinned(full *control.Error, why model.Unthinned) *control.Error {
 	return explained
 }
 
-// OfferThinning adds the hint to thin to the error about a full place. policy is empty unless one maintains the task.
-func OfferThinning(full *control.Error, task, policy string) *control.Error {
-	switch {
-	case full.Args["text"] != "": // a one-off message has no template
-		return full
-	case policy != "":
-		return withArg(full, "stopping_policy", policy)
-	default:
-		return withArg(full, "stopping_task", task)
-	}
+// Thinner is the object whose setting turns thinning on. Exactly one field is set.
+type Thinner struct{ Task, Policy string }
+
+// Thinned describes the snapshots whose deletion makes room.
+type Thinned struct {
+	Snapshots int
+	Shares    string // as a list for people
+	Until     time.Time
 }
 
-// OfferRetention adds the hint to keep fewer snapshots to the error about a full place, unless that proposes a retention already.
-func OfferRetention(full *control.Error, keep string) *control.Error {
-	if full.Args["text"] != "" { // a one-off message has no template
-		return full
-	}
-	return withArg(full, "keep", keep)
+// OfferThinning adds the hint to thin to the error about a full place, and says what that deletes.
+func OfferThinning(full *control.Error, by Thinner, what Thinned) *control.Error {
+	thinned := fmt.Sprintf("%s of %s, taken up to %s",
+		control.Count(int64(what.Snapshots), "snapshot"), what.Shares, what.Until.Format("2006-01-02 15:04"))
+	return withArg(withArg(withArg(full, "thinned", thinned), "stopping_task", by.Task), "stopping_policy", by.Policy)
+}
+
+// OfferMeasurement adds the dry run of thinning to the error about a full place that has not said whether thinning helps.
+func OfferMeasurement(full *control.Error, by Thinner) *control.Error {
+	return withArg(withArg(full, "unmeasured_task", by.Task), "unmeasured_policy", by.Policy)
+}
+
+// NeedsLargerDisk adds the size of a pool that would take the waiting runs, and the share with the largest of them.
+func NeedsLargerDisk(full *control.Error, share string, bytes int64) *control.Error {
+	return withArg(withArg(full, "grown", share), "disk", control.Size(uint64(bytes)))
+}
+
+// NeedsMoreRoom is like NeedsLargerDisk for a vault, which may share its storage with other files.
+func NeedsMoreRoom(full *control.Error, share string, missingBytes int64) *control.Error {
+	return withArg(withArg(full, "grown", share), "missing", control.Size(uint64(missingBytes)))
 }
 
 // FirstCopyTooLarge rewords the error about a full place for a share that has no history there to shorten.
 func FirstCopyTooLarge(full *control.Error, share string) *control.Error {
-	if full.Args["text"] != "" { // a one-off message has no template
-		return full
-	}
 	return withArg(full, "first_copy", share)
 }
 
 func withArg(e *control.Error, name, value string) *control.Error {
+	isOneOff := e.Args["text"] != "" // such a message has no template
+	if value == "" || (isOneOff && name != control.ArgAddendum) {
+		return e
+	}
 	args := map[string]string{name: value}
 	maps.Copy(args, e.Args)
 	return control.Explain(e.Code, args)

@@ -26,11 +26,6 @@ func VaultLocked(vault, host string, since time.Time) *control.Error {
 // VaultFull reports that the storage of a vault has no room.
 func VaultFull(vault string) *control.Error { return control.Fail(control.CodeNoSpace, "vault", vault) }
 
-// VaultFullForTask is like VaultFull, and suggests a shorter retention for a task.
-func VaultFullForTask(vault, task, keep string) *control.Error {
-	return control.Fail(control.CodeNoSpace, "vault", vault, "task", task, "keep", keep)
-}
-
 // RemountHints make the file system at a mount point writable again.
 func RemountHints(mountPoint string) []string {
 	return []string{

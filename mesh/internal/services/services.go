@@ -42,6 +42,7 @@ import (
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/replication/source"
 	"btrmesh/mesh/internal/replication/target"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/clock"
@@ -178,20 +179,22 @@ func New(a Appliance) *Set {
 		Me: a.Me, Store: a.Store, Log: a.Log, Now: a.Now, Clock: s.Clock.Read, CheckDirectory: s.VaultJobs.CheckGuestDirectory,
 		Changed: a.Gateways.Refresh, MountAt: mountAt,
 	})
+	forecast := func(ctx context.Context, holder certs.ID, q thinning.Question) (thinning.Forecast, error) {
+		return s.Holders.Forecast(ctx, holder, q) // it is built later
+	}
 	s.Source = source.New(source.Deps{
 		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,
 		Steps: a.Steps, Fresh: a.Fresh, Limits: a.Limits, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Placing: placing, Inventory: s.Inventory, Hooks: a.Hooks, Offer: a.Offer,
-		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, VaultJobs: s.VaultJobs, Guard: s.Guard,
+		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, VaultJobs: s.VaultJobs, Guard: s.Guard, Forecast: forecast,
 	})
 	s.Target = target.New(target.Deps{
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
 		Catalog: s.Catalog, Runs: a.Runs, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
 		Expected: expected, Guard: s.Guard, Gate: gate, Inventory: s.Inventory, Ended: a.Ended,
-		Relieve: func(ctx context.Context, pool *pools.Pool) (target.Relief, bool) { return s.Space.Relieve(ctx, pool) },
 	})
 	s.Holders = places.New(places.Deps{
-		Limits: a.Limits, StartReturn: s.Source.StartReturn,
+		Limits: a.Limits, StartReturn: s.Source.StartReturn, ForecastInPool: s.Target.Forecast, ForecastInVault: s.VaultJobs.Forecast,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
 		Log: a.Log, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
 	})

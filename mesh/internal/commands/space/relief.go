@@ -9,14 +9,13 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/internal/replication/target"
 	"btrmesh/mesh/pools"
 )
 
 // Relief is a set of deletions for a pool that lacks space. The zero value means that it lacks none.
 type Relief struct {
 	Missing uint64 // bytes
-	Steps   []Step // only unprotected old snapshots; they may free less than Missing
+	Steps   []Step // only unprotected old snapshots; none unless they free enough
 }
 
 // Step is one deletion of a Relief.
@@ -62,6 +61,9 @@ func planRelief(tallies []*tally, missing, margin uint64) Relief {
 		}
 		relief.Steps = append(relief.Steps, largest[len(largest)-1])
 	}
+	if relief.Frees() < missing {
+		relief.Steps = nil
+	}
 	return relief
 }
 
@@ -85,8 +87,7 @@ const reliefMaxAge = 10 * time.Minute
 func (svc *Service) PlanReliefs(ctx context.Context) error {
 	var failures []error
 	for _, disk := range svc.Pools.All(ctx) {
-		_, err := svc.updateRelief(ctx, disk)
-		failures = append(failures, err)
+		failures = append(failures, svc.updateRelief(ctx, disk))
 	}
 	return errors.Join(failures...)
 }
@@ -138,38 +139,20 @@ func (svc *Service) ServeReliefs(ctx context.Context) error {
 	}
 }
 
-func (svc *Service) updateRelief(ctx context.Context, disk *pools.Pool) (Relief, error) {
+func (svc *Service) updateRelief(ctx context.Context, disk *pools.Pool) error {
 	space, err := disk.Space()
 	if err != nil {
-		return Relief{}, err
+		return err
 	}
 	var pool Pool
 	if !space.ReadOnly && svc.Missing(disk.Name, space) > 0 {
 		pool, err = svc.describe(ctx, disk, reliefMaxAge)
 		if err != nil {
-			return Relief{}, err
+			return err
 		}
 	}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.reliefs[disk.UUID] = pool.Relief
-	return pool.Relief, nil
-}
-
-// relieveTimeout bounds how long a source waits for the advice in a refusal.
-const relieveTimeout = 2 * measureBudget
-
-// Relieve returns the first deletion that makes room in a pool, or false if deleting old snapshots is not enough.
-func (svc *Service) Relieve(ctx context.Context, disk *pools.Pool) (target.Relief, bool) {
-	ctx, cancel := context.WithTimeout(ctx, relieveTimeout)
-	defer cancel()
-	relief, err := svc.updateRelief(ctx, disk)
-	if err != nil {
-		svc.Log.Warn("cannot plan how to free space", "pool", disk.Name, "err", err)
-	}
-	if len(relief.Steps) == 0 || relief.Frees() < relief.Missing {
-		return target.Relief{}, false
-	}
-	first := relief.Steps[0]
-	return target.Relief{Subject: first.Subject, Before: first.Snapshot, Frees: first.Frees}, true
+	return nil
 }

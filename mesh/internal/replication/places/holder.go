@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/replication/target"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/peers"
@@ -133,6 +134,9 @@ type Deps struct {
 	Expected  *target.Expected
 	Catalog   *catalog.Catalog
 	Vaults    *vaultpool.Set
+	// These answer a question about a full pool or vault of this appliance.
+	ForecastInPool  func(ctx context.Context, source certs.ID, q thinning.Question) (thinning.Forecast, error)
+	ForecastInVault func(context.Context, thinning.Question) (thinning.Forecast, error)
 	// StartReturn stores and starts the task that sends a snapshot back.
 	StartReturn func(context.Context, state.Task) (state.Task, error)
 }

@@ -15,6 +15,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/stream/wire"
 )
@@ -35,14 +36,16 @@ const (
 	Records   Section = "records"   // Record, of one of those
 	Size      Section = "size"      // int64, the bytes in one snapshot of those
 	Space     Section = "space"     // space.Pool, one for each of the caller's replicas
+	Thinning  Section = "thinning"  // thinning.Forecast, exactly one
 )
 
 // Request is the JSON body of a wire.QueryStatus.
 type Request struct {
-	Section Section                `json:"section"`
-	From    int                    `json:"from"` // the number of items already received
-	History control.HistoryRequest `json:"history,omitzero"`
-	Replica Selector               `json:"replica,omitzero"`
+	Section  Section                `json:"section"`
+	From     int                    `json:"from"` // the number of items already received
+	History  control.HistoryRequest `json:"history,omitzero"`
+	Replica  Selector               `json:"replica,omitzero"`
+	Thinning thinning.Question      `json:"thinning,omitzero"`
 	// Brief asks for Holdings with relayed copies, without Replica.Names, and with each policy only once.
 	Brief bool `json:"brief,omitempty"`
 }

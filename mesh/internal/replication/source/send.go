@@ -54,6 +54,7 @@ type sending struct {
 	sent       model.Provenance // of snap; zero until it is announced
 	thin       *wire.Thinning   // nil unless the place may delete snapshots to make room
 	unthinned  model.Unthinned  // why it did not, although the task thins
+	remedy     remedy           // for a place that has refused the run as too large
 
 	dry               bool // a preview, which writes nothing
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
@@ -170,7 +171,11 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	}
 	s.review(ctx)
 	s.thin, s.unthinned = s.permitThinning(ctx)
-	return s.to.send(ctx, d)
+	failure := s.to.send(ctx, d)
+	if s.remedy, err = s.findRemedy(ctx, failure); err != nil {
+		s.svc.Log.Info("full place not measured", "task", s.task.Name, "err", err)
+	}
+	return failure
 }
 
 // confirm tells the target that its newest snapshot still equals the share.

@@ -216,7 +216,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 		return nil
 	}
 	next, why := runs.Verdict(ctx, err)
-	failure := s.withThinning(s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why), why)
+	failure := s.withRemedy(s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why), why)
 	isAsleep := next == state.Failed && s.foundTargetAsleep(ctx, failure.Code)
 	if isAsleep { // it resumes when the target is back
 		next = state.Paused

@@ -29,6 +29,7 @@ import (
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/guard"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/internal/support/operation"
@@ -74,6 +75,8 @@ type Deps struct {
 	Planned func()
 	// Wake receives the signals of WakeUp.
 	Wake <-chan struct{}
+	// Forecast asks a full place what thinning would do.
+	Forecast func(ctx context.Context, holder certs.ID, q thinning.Question) (thinning.Forecast, error)
 }
 
 // Service schedules and sends the tasks of an appliance.

@@ -1,21 +1,15 @@
 package source
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/lifecycle"
-	"btrmesh/mesh/plan"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -34,7 +28,7 @@ func (s *sending) permitThinning(ctx context.Context) (*wire.Thinning, model.Unt
 		s.svc.Log.Warn("tasks not read", "task", s.task.Name, "err", err)
 		return nil, model.ThinUnchecked
 	}
-	running := seq.Filter(tasks, func(t state.Task) bool { return lifecycle.PhaseOf(t).Runs() })
+	running := seq.Filter(tasks, runsNow)
 	obstacle, err := s.findAlarm(ctx, running)
 	if err != nil {
 		s.svc.Log.Warn("snapshots not checked", "task", s.task.Name, "err", err)
@@ -43,13 +37,17 @@ func (s *sending) permitThinning(ctx context.Context) (*wire.Thinning, model.Unt
 	if obstacle != "" {
 		return nil, obstacle
 	}
-	permit := &wire.Thinning{KeepAtLeast: s.task.MinimumHistory()}
+	return &wire.Thinning{KeepAtLeast: s.task.MinimumHistory(), Bases: basesOfOthers(s.task, running)}, ""
+}
+
+// basesOfOthers returns the bases of the running tasks whose replicas the runs of t may thin.
+func basesOfOthers(t state.Task, running []state.Task) (bases []btrfs.UUID) {
 	for _, other := range running {
-		if givesWayTo(other, s.task) && len(permit.Bases) < wire.MaxThinned {
-			permit.Bases = append(permit.Bases, other.Base)
+		if givesWayTo(other, t) && len(bases) < wire.MaxThinned {
+			bases = append(bases, other.Base)
 		}
 	}
-	return permit, ""
+	return bases
 }
 
 // givesWayTo reports whether the runs of t may thin the replica of other.
@@ -127,29 +125,4 @@ func (svc *Service) knowsOfAlarm() bool {
 		c, _ := inv.Copy(t.Route())
 		return t.Phase.Runs() && len(t.Alarms)+len(c.Alarms) > 0
 	})
-}
-
-// withThinning completes the failure of a run whose place is full. It offers a shorter retention and thinning, or says
-// why thinning did not help.
-func (s *sending) withThinning(failure *control.Error, err error) *control.Error {
-	lacksRoom := failure.Code == control.CodeNoSpace || failure.Code == control.CodeQuotaExceeded
-	isSourceFull := failure.Args["full"] != ""
-	if !lacksRoom || isSourceFull || s.isRestore() {
-		return failure
-	}
-	isFirstCopy := s.task.LastCommitted == "" && len(s.have.Snapshots) == 0
-	if isFirstCopy {
-		failure = fail.FirstCopyTooLarge(failure, s.task.Share)
-	}
-	if keep, isShorter := lifecycle.ShorterRetention(s.task.KeepTarget, plan.Keep{Last: 12, Daily: 7}); isShorter {
-		failure = fail.OfferRetention(failure, keep.String())
-	}
-	if !s.task.Thins() {
-		return fail.OfferThinning(failure, s.task.Name, s.task.Policy)
-	}
-	var answered model.Unthinned
-	if no, ok := errors.AsType[*wire.Refusal](err); ok {
-		answered = model.Unthinned(no.Args[model.ArgUnthinned])
-	}
-	return fail.NotThinned(failure, cmp.Or(s.unthinned, answered))
 }

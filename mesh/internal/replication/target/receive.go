@@ -68,7 +68,7 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	if err != nil {
 		full = r.fail(ctx, err)
 	} else {
-		svc.shortages.Delete(r.route())
+		svc.shortages.Clear(r.route())
 	}
 	svc.Ended(ctx, r.run)
 	_, postponed := svc.postponed.LoadAndDelete(r.replicaID())
@@ -233,7 +233,7 @@ func (r *receiving) accept(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.svc.shortages.Delete(r.route())
+	r.svc.shortages.Clear(r.route())
 	rec := r.run.Stored()
 	rec.State, rec.Kind, rec.Parent, rec.EstimateBytes = state.Sending, contact.RunKind(b.Parent), b.Parent, b.EstimateBytes
 	rec.Snapshot, rec.SnapshotUUID = btrfs.SnapshotName(b.Taken), b.Snapshot

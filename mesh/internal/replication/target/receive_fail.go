@@ -31,7 +31,7 @@ func (r *receiving) interrupt(ctx context.Context) {
 // reports whether the cause was lack of space.
 func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 	log, no := r.svc.Log.With("peer", r.in.Peer().Short(), "task", r.offer.Task, "run", r.offer.Run), runs.RefusalOf(ctx, err)
-	no = r.noteShortage(ctx, no)
+	r.noteShortage(no)
 	var unrecorded error
 	switch rec := r.run.Stored(); {
 	case rec.State.Final():

@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/replication/guard"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/mesh/internal/support/operation"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -42,8 +43,6 @@ type Deps struct {
 	Guard     *guard.Service
 	Gate      *Gate
 	Inventory *inventory.Service
-	// Relieve returns the first deletion that makes room in a full pool, or false if there is none.
-	Relieve func(context.Context, *pools.Pool) (Relief, bool)
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
 }
@@ -52,7 +51,7 @@ type Deps struct {
 type Service struct {
 	Deps
 
-	shortages sync.Map // from inventory.Route to shortage
+	shortages thinning.Shortages
 	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruningOf has left to a run in progress
 
 	thinTurns operation.Turns // by pool

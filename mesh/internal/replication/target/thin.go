@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/replication/thinning"
@@ -115,17 +116,11 @@ func (r *receiving) awaitFreed(ctx context.Context) error {
 }
 
 func (r *receiving) thin(ctx context.Context, need int64) (model.Unthinned, error) {
-	place := thinning.Place{
-		Pool: r.pool, Catalog: r.svc.Catalog.In(r.pool), Guard: r.svc.Guard, Log: r.svc.Log,
-		Holder: r.svc.Me, Source: r.in.Peer(), MinAge: r.grant.MinKeep, Allows: r.grant.Allows,
-	}
+	place := r.svc.placeOf(r.pool, r.in.Peer(), r.grant)
 	run := thinning.Run{
 		Thinning: *r.begin.Thin, Key: r.offer.Share, Lineage: cmp.Or(r.offer.Lineage, r.offer.ShareUUID), Parent: r.begin.Parent,
 	}
-	plan, err := place.Plan(ctx, run, func(candidates [][]catalog.Entry) (thinning.Fits, error) {
-		use, err := r.measureUse(ctx, slices.Concat(candidates...))
-		return func(deleted thinning.Selection) bool { return use.without(deleted).Refuse(need) == nil }, err
-	})
+	plan, err := place.Plan(ctx, run, measureIn(ctx, r.pool, r.in.Peer(), r.room, need))
 	if err != nil {
 		return "", err
 	}
@@ -141,8 +136,8 @@ type poolUse struct {
 	source    string
 }
 
-func (r *receiving) measureUse(ctx context.Context, candidates []catalog.Entry) (poolUse, error) {
-	use := poolUse{room: r.room, locals: map[uint64]btrfs.UUID{}, source: r.in.Peer().String()}
+func measureUse(ctx context.Context, pool *pools.Pool, source certs.ID, room pools.Room, candidates []catalog.Entry) (poolUse, error) {
+	use := poolUse{room: room, locals: map[uint64]btrfs.UUID{}, source: source.String()}
 	if len(candidates) == 0 {
 		return use, nil
 	}
@@ -150,11 +145,11 @@ func (r *receiving) measureUse(ctx context.Context, candidates []catalog.Entry) 
 		use.locals[e.SubvolumeID()] = e.Local
 	}
 	var err error
-	if use.occupancy, err = r.pool.Occupancy(ctx, occupancyBudget); err != nil {
+	if use.occupancy, err = pool.Occupancy(ctx, occupancyBudget); err != nil {
 		return poolUse{}, err
 	}
-	if r.room.Quota > 0 {
-		use.replicas, err = r.pool.Replicas.Replicas(ctx)
+	if room.Quota > 0 {
+		use.replicas, err = pool.Replicas.Replicas(ctx)
 	}
 	return use, err
 }

@@ -91,7 +91,7 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload, thin *
 // makeRoom reports whether it has freed enough of a full vault for another attempt. It logs its own failures, because the
 // run reports that the vault is full.
 func (s *Session) makeRoom(ctx context.Context, transaction uint64, addedBytes int64) bool {
-	hasDeleted, err := s.applyRetention(ctx) // a lower retention is the owner's remedy, and only a run applies it
+	hasDeleted, err := s.applyRetention(ctx) // the owner may have lowered it, and only a run applies it
 	if hasDeleted {
 		s.setFilledWith(0)
 	}

@@ -16,10 +16,8 @@ import (
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -138,22 +136,24 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	if i >= 0 {
 		defer s.svc.Catalog.InUse.Acquire(s.entries[i].Local)()
 	}
-	got, err := s.storeOrReclaim(ctx, vaultpool.Upload{
+	upload := vaultpool.Upload{
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
 		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
 		Limit: s.svc.Limits.Task(s.task.Name), Meter: u.Meter, Waiting: u.Waiting, Ignore: u.Ignore, Parts: u.Parts,
-	}, u.Thin)
+	}
+	got, err := s.storeOrReclaim(ctx, upload, u.Thin)
 	isFull := errors.Is(err, backend.ErrFull)
 	if isFull || err == nil {
 		s.svc.changeCare(s.vault, func(c *care) { c.isFull = isFull })
 	}
 	if isFull {
 		s.svc.Vaults.RequestAttention() // for a prune
-		return s.suggestRetention(err)
+		s.noteShortage(ctx, upload)
 	}
 	if err != nil {
 		return err
 	}
+	s.svc.shortages.Clear(s.route())
 	return s.index(got, u.AsOf)
 }
 
@@ -169,18 +169,6 @@ func (s *Session) subjectOf(u Upload) receive.Subject {
 		subject.SetPath = t.Share
 	}
 	return subject
-}
-
-// suggestRetention adds a lower retention to the explanation of a full vault, if the replica has snapshots to spare.
-func (s *Session) suggestRetention(err error) error {
-	if len(s.entries) < 2 || s.vault.State().Location.Kind() == vaultpool.AtFriend {
-		return err
-	}
-	keep, isShorter := lifecycle.ShorterRetention(s.task.KeepTarget, plan.Keep{Last: len(s.entries) / 2})
-	if !isShorter {
-		return err
-	}
-	return &vaultpool.Error{Explained: fail.VaultFullForTask(s.vault.Name(), s.task.Name, keep.String()), Cause: err}
 }
 
 // applyRetention applies the task's retention although its run has failed, and reports whether that deleted snapshots.

@@ -58,28 +58,21 @@ func (s *Session) pauseThinning() error {
 
 // thin deletes as many old snapshots as the upload needs, which may be none, and prunes the vault.
 func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thinning) (model.Unthinned, error) {
-	if s.svc.Now().Sub(s.vault.State().ThinnedInVainAt).Abs() < thinningPause {
-		return model.ThinInVain, nil
+	if obstacle, err := s.svc.obstacleIn(ctx, s.vault); err != nil || obstacle != "" {
+		return obstacle, err
 	}
-	if u.Parent.IsZero() && len(s.entries) > 0 { // the vault has an unknown part of the data already
+	if s.isOfUnknownSize(u) {
 		return model.ThinUnknownSize, nil
-	}
-	freesLater, err := s.vault.KeepsDeletedFiles(ctx)
-	if err != nil || freesLater {
-		return model.ThinFreesLater, err
 	}
 	need, err := s.sizeOf(ctx, u)
 	if err != nil {
 		return "", fmt.Errorf("estimate the run: %w", err)
 	}
-	pool := s.vault.Pool()
-	place := thinning.Place{
-		Pool: pool, Catalog: s.svc.Catalog.In(pool), Guard: s.svc.Guard, Log: s.svc.Log,
-		Holder: s.svc.Me, Source: s.svc.Me, Allows: func(string) bool { return true },
-	}
+	place := s.svc.placeOf(s.vault)
 	run := thinning.Run{Thinning: permit, Key: s.task.Replica(), Lineage: shares.Lineage(s.task), Parent: u.Subject.Parent}
 	plan, err := place.Plan(ctx, run, func(candidates [][]catalog.Entry) (thinning.Fits, error) {
-		return s.measure(ctx, candidates, need+thinning.Headroom(need))
+		room, err := measureRoom(ctx, s.vault, candidates)
+		return room.fits(need + thinning.Headroom(need)), err
 	})
 	if err != nil || plan.Obstacle != "" {
 		return plan.Obstacle, err
@@ -98,6 +91,11 @@ func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thin
 	return "", nil
 }
 
+// isOfUnknownSize reports whether the vault has an unknown part of the data of an upload already.
+func (s *Session) isOfUnknownSize(u vaultpool.Upload) bool {
+	return u.Parent.IsZero() && len(s.entries) > 0
+}
+
 // sizeOf estimates the bytes of an upload before the vault compresses and deduplicates them. A send stream also knows of
 // reflinks, but it describes the upload only if both the snapshot and its parent are stored whole.
 func (s *Session) sizeOf(ctx context.Context, u vaultpool.Upload) (int64, error) {
@@ -113,28 +111,35 @@ func (s *Session) sizeOf(ctx context.Context, u vaultpool.Upload) (int64, error)
 	return bytes, errors.Join(err, stream.Close())
 }
 
-// measure returns the test of whether deleting some of the candidates makes room for need bytes.
-func (s *Session) measure(ctx context.Context, candidates [][]catalog.Entry, need int64) (thinning.Fits, error) {
+// vaultRoom says how the room in a vault depends on the snapshots that may be deleted.
+type vaultRoom struct {
+	vaultpool.Room
+	histories [][]btrfs.UUID
+}
+
+func measureRoom(ctx context.Context, v *vaultpool.Vault, candidates [][]catalog.Entry) (vaultRoom, error) {
 	histories := make([][]btrfs.UUID, len(candidates))
 	for i, entries := range candidates {
 		for _, e := range entries {
 			histories[i] = append(histories[i], e.Local)
 		}
 	}
-	room, err := s.vault.MeasureRoom(ctx, histories)
-	if err != nil {
-		return nil, err
-	}
+	room, err := v.MeasureRoom(ctx, histories)
+	return vaultRoom{room, histories}, err
+}
+
+// fits returns the test of whether a deletion makes room for need bytes.
+func (r vaultRoom) fits(need int64) thinning.Fits {
 	return func(deleted thinning.Selection) bool {
-		bytes := room.Bytes
-		for _, history := range histories {
+		bytes := r.Bytes
+		for _, history := range r.histories {
 			for _, snapshot := range history {
 				if !deleted[snapshot] { // it may share the data of the later ones
 					break
 				}
-				bytes += room.Freed[snapshot]
+				bytes += r.Freed[snapshot]
 			}
 		}
 		return bytes >= need
-	}, nil
+	}
 }

@@ -19,6 +19,7 @@ import (
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/guard"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
@@ -54,6 +55,7 @@ type Deps struct {
 type Service struct {
 	Deps
 
+	shortages thinning.Shortages
 	thinTurns operation.Turns // by vault
 
 	mu         sync.Mutex

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/internal/text/sharecount"
@@ -82,20 +83,23 @@ func deleteBefore(subject, snapshot string) string {
 // maxReliefHints limits the deletions in a warning. btrmesh space lists them all.
 const maxReliefHints = 3
 
-// ReliefHints returns the hints for a pool that lacks space, least destructive first.
+// ReliefHints returns the hints for a pool that lacks space, least destructive first. One hint has all deletions, because
+// only together do they free enough.
 func ReliefHints(r space.Relief) []string {
-	hints := []string{"btrmesh space"}
-	for _, step := range r.Steps[:min(len(r.Steps), maxReliefHints)] {
-		hints = append(hints, deleteBefore(step.Subject, step.Snapshot)+"  # frees about "+control.Size(step.Frees))
-	}
+	const inspect = "btrmesh space"
 	switch {
 	case r.Missing == 0:
-	case r.Frees() < r.Missing:
-		hints[0] += fmt.Sprintf("  # %s are missing, and deleting old snapshots is not enough", control.Size(r.Missing))
+		return []string{inspect}
+	case len(r.Steps) == 0:
+		return []string{fmt.Sprintf("%s  # %s are missing, and deleting old snapshots is not enough", inspect, control.Size(r.Missing))}
 	case len(r.Steps) > maxReliefHints:
-		hints[0] += fmt.Sprintf("  # lists all %d deletions that are needed", len(r.Steps))
+		return []string{fmt.Sprintf("%s  # lists all %d deletions that are needed", inspect, len(r.Steps))}
 	}
-	return hints
+	var deletions []string
+	for _, step := range r.Steps {
+		deletions = append(deletions, deleteBefore(step.Subject, step.Snapshot))
+	}
+	return []string{inspect, strings.Join(deletions, " && ") + "  # frees about " + control.Size(r.Frees())}
 }
 
 // ArrangeUses sets PartOf in the uses of a pool, and puts the largest first.
