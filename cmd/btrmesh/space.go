@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -73,6 +74,9 @@ func hasLiveShare(p control.PoolSpace) bool {
 
 // showPlaces prints pools and vaults on a terminal. It measures each vault when its turn comes.
 func (s *session) showPlaces(places []control.PoolSpace) error {
+	if s.arg(0) == "" && usesIn(places) > maxListedUses {
+		return s.summarisePlaces(places)
+	}
 	for i, place := range places {
 		text := s.poolSpace(place)
 		if vault, isVault := model.VaultOf(place.Pool); isVault && len(place.Uses) > 0 {
@@ -91,6 +95,44 @@ func (s *session) showPlaces(places []control.PoolSpace) error {
 		}
 	}
 	return nil
+}
+
+// maxListedUses is the number of shares and replicas above which only the places that are short of space list them all.
+const maxListedUses = 12
+
+func usesIn(places []control.PoolSpace) (count int) {
+	for _, p := range places {
+		count += len(p.Uses)
+	}
+	return count
+}
+
+// summarisePlaces prints two lines for each place that has enough space.
+func (s *session) summarisePlaces(places []control.PoolSpace) error {
+	var text strings.Builder
+	for _, p := range places {
+		if say.IsShort(p) {
+			text.WriteString(s.poolSpace(p) + "\n")
+			continue
+		}
+		text.WriteString(plain(s.spaceHeading(p)))
+		if largest := s.LargestUses(p); largest != "" {
+			text.WriteString(plain("  " + largest))
+		}
+	}
+	return s.print(text.String() + plain("", "For one share: btrmesh space SHARE. For one vault: sudo btrmesh space --vault NAME"))
+}
+
+// spaceHeading names a pool or vault with its free space.
+func (s *session) spaceHeading(p control.PoolSpace) string {
+	switch place := p.Appliance + ":" + p.Pool; {
+	case p.StoredBytes == nil:
+		return place + "   " + s.PoolSpace(p)
+	case p.SizeBytes > 0:
+		return place + s.Size("   %s stored", p.StoredBytes) + s.Size(", %s free", &p.FreeBytes)
+	default:
+		return place + s.Size("   %s stored", p.StoredBytes)
+	}
 }
 
 // noteUnmeasured turns the failure of a measurement that no flag has requested into a note.
@@ -151,7 +193,7 @@ func (s *session) poolSpace(p control.PoolSpace) string {
 	if p.StoredBytes != nil {
 		return s.vaultSpace(control.VaultSpace{PoolSpace: p})
 	}
-	text := plain(p.Appliance + ":" + p.Pool + "   " + s.PoolSpace(p))
+	text := plain(s.spaceHeading(p))
 	if len(p.Uses) > 0 {
 		text += newTable([]string{"=NAME", "?KIND", ">SNAPSHOTS", ">USED", "HELD BY"}, p.Uses, func(u control.SpaceUse) row {
 			return row{false, []cell{
@@ -166,8 +208,11 @@ func (s *session) poolSpace(p control.PoolSpace) string {
 	return text + s.deletions(p)
 }
 
-// deletions suggests how to free space in a place: in every way if a share is named, and otherwise in the best few.
+// deletions suggests how to free space in a place that is short of it: in every way if a share is named, and otherwise in the best few.
 func (s *session) deletions(p control.PoolSpace) string {
+	if !say.SuggestsDeletions(p) {
+		return ""
+	}
 	allOptions := s.arg(0) != ""
 	var options []control.SpaceOption
 	for _, use := range p.Uses {

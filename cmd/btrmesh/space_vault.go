@@ -23,10 +23,7 @@ func (s *session) showVault(vault string) error {
 
 // vaultSpace formats a vault for a terminal.
 func (s *session) vaultSpace(v control.VaultSpace) string {
-	heading := v.Appliance + ":" + v.Pool + s.Size("   %s stored", v.StoredBytes)
-	if v.SizeBytes > 0 {
-		heading += s.Size(", %s free", &v.FreeBytes)
-	}
+	heading := s.spaceHeading(v.PoolSpace)
 	if len(v.Uses) == 0 {
 		return plain(heading)
 	}

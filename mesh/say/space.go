@@ -56,13 +56,32 @@ func (s Style) SpaceMargin(p control.PoolSpace) string {
 
 // Shortage introduces the relief of a pool that lacks space.
 func (s Style) Shortage(p control.PoolSpace) string {
-	var frees int64
-	for _, option := range p.Relief {
-		frees += option.FreesBytes
-	}
 	missing := "Runs need " + s.Units.Size(p.MissingBytes) + " more."
-	if frees < p.MissingBytes {
+	if len(p.Relief) == 0 {
 		return missing + " Deleting old snapshots is not enough."
 	}
 	return missing + " This frees enough:"
+}
+
+// IsShort reports whether a place is full or nearly so, or fills up within a month. Only then are deletions worth suggesting.
+func IsShort(p control.PoolSpace) bool {
+	const lowFraction, soonDays = 10, 30
+	if p.SizeBytes == 0 { // a bucket has no size
+		return false
+	}
+	return p.MissingBytes > 0 || p.FreeBytes < p.SizeBytes/lowFraction || p.FreeBytes < soonDays*p.GrowthBytesPerDay
+}
+
+// SuggestsDeletions reports whether the deletions of each use are worth showing. A place that has refused a run shows only
+// its relief, which is measured to be enough.
+func SuggestsDeletions(p control.PoolSpace) bool { return IsShort(p) && p.MissingBytes == 0 }
+
+// LargestUses names the few largest shares and replicas of a place, or returns "" if it has none.
+func (s Style) LargestUses(p control.PoolSpace) string {
+	const shown = 3
+	var uses []string
+	for _, use := range p.Uses[:min(len(p.Uses), shown)] {
+		uses = append(uses, use.Name+" "+s.Estimate(use.UsedBytes))
+	}
+	return SomePaths(uses, int64(len(p.Uses)))
 }
