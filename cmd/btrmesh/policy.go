@@ -88,7 +88,7 @@ func runPolicyEdit(s *session) error {
 		if len(losses) == 0 {
 			return nil
 		}
-		return s.confirm("policy", c.Policy.Name, losses...)
+		return s.confirm("policy", c.Policy.Name, append(losses, factLines(s.EditedHistory(c.History))...)...)
 	}, s.policyLines("changed"))
 }
 
@@ -134,7 +134,7 @@ func runPolicyShow(s *session) error {
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}
-		facts = slices.Concat(facts, s.Holders(p, nil), say.Shortages(p.Selected), say.Warnings(p.Warnings), say.Skipped(p))
+		facts = slices.Concat(facts, s.Exceptions(p), s.Holders(p, nil), say.Shortages(p.Selected), say.Warnings(p.Warnings), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
 		first := fmt.Sprintf("%s   %s → %s   %s   %s",
 			p.Name, say.Selection(p), s.Targets(p), say.Schedule(p.TaskSettings), s.policyState(p))

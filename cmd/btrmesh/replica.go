@@ -236,12 +236,12 @@ func runReplicaDelete(s *session) error {
 		return control.DeleteReplica{Replica: s.arg(0), Pool: s.text(flagPool), Dry: dry}
 	}
 	return askConfirmed(s, control.RouteReplicaDelete, req, func(r control.DeletedReplica) error {
-		return s.confirm("replica", r.Replica,
+		return s.confirm("replica", r.Replica, s.withLosses(r.History,
 			fmt.Sprintf("This permanently deletes %s with %s from pool %s. The newest is from %s.%s",
-				r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))
+				r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))...)
 	}, func(r control.DeletedReplica) []string {
-		return []string{fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is freed in about a minute.%s",
-			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r))}
+		return s.withLosses(r.History, fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is freed in about a minute.%s",
+			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r)))
 	})
 }
 

@@ -28,7 +28,7 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 		return err
 	}
 	var text []string
-	p, restore := planOf(a)
+	p, restore := planOf(s, a)
 	if protected, ok := any(a.Value).(control.Protected); ok && p != nil && s.Owner != "" { // the daemon words its plan for scripts
 		p.Facts = s.Protected(protected)
 	}
@@ -70,15 +70,19 @@ func askConfirmed[Req, Resp any](
 
 // planOf extracts the plan from the response to any dry run. It returns nil if the request was not a dry run
 // or would change nothing. Only a restore of shares has the second result.
-func planOf[T any](a control.Answer[T]) (*control.Plan, *control.RestorePlan) {
+func planOf[T any](s *session, a control.Answer[T]) (*control.Plan, *control.RestorePlan) {
 	var answer struct {
 		Item struct {
-			Plan    *control.Plan        `json:"plan"`
-			Restore *control.RestorePlan `json:"restore_plan"`
+			Plan    *control.Plan          `json:"plan"`
+			History *control.HistoryChange `json:"history"`
+			Restore *control.RestorePlan   `json:"restore_plan"`
 		} `json:"item"`
 	}
 	if !a.DryRun || json.Unmarshal(a.Raw, &answer) != nil {
 		return nil, nil
+	}
+	if plan := answer.Item.Plan; plan != nil && s.Owner != "" {
+		plan.Facts = say.OnlyChanges(plan.Facts, answer.Item.History)
 	}
 	return answer.Item.Plan, answer.Item.Restore
 }
@@ -114,6 +118,11 @@ func (s *session) planLines(p control.Plan) []string {
 // factLines formats one fact per line.
 func factLines(facts []control.Fact) []string {
 	return each(facts, func(f control.Fact) string { return fmt.Sprintf("  %-10s %s", f.Name, f.Text) })
+}
+
+// withLosses returns some lines, followed by the history that a deletion costs.
+func (s *session) withLosses(h *control.HistoryChange, lines ...string) []string {
+	return append(lines, factLines(s.DeletedHistory(h))...)
 }
 
 // detail formats an indented line with a label.

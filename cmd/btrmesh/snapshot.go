@@ -125,7 +125,7 @@ func runSnapshotDelete(s *session) error {
 	}
 	lines := func(format string, c control.SnapshotChange) []string {
 		first := fmt.Sprintf(format, control.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)
-		return withDetailLines(first, c.Snapshots, c.Warnings)
+		return s.withLosses(c.History, withDetailLines(first, c.Snapshots, c.Warnings)...)
 	}
 	return askConfirmed(s, control.RouteSnapshotDelete, req, func(c control.SnapshotChange) error {
 		if snapshot != "" {

@@ -129,24 +129,27 @@ func runTaskEdit(s *session) error {
 	}
 	req := func(dry control.Dry) control.EditTask { return control.EditTask{Task: s.arg(0), Set: set, Dry: dry} }
 	if !s.interactive() { // scripts have never needed --yes
-		return ask(s, control.RouteTaskEdit, req(s.dry), editedLines)
+		return ask(s, control.RouteTaskEdit, req(s.dry), s.editedLines)
 	}
 	return askConfirmed(s, control.RouteTaskEdit, req, func(c control.TaskChange) error {
 		if !c.Prunes.MayDelete() {
 			return nil
 		}
-		return s.confirm("task", c.Task.Name, say.Pruning(*c.Prunes))
-	}, editedLines)
+		return s.confirm("task", c.Task.Name, append([]string{say.Pruning(*c.Prunes)}, factLines(s.EditedHistory(c.History))...)...)
+	}, s.editedLines)
 }
 
-func editedLines(c control.TaskChange) []string {
+func (s *session) editedLines(c control.TaskChange) []string {
 	if c.Unchanged {
 		return []string{c.Task.Name + " already has these settings; nothing changed."}
 	}
 	parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text })
 	lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
-	if c.Prunes != nil {
+	if c.Prunes != nil && s.Owner == "" {
 		lines = append(lines, "  "+say.Pruning(*c.Prunes))
+	}
+	if say.ConcernsHistory(c.History) {
+		lines = append(lines, factLines(s.EditedHistory(c.History))...)
 	}
 	if c.Run > 0 {
 		lines = append(lines, fmt.Sprintf(

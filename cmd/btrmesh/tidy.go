@@ -17,7 +17,7 @@ func runTidy(s *session) error {
 	req := func(dry control.Dry) control.Tidy { return control.Tidy{Shares: s.args(), Dry: dry} }
 	confirm := func(t control.Tidied) error { return s.confirmTidying(t, "appliance", t.Appliance) }
 	return askConfirmed(s, control.RouteTidy, req, confirm, func(t control.Tidied) []string {
-		return tidyingLines(t, "✓ Tidied up "+t.Appliance+".")
+		return s.tidyingLines(t, "✓ Tidied up "+t.Appliance+".")
 	})
 }
 
@@ -27,7 +27,7 @@ func runShareForget(s *session) error {
 	var isRefused bool
 	err := askConfirmed(s, control.RouteShareForget, req, confirm, func(t control.Tidied) []string {
 		isRefused = !t.ChangesAnything() && len(t.Kept) > 0
-		return tidyingLines(t, "✓ Forgot "+s.arg(0)+" on "+t.Appliance+".")
+		return s.tidyingLines(t, "✓ Forgot "+s.arg(0)+" on "+t.Appliance+".")
 	})
 	if err == nil && isRefused {
 		return control.Errorf(control.CodeSnapshotProtected, "the rest of %s cannot be deleted now.", s.arg(0))
@@ -43,9 +43,9 @@ func (s *session) confirmTidying(t control.Tidied, noun, name string) error {
 	return s.confirm(noun, name, append([]string{"This will permanently " + t.Plan.Would + ":"}, factLines(t.Plan.Facts)...)...)
 }
 
-func tidyingLines(t control.Tidied, success string) []string {
+func (s *session) tidyingLines(t control.Tidied, success string) []string {
 	if !t.ChangesAnything() {
 		success = "Nothing was deleted on " + t.Appliance + "."
 	}
-	return withNext(slices.Concat([]string{success}, factLines(say.Tidying(t))), t.Next.Commands())
+	return withNext(s.withLosses(t.History, slices.Concat([]string{success}, factLines(say.Tidying(t)))...), t.Next.Commands())
 }

@@ -240,9 +240,11 @@ func runVaultRemove(s *session) error {
 	req := func(dry control.Dry) control.RemoveVault { return control.RemoveVault{Vault: s.arg(0), Dry: dry} }
 	confirm := func(c control.VaultChange) error {
 		warnings := each(c.Warnings, func(w string) string { return "Warning: " + w + "." })
+		warnings = append(warnings, factLines(s.VaultHistory(c.History))...)
 		return s.confirm("vault", c.Vault.Name, append([]string{"This will " + c.Plan.Would + "."}, warnings...)...)
 	}
 	return askConfirmed(s, control.RouteVaultRemove, req, confirm, func(c control.VaultChange) []string {
-		return []string{"✓ Removed vault " + c.Vault.Name + " and its key. Its files are still at " + c.Vault.Location + "."}
+		removed := "✓ Removed vault " + c.Vault.Name + " and its key. Its files are still at " + c.Vault.Location + "."
+		return append([]string{removed}, factLines(s.VaultHistory(c.History))...)
 	})
 }

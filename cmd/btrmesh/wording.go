@@ -64,6 +64,7 @@ func (s *session) namedFacts(facts []control.Fact) []control.Fact {
 		if s.Owner != "" && f.Name == "holders" {
 			facts[i].Name = "trusted"
 		}
+		facts[i].Name = glossary.Address(s.Owner, facts[i].Name)
 	}
 	return facts
 }

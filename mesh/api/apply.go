@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/manifest"
 	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/say"
 )
 
@@ -42,12 +43,18 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 		return control.Applied{}, err
 	}
 	applied := control.Applied{Changed: len(result.Changes) > 0, Changes: []control.Fact{}, Warnings: m.Warnings}
+	applied.History = a.svc.View.History(result.Loss)
+	for _, table := range result.Unmatched {
+		applied.Warnings = append(applied.Warnings,
+			fmt.Sprintf("line %d: ignored, because policy %s has no such copy of %.64q; apply the file again once it has",
+				table.Line, table.Policy, table.Share))
+	}
 	for _, table := range result.Strangers {
 		applied.Warnings = append(applied.Warnings,
 			fmt.Sprintf("line %d: ignored, because %.64q with the ID %s is not another member", table.Line, table.Name, table.ID.Short()))
 	}
 	for _, c := range result.Changes {
-		applied.Changes = append(applied.Changes, a.describeApplied(c))
+		applied.Changes = append(applied.Changes, a.describeApplied(c, result.Loss))
 		if c.Policy != nil {
 			applied.Warnings = append(applied.Warnings, a.namedKeysWarnings(ctx, c.Policy.Policy)...)
 		}
@@ -55,7 +62,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	return applied, nil
 }
 
-func (a *API) describeApplied(c manifest.Change) control.Fact {
+func (a *API) describeApplied(c manifest.Change, account loss.Account) control.Fact {
 	switch {
 	case c.Grant != nil:
 		shown := a.svc.View.Grant(*c.Grant, nil)
@@ -63,9 +70,9 @@ func (a *API) describeApplied(c manifest.Change) control.Fact {
 	case c.Holder != nil:
 		return control.Fact{Name: "appliance " + a.Peers.NameOf(c.Holder.Appliance), Text: holderActions[c.Holder.Action]}
 	case c.Task != nil:
-		return control.Fact{Name: "task " + c.Task.Name, Text: a.describeAppliedTask(*c.Task)}
+		return control.Fact{Name: "task " + c.Task.Name, Text: a.describeAppliedTask(*c.Task, account)}
 	default:
-		return control.Fact{Name: "policy " + c.Policy.Name, Text: a.describeAppliedPolicy(*c.Policy)}
+		return control.Fact{Name: "policy " + c.Policy.Name, Text: a.describeAppliedPolicy(*c.Policy, account)}
 	}
 }
 
@@ -77,13 +84,14 @@ var holderActions = map[manifest.HolderAction]string{
 	manifest.MarkRecovered: "send nothing until it is trusted",
 }
 
-func (a *API) describeAppliedTask(c manifest.TaskChange) string {
+func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) string {
 	if c.Added {
 		return "add"
 	}
 	var parts []string
 	if c.Edit != nil {
-		for _, f := range a.editFacts(*c.Edit) {
+		prunes := a.svc.View.Pruning(account, func(task string) bool { return task == c.Name })
+		for _, f := range editFacts(*c.Edit, prunes) {
 			parts = append(parts, f.Name+" "+f.Text)
 		}
 	}
@@ -97,14 +105,18 @@ func (a *API) describeAppliedTask(c manifest.TaskChange) string {
 	return strings.Join(parts, "; ")
 }
 
-func (a *API) describeAppliedPolicy(c manifest.PolicyChange) string {
+func (a *API) describeAppliedPolicy(c manifest.PolicyChange, account loss.Account) string {
 	text := "edit"
 	if c.Added {
 		text = "add"
 	}
 	text += say.Prefixed("; trust ", strings.Join(a.sortedNames(c.Accepted), ", "))
 	text += say.Prefixed("; archive ", strings.Join(c.Archived, ", "))
-	if prunes := a.showPruning(c.Prunes); prunes.MayDelete() {
+	isEdited := map[string]bool{}
+	for _, e := range c.Edits {
+		isEdited[e.Task.Name] = true
+	}
+	if prunes := a.svc.View.Pruning(account, func(task string) bool { return isEdited[task] }); prunes.MayDelete() {
 		text += ". " + say.Pruning(*prunes)
 	}
 	return text

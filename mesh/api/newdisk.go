@@ -9,7 +9,6 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/newdisk"
 	"btrmesh/mesh/pools"
-	"btrmesh/mesh/say"
 )
 
 // continueCopies is AdoptPool for a disk to which the owner has copied the shares.
@@ -18,7 +17,7 @@ func (a *API) continueCopies(ctx context.Context, pool pools.View, req control.A
 	if err != nil {
 		return control.PoolAdoption{}, err
 	}
-	shown := control.DiskMove{Shares: []control.CopiedShare{}, Places: []control.Resend{}}
+	shown := control.DiskMove{Shares: []control.CopiedShare{}, Places: []control.Resend{}, History: a.svc.View.History(move.Loss)}
 	for _, c := range move.Shares {
 		share := control.CopiedShare{Share: c.Name, Snapshot: c.Newest.Name, TakenAt: c.Newest.Taken, Lacks: c.Lacks.Count}
 		for _, path := range c.Lacks.Samples {
@@ -36,7 +35,7 @@ func (a *API) continueCopies(ctx context.Context, pool pools.View, req control.A
 	done.Move = &shown
 	if req.DryRun && !done.Unchanged {
 		done.Plan = req.Would("use the disk at %s as pool %s, and continue the shares on it", move.Disk.Path, pool.Name)
-		done.Plan.Facts = say.Style{}.DiskMove(shown)
+		done.Plan.Facts = a.style().DiskMove(shown)
 	}
 	return done, nil
 }

@@ -23,7 +23,6 @@ import (
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/plan"
-	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -43,7 +42,7 @@ func (a *API) showPolicy(p policy.Status) control.Policy {
 		Name: p.Name, Enabled: !p.Disabled, Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies,
 		Holders:             slices.Compact(a.sortedNames(p.Holders)), // one appliance may have several targets
 		ReplaceAfterSeconds: int64(p.ReplaceAfter / time.Second), TaskSettings: p.Settings,
-		Selected: a.showGoals(p.Goals), Unmatched: p.Unmatched,
+		Selected: a.showGoals(p.Goals), Unmatched: p.Unmatched, Exceptions: a.svc.View.Exceptions(p.Deviations),
 	}
 	for _, to := range p.Targets {
 		shown.To = append(shown.To, a.svc.View.Target(to))
@@ -65,12 +64,12 @@ func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Pa
 	leftOut := a.previewIgnoredBy(ctx, &c, set)
 	shown := control.PolicyChange{
 		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Accepted: a.sortedNames(c.Accepted), Placed: a.showPlaced(c.Placed),
-		Archived: c.Archived, Prunes: a.showPruning(c.Prunes), Plan: dryRun, Caveats: append(unmetWarnings(c), leftOut.caveats...),
-		Ignored: leftOut.files,
+		Archived: c.Archived, Plan: dryRun, Caveats: append(unmetWarnings(c), leftOut.caveats...),
+		Ignored: leftOut.files, Prunes: a.svc.View.Pruning(c.Loss, apiview.AllTasks), History: a.svc.View.History(c.Loss),
 	}
 	a.addLoads(&shown, c)
 	if dryRun != nil {
-		dryRun.Facts = new(say.Style).PolicyChange(shown)
+		dryRun.Facts = a.style().PolicyChange(shown)
 	}
 	return shown
 }

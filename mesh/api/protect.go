@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/setting"
@@ -14,7 +13,6 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
@@ -65,7 +63,10 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		}
 	}
 	shown := control.Protected{
-		PolicyChange: a.showPolicyChange(ctx, done.Change, req.Set, nil), Created: done.Created, OtherTasks: done.OtherTasks, Vaults: vaults,
+		PolicyChange: a.showPolicyChange(ctx, done.Change, req.Set, nil), Created: done.Created, Vaults: vaults,
+	}
+	for _, t := range done.Unmet.OtherTasks {
+		shown.OtherTasks = append(shown.OtherTasks, t.Name)
 	}
 	for _, to := range done.Targets {
 		if v, err := a.svc.Vaults.OfPool(to.Pool); err == nil && !v.State().IsConfirmed() {
@@ -88,7 +89,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Plan = req.Would("edit policy %s", done.Name)
 	}
 	if req.DryRun {
-		shown.Plan.Facts = new(say.Style).Protected(shown)
+		shown.Plan.Facts = a.style().Protected(shown)
 	}
 	return shown, nil
 }
@@ -103,16 +104,12 @@ func asSentences(notes []control.Condition) (sentences []string) {
 
 // historySeconds returns how far back the retention of the copies will reach, or nil if that is unknown.
 func (a *API) historySeconds(settings control.TaskSettings) *float64 {
-	now := a.Now().In(a.Zone()).Truncate(time.Second)
-	history, err := setting.Outlook(settings.KeepTarget, settings, now)
-	switch {
-	case err != nil:
+	reach, err := a.svc.View.Reach(settings)
+	if err != nil {
 		a.Log.Warn("history not predicted", "err", err)
 		return nil
-	case history.Snapshots <= 1:
-		return new(0.0)
 	}
-	return new(now.Sub(history.Oldest).Seconds())
+	return new(reach.Seconds())
 }
 
 // protectRequest resolves the targets of a request, which may be mount points.

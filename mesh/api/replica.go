@@ -168,6 +168,10 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 	if !hasAddress(r, req.Replica) {
 		return control.DeletedReplica{}, fail.ReplicaNotFound(req.Replica, r.Address)
 	}
+	account, err := a.svc.Snapshots.Deleting(ctx, snapshots.Doomed{Subject: snapshots.OfReplica(r)})
+	if err != nil {
+		return control.DeletedReplica{}, err
+	}
 	loss, err := a.svc.Recovery.Delete(ctx, r, req.DryRun)
 	if err != nil {
 		return control.DeletedReplica{}, err
@@ -176,12 +180,16 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 		Replica: r.Name, Source: r.From, Pool: r.Pool.Name, Snapshots: int64(len(r.Snapshots)), TakenAt: r.Newest().Taken,
 		LastCopy: loss.IsLastCopy, LeftOutElsewhere: loss.LeftOutElsewhere.String(),
 	}
+	done.History = a.svc.View.History(account)
 	done.Plan = req.Would("delete %s with %s", r.Address, control.Count(done.Snapshots, "snapshot"))
 	if req.DryRun && loss.IsLastCopy {
 		done.Plan.Facts = []control.Fact{{Name: "warning", Text: "this may be the last copy: neither the share nor another copy was found"}}
 	}
 	if warning := say.OnlyBackupOfIgnored(done); req.DryRun && warning != "" {
 		done.Plan.Facts = append(done.Plan.Facts, control.Fact{Name: "warning", Text: warning})
+	}
+	if req.DryRun {
+		done.Plan.Facts = append(done.Plan.Facts, a.style().DeletedHistory(done.History)...)
 	}
 	return done, nil
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"slices"
 	"strings"
 
 	"btrmesh/internal/text/input"
@@ -28,9 +27,7 @@ func (a *API) singleSnapshotNotes(tasks []control.Task) (notes []control.Conditi
 	}
 	isNoted := map[string]bool{} // by policy
 	for _, p := range policies {
-		// An edit of the policy would also replace the rules of such a task.
-		hasOwnRules := func(t control.Task) bool { return t.Policy == p.Name && t.KeepTarget != p.Settings.KeepTarget }
-		if !p.Disabled && !slices.ContainsFunc(tasks, hasOwnRules) {
+		if !p.Disabled {
 			isNoted[p.Name] = note("policy", p.Name, p.Settings.KeepTarget, shell.Command("sudo btrmesh policy edit %s --keep-target", p.Name))
 		}
 	}

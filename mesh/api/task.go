@@ -73,11 +73,15 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 		return control.TaskChange{}, err
 	}
 	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
-	change.Prunes = a.showPruning(edited.Prunes)
+	change.Prunes = a.svc.View.Pruning(edited.Loss, apiview.AllTasks)
+	change.History = a.svc.View.History(edited.Loss)
 	change.Caveats = unmetByTask(t, patch.Apply(control.TaskSettings{}))
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
-		change.Plan.Facts = a.editFacts(edited)
+		change.Plan.Facts = editFacts(edited, change.Prunes)
+		if say.ConcernsHistory(change.History) {
+			change.Plan.Facts = append(change.Plan.Facts, a.style().EditedHistory(change.History)...)
+		}
 	} else {
 		change.Changes = apiview.SettingChanges(edited.Old, edited.Task.Settings)
 	}
@@ -87,14 +91,17 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	return change, nil
 }
 
-// editFacts lists the changed settings and the snapshots that they delete.
-func (a *API) editFacts(edited tasks.Edited) []control.Fact {
+// editFacts lists the changed settings and the snapshots that they delete. prunes may be nil.
+func editFacts(edited tasks.Edited, prunes *control.Pruning) []control.Fact {
 	facts := apiview.SettingChanges(edited.Old, edited.Task.Settings)
-	if prunes := a.showPruning(edited.Prunes); prunes != nil {
+	if prunes != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: say.Pruning(*prunes)})
 	}
 	return facts
 }
+
+// style returns the style for the facts of a plan that have times.
+func (a *API) style() say.Style { return say.Style{Zone: a.Zone()} }
 
 // showChange renders the result of a command. dryRun is nil for a real one.
 func (a *API) showChange(c tasks.Change, dryRun *control.Plan) control.TaskChange {

@@ -40,6 +40,7 @@ func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere 
 	shown := control.Tidied{
 		Appliance: a.Name(), Policies: result.Policies, Tasks: result.Tasks, Deleted: []control.Leftover{}, Kept: []control.Leftover{},
 	}
+	shown.History = a.svc.View.History(result.Loss)
 	for _, item := range result.Items {
 		leftover := control.Leftover{
 			Kind: leftoverKinds[item.Kind], Name: item.Name, Pool: item.Pool, Snapshots: int64(item.Snapshots), LastCopy: item.LastCopy,
@@ -60,7 +61,7 @@ func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere 
 	}
 	shown.Next = control.NextOf(next)
 	if plan != nil && shown.ChangesAnything() {
-		plan.Facts = say.Tidying(shown)
+		plan.Facts = append(say.Tidying(shown), a.style().DeletedHistory(shown.History)...)
 		shown.Plan = plan
 	}
 	return shown

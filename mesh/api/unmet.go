@@ -27,6 +27,9 @@ func unmetWarnings(c policy.Change) (warnings []string) {
 	if len(c.Unmet.OwnTasks) > 0 {
 		warnings = append(warnings, "these tasks keep their own settings until you edit them: "+btrfs.Some(c.Unmet.OwnTasks))
 	}
+	if len(c.Unmet.OtherTasks) > 0 {
+		warnings = append(warnings, otherTasksWarning(c.Unmet.OtherTasks))
+	}
 	if c.Unmet.ReplaceAfter {
 		warnings = append(warnings, "--replace-after has no effect, because the policy names its places")
 	}
@@ -47,4 +50,17 @@ func unmetByTask(t state.Task, requested task.Settings) []string {
 		return []string{noDeltaInVault}
 	}
 	return nil
+}
+
+// otherTasksWarning names the command that changes the first of some copies that a policy counts, but does not maintain.
+func otherTasksWarning(others []state.Task) string {
+	var names []string
+	for _, t := range others {
+		names = append(names, t.Name)
+	}
+	command := shell.Command("sudo btrmesh task edit %s", others[0].Name)
+	if others[0].Policy != "" {
+		command = shell.Command("sudo btrmesh policy edit %s", others[0].Policy)
+	}
+	return "the policy does not maintain " + btrfs.Some(names) + "; give the same options to " + command
 }

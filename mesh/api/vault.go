@@ -239,6 +239,10 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 		return control.VaultChange{}, fail.VaultNotFound(req.Vault)
 	}
 	v := all[i]
+	account, err := a.svc.Snapshots.LeavingPlace(ctx, model.VaultPool(v.Name))
+	if err != nil {
+		return control.VaultChange{}, err
+	}
 	if err := a.svc.VaultJobs.Remove(ctx, v.Name, req.DryRun); err != nil {
 		return control.VaultChange{}, err
 	}
@@ -246,6 +250,10 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 	change.Warnings = []string{"afterwards, only the recovery sheet opens it"}
 	if !v.Confirmed {
 		change.Warnings = append(change.Warnings, "its key has not been confirmed, so you may not have that sheet")
+	}
+	change.History = a.svc.View.History(account)
+	if req.DryRun {
+		change.Plan.Facts = append(change.Plan.Facts, a.style().VaultHistory(change.History)...)
 	}
 	return change, nil
 }

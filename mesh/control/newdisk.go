@@ -6,6 +6,8 @@ import "time"
 type DiskMove struct {
 	Shares []CopiedShare `json:"shares"` // outer before nested
 	Places []Resend      `json:"places"`
+
+	History *HistoryChange `json:"history,omitempty"` // the snapshots that stay behind on the former disk
 }
 
 // LeftOut returns the names of the shares that do not continue.

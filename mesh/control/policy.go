@@ -18,6 +18,8 @@ type Policy struct {
 	Skipped   []SkippedShare `json:"skipped,omitempty"`
 	Unmatched []string       `json:"unmatched,omitempty"` // patterns that match no share at present
 	Warnings  []string       `json:"warnings,omitempty"`  // about the selected shares
+
+	Exceptions []Exception `json:"exceptions,omitempty"`
 }
 
 // WantedCopies returns how many copies must be current. Of rotating disks, one is enough.
@@ -89,6 +91,8 @@ type PolicyChange struct {
 
 	Loads   []PlaceLoad   `json:"loads,omitempty"`
 	Ignored *IgnoredFiles `json:"ignored,omitempty"`
+
+	History *HistoryChange `json:"history,omitempty"` // of its existing tasks
 }
 
 // PlaceLoad sums up the first copies that a change of a policy wants in one place. Its estimates ignore compression.
@@ -200,4 +204,6 @@ type Applied struct {
 	Changed  bool     `json:"changed"`
 	Changes  []Fact   `json:"changes"`
 	Warnings []string `json:"warnings,omitempty"`
+
+	History *HistoryChange `json:"history,omitempty"`
 }

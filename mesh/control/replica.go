@@ -115,6 +115,8 @@ type DeletedReplica struct {
 	Plan      *Plan     `json:"plan,omitempty"`
 	// LeftOutElsewhere names patterns of the remaining copies, if each of those may lack files that this one has.
 	LeftOutElsewhere string `json:"left_out_elsewhere,omitempty"`
+
+	History *HistoryChange `json:"history,omitempty"`
 }
 
 // ReverseReplica adds a task that replicates a promoted share back to its old source. Pool is a pool on that

@@ -126,4 +126,6 @@ type SnapshotChange struct {
 	Hints     []string `json:"hints,omitempty"` // commands that pin or unpin the snapshot on the targets too
 	Plan      *Plan    `json:"plan,omitempty"`
 	PinnedIn  []string `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
+
+	History *HistoryChange `json:"history,omitempty"` // of a deletion
 }

@@ -205,6 +205,8 @@ type TaskChange struct {
 
 	Caveats []string      `json:"caveats,omitempty"` // as in PolicyChange
 	Ignored *IgnoredFiles `json:"ignored,omitempty"`
+
+	History *HistoryChange `json:"history,omitempty"` // of an edit
 }
 
 // Handover is the progress of a handover. Run is the latest of the runs that precede it, during which the

@@ -47,6 +47,8 @@ type Tidied struct {
 	Kept      []Leftover `json:"kept"`
 	Next      *Next      `json:"next,omitempty"` // the same job on other appliances
 	Plan      *Plan      `json:"plan,omitempty"`
+
+	History *HistoryChange `json:"history,omitempty"`
 }
 
 // ChangesAnything reports whether t stops or deletes something.

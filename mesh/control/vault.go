@@ -99,6 +99,8 @@ type VaultChange struct {
 
 	Warnings []string `json:"warnings,omitempty"`
 	Plan     *Plan    `json:"plan,omitempty"`
+
+	History *HistoryChange `json:"history,omitempty"` // of a removal: the snapshots that only the recovery sheet opens afterwards
 }
 
 // VaultSheet has all that a recovery needs, apart from the credentials of a bucket or a server.

@@ -38,7 +38,7 @@ func (s Style) DiskMove(m control.DiskMove) (facts []control.Fact) {
 		}
 		add(name, "%s", s.resend(place))
 	}
-	return facts
+	return append(facts, s.formerDiskHistory(m.History)...)
 }
 
 func (s Style) resend(r control.Resend) string {

@@ -26,7 +26,15 @@ func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 	if c.Prunes != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
 	}
-	return facts
+	return s.forOwner(append(facts, s.EditedHistory(c.History)...), c.History)
+}
+
+// forOwner applies OnlyChanges unless a script reads the facts.
+func (s Style) forOwner(facts []control.Fact, h *control.HistoryChange) []control.Fact {
+	if s.Owner == "" {
+		return facts
+	}
+	return OnlyChanges(facts, h)
 }
 
 // Warnings makes a fact of each warning.

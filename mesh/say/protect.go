@@ -57,7 +57,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		text := shell.Command("the vault counts once you have entered its key: sudo btrmesh vault confirm %s", vault)
 		facts = append(facts, control.Fact{Name: "warning", Text: text})
 	}
-	return facts
+	return s.forOwner(facts, p.History)
 }
 
 // Uncopied lists the data that a policy cannot copy.

@@ -29,6 +29,7 @@ type shownPolicyPage struct {
 	Shortages []shortage
 	Keeps     []keptPoints
 	Settings  []control.Fact
+	Own       []ownSettings
 	Page      paged[control.PolicyShare]
 }
 
@@ -37,6 +38,9 @@ type shortage struct {
 	Reason, Shares string
 	Hints          []string
 }
+
+// ownSettings is a copy whose settings do not all come from its policy.
+type ownSettings struct{ Share, Place, Task, Settings string }
 
 // keptPoints describes the retention in one kind of place.
 type keptPoints struct{ Where, Outlook, Rules string }
@@ -151,8 +155,12 @@ func (s *Server) policy(r *http.Request) (any, error) {
 		return nil, err
 	}
 	l := s.locale()
+	var own []ownSettings
+	for _, e := range p.Exceptions {
+		own = append(own, ownSettings{Share: e.Share, Place: l.Target(e.Place), Task: e.Task, Settings: say.OwnSettings(e)})
+	}
 	return shownPolicyPage{
-		shownPolicy: l.showPolicy(p), Shortages: shortagesOf(p), Settings: otherSettings(p),
+		shownPolicy: l.showPolicy(p), Shortages: shortagesOf(p), Settings: otherSettings(p), Own: own,
 		Keeps: []keptPoints{
 			{"In each copy", l.outlook(p.KeepTarget, p.TaskSettings), describeKeep(p.KeepTarget)},
 			{"On this appliance", l.outlook(p.SourceRetention(), p.TaskSettings), describeKeep(p.SourceRetention())},

@@ -166,10 +166,10 @@ func (s *Server) editPolicy(r *http.Request) (*form, error) {
 	e, fields := newPolicyEditor(p, choices)
 	return &form{
 		Title: "Settings of " + p.Name, Button: "Save", Fields: fields,
-		Intro: []string{"Changes apply to all shares of this policy."},
+		Intro: []string{"Changes apply to all shares of this policy. A share that you have given a longer history keeps it."},
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := s.API.EditPolicy(ctx, e.request(dryRun))
-			return append(s.describePolicyChange(change), s.locale().pruningFacts(change.Prunes)...), err
+			return s.describePolicyChange(change), err
 		},
 		warn: func(ctx context.Context) ([]string, error) {
 			change, err := s.API.EditPolicy(ctx, e.request(dryRun))
@@ -224,7 +224,8 @@ func (s *Server) apply(*http.Request) (*form, error) {
 		}},
 		warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.Apply(ctx, control.Apply{TOML: document, Dry: dryRun})
-			return append(factLines(would.Changes), would.Warnings...), err
+			l := s.locale()
+			return slices.Concat(factLines(would.Changes), factLines(l.historyFacts(l.EditedHistory(would.History))), would.Warnings), err
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			applied, err := s.API.Apply(ctx, control.Apply{TOML: document})

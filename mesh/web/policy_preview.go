@@ -53,7 +53,11 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 	}
 	facts = append(facts, say.IgnoredFiles(change.Ignored, s.locale().Amount)...)
 	facts = append(facts, say.Warnings(slices.Concat(p.Warnings, change.Caveats))...)
-	return slices.Concat(facts, skippedFacts(p), l.retentionFacts(p.TaskSettings, false), vaultIntervalFacts(p.To, p.TaskSettings))
+	changes := l.changeFacts(change.History, change.Prunes)
+	if onlySettings := len(changes) > 0 && len(change.Placed)+len(change.Archived) == 0; onlySettings {
+		return slices.Concat(changes, facts[1:], vaultIntervalFacts(p.To, p.TaskSettings))
+	}
+	return slices.Concat(facts, skippedFacts(p), l.retentionFacts(p.TaskSettings, false), changes, vaultIntervalFacts(p.To, p.TaskSettings))
 }
 
 // placementFacts lists the new copies by place.

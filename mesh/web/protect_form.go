@@ -56,14 +56,7 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 				return nil, err
 			}
 			facts := slices.Concat([]control.Fact{{Name: "policy", Text: change.Policy.Name}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
-			facts = append(facts, say.Uncopied(change)...)
-			if len(change.OtherTasks) > 0 {
-				facts = append(facts, control.Fact{Name: "unchanged", Text: someNames(change.OtherTasks) + ", which no policy manages"})
-			}
-			if change.Created {
-				return facts, nil
-			}
-			return append(facts, s.locale().pruningFacts(change.Prunes)...), nil
+			return append(facts, say.Uncopied(change)...), nil
 		},
 		warn: func(ctx context.Context) ([]string, error) {
 			change, err := protect(ctx, dryRun)

@@ -227,6 +227,7 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 	if warning := say.OnlyBackupOfIgnored(would); warning != "" {
 		intro = append(intro, "Warning: "+warning+".")
 	}
+	intro = append(intro, s.locale().lostHistory(would.History)...)
 	name := s.locale().CopyName(address)
 	return &form{
 		Title: "Delete " + name + "?", Intro: intro, Button: "Delete copy", Danger: true,

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 	"btrmesh/state/task"
 )
 
@@ -42,10 +43,30 @@ func (l locale) outlook(policy string, settings task.Settings) string {
 	return points + ", going back " + l.Span(l.Now.Sub(history.Oldest))
 }
 
-// pruningFacts names the restore points that a change of retention deletes. p is nil if it keeps at least as many.
+// changeFacts describes an edit of settings: what changes in each place, and which restore points that deletes.
+func (l locale) changeFacts(h *control.HistoryChange, p *control.Pruning) []control.Fact {
+	return append(l.historyFacts(l.EditedHistory(h)), l.pruningFacts(p)...)
+}
+
+// historyFacts gives the facts about a control.HistoryChange the words of a page.
+func (l locale) historyFacts(facts []control.Fact) []control.Fact {
+	facts = withoutHints(facts)
+	for i, f := range facts {
+		facts[i].Name = l.Target(f.Name)
+		facts[i].Text = l.names.ForPage(f.Text, l.When)
+	}
+	return facts
+}
+
+// lostHistory has a sentence for each period that no place keeps after a deletion.
+func (l locale) lostHistory(h *control.HistoryChange) []string {
+	return say.Texts(l.historyFacts(l.DeletedHistory(h)))
+}
+
+// pruningFacts names the restore points that a change of retention deletes. p may be nil.
 func (l locale) pruningFacts(p *control.Pruning) []control.Fact {
 	if !p.MayDelete() {
-		return []control.Fact{{Name: "deleted", Text: "No existing restore point"}}
+		return nil
 	}
 	facts := []control.Fact{{Name: "deleted", Text: l.pruningTotal(*p)}}
 	if p.Listed == nil {

@@ -126,12 +126,20 @@ func (s *Server) acknowledgeSnapshot(r *http.Request) (*form, error) {
 
 func (s *Server) deleteSnapshot(r *http.Request) (*form, error) {
 	what, err := s.describeSnapshot(r)
+	if err != nil {
+		return nil, err
+	}
 	req := control.DeleteSnapshots{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
+	intro := []string{"This deletes it on " + s.API.Name() + " and cannot be undone. The other places keep theirs."}
+	trial := req
+	trial.Dry = dryRun
+	if would, err := s.API.DeleteSnapshots(r.Context(), trial); err == nil { // submitting the form shows a refusal
+		intro = append(intro, s.locale().lostHistory(would.History)...)
+	}
 	return &form{
-		Title: "Delete " + what + "?", Button: "Delete restore point", Danger: true,
-		Intro:  []string{"This deletes it on " + s.API.Name() + " and cannot be undone. The other places keep theirs."},
+		Title: "Delete " + what + "?", Button: "Delete restore point", Danger: true, Intro: intro,
 		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
-	}, err
+	}, nil
 }
 
 func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
@@ -150,7 +158,8 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
 		warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.DeleteSnapshots(ctx, control.DeleteSnapshots{Share: req.Share, Before: req.Before, Dry: dryRun})
 			count := control.Count(int64(len(would.Snapshots)), "restore point")
-			return []string{"This deletes " + count + " on " + s.API.Name() + " and cannot be undone."}, err
+			warning := "This deletes " + count + " on " + s.API.Name() + " and cannot be undone."
+			return append([]string{warning}, s.locale().lostHistory(would.History)...), err
 		},
 		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
 	}, nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"slices"
 	"strings"
 
 	"btrmesh/internal/snapshot/model"
@@ -76,7 +75,11 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 			change, err := edit(ctx, dryRun)
 			l := s.locale()
 			leftOut := append(say.IgnoredFiles(change.Ignored, l.Amount), say.Warnings(change.Caveats)...)
-			return slices.Concat(l.retentionFacts(settings.settings(), t.LocalOnly), l.pruningFacts(change.Prunes), leftOut), err
+			facts := l.changeFacts(change.History, change.Prunes)
+			if wanted := settings.settings(); wanted.KeepTarget != t.KeepTarget {
+				facts = append(facts, control.Fact{Name: "kept in each copy", Text: l.outlook(wanted.KeepTarget, wanted)})
+			}
+			return append(facts, leftOut...), err
 		},
 		warn: func(ctx context.Context) ([]string, error) {
 			change, err := edit(ctx, dryRun)

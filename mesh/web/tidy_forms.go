@@ -56,6 +56,7 @@ func (s *Server) tidyingForm(
 	for _, fact := range withoutHints(say.Tidying(would)) {
 		f.Intro = append(f.Intro, sentence(fact.Name+" "+fact.Text))
 	}
+	f.Intro = append(f.Intro, s.locale().lostHistory(would.History)...)
 	f.submit = func(ctx context.Context) (outcome, error) {
 		made, err := run(ctx, control.Dry{DryRun: !would.ChangesAnything()})
 		result := outcome{Notice: success, Hints: made.Next.Commands(), next: "/shares"}

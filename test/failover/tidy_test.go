@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 func tidyUp(m *meshtest.Member, shares ...string) control.Tidied {
@@ -65,6 +66,29 @@ func TestTidy_DeletesWhatAFailbackLeaves(t *testing.T) {
 			})
 		})
 	}
+}
+
+//test:full
+func TestTidy_NamesTheHistoryOfTheStandIn(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Grant(b)
+		a.HandOverAll(b)
+		b.Succeeds(b.TryFailover(a))
+		for _, version := range []string{"draft", "second draft", "final"} {
+			time.Sleep(time.Minute)
+			b.Write("docs", map[string]string{"letter": version})
+			b.WantSynced()
+		}
+		b.HandOverAll(a)
+		a.Succeeds(a.TryFailback(b))
+		a.WantSynced()
+		tidyUp(b)
+		done := tidyUp(a)
+		lost := strings.Join(say.Texts(say.Style{}.DeletedHistory(done.History)), "\n")
+		if !strings.Contains(lost, "docs: no place keeps its ") {
+			t.Errorf("the result names no lost period of docs: %q", lost)
+		}
+	})
 }
 
 func TestTidy_LeavesAnOpenFailoverAlone(t *testing.T) {

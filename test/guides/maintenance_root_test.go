@@ -55,6 +55,24 @@ func TestGuide_BiggerDataDisk(t *testing.T) {
 }
 
 //test:full
+func TestAdoptCopies_NamesAPinThatOnlyTheOldDiskHas(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	r.A.Must("protect", "--keep-target", "1", "--yes")
+	r.A.Must("snapshot", "create", "photos", "--pin")
+	pinned := r.B.SnapshotNames("photos@nas-a")[0]
+	r.Write(r.A, "second")
+	r.A.Must("sync")
+	old := r.A.Pool.Path()
+	r.A.ReplaceDisk()
+	r.A.InPool(`btrfs -q subvolume create photos; btrfs -q subvolume create photos/raw; cp -a "` + old + `/photos" .`)
+	plan := r.A.Must("pool", "adopt", "tank", "--copied", "--dry-run")
+	if !strings.Contains(plan, "photos: only the old disk has its snapshot of ") || !strings.Contains(plan, "Pinned: "+pinned) {
+		t.Errorf("the plan omits the pinned snapshot %s:\n%s", pinned, plan)
+	}
+}
+
+//test:full
 func TestGuide_ReinstalledSecondNAS(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)

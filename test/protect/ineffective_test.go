@@ -71,9 +71,11 @@ func TestStatus_NotesRulesThatKeepOneSnapshot(t *testing.T) {
 		want("policy edit everything --keep-target 1y", 1)
 		want("task edit", 0)
 		a.Set("docs-nas-b", `{"keep_target":"5y"}`)
-		want("policy edit", 0)
-		want("task edit photos-nas-b --keep-target 1y", 1)
+		want("policy edit everything --keep-target 1y", 1)
 		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("1y")}})
 		want("--keep-target", 0)
+		wantRules(a, "docs-nas-b", "yearly=7")
+		a.Set("photos-nas-b", `{"keep_target":"yearly=1"}`)
+		want("task edit photos-nas-b --keep-target 1y", 1)
 	})
 }

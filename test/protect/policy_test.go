@@ -90,7 +90,7 @@ func TestPolicy_EditCountsSnapshotsOfAllTasks(t *testing.T) {
 			Name: "everything", Set: task.Patch{KeepSource: new(int64(1)), KeepTarget: new("1")}, Dry: control.Dry{DryRun: true},
 		})
 		a.Check(err)
-		if got := say.Pruning(*change.Prunes); !strings.Contains(got, "2 snapshots on the source and 4 snapshots on the target") {
+		if got := say.Pruning(*change.Prunes); !strings.Contains(got, "1 snapshot on the source and 4 snapshots on the target") { // both tasks hold it
 			f.T.Error(got)
 		}
 	})

@@ -263,3 +263,37 @@ func TestThin_PausesAfterFreeingNothingEvenAcrossARestart(t *testing.T) {
 	a.Must("sync")
 	p.check()
 }
+
+//test:long
+func TestThin_IsOfferedOnlyIfItMakesRoom(t *testing.T) {
+	for name, newPlace := range map[string]func(*testing.T) *thinnedPlace{"pool": newThinnedPool, "vault": newThinnedVault} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			a := p.source
+			p.fill()
+			policy := strings.Fields(a.Must("policy", "list", "--no-header"))[0]
+			a.Must("policy", "edit", policy, "--when-full", "stop")
+			before := p.snapshots()
+
+			lab.Fill(t, p.path(""), "film", 13*p.videoBytes)
+			if _, diag, code := a.Run("sync"); code == 0 || !strings.Contains(diag, "photos has grown the most") || strings.Contains(diag, "--when-full") {
+				t.Fatalf("with a film that cannot fit, sync exits with %d:\n%s", code, diag)
+			}
+			lab.MustRun(t, "rm", p.path("film"))
+			a.Must("sync")
+
+			p.videoBytes *= 3
+			p.replaceVideo()
+			hint := "sudo btrmesh policy edit " + policy + " --when-full thin\n"
+			if _, diag, code := a.Run("sync"); code == 0 || !strings.Contains(diag, hint) || p.hasLost(before) {
+				t.Fatalf("with a video that can fit, sync exits with %d, and %v became %v:\n%s", code, before, p.snapshots(), diag)
+			}
+			if result := a.Must("policy", "edit", policy, "--when-full", "thin"); !strings.Contains(result, "which makes room") {
+				t.Errorf("the edit says:\n%s", result)
+			}
+			a.Must("sync")
+			p.wantWhole()
+		})
+	}
+}

@@ -209,7 +209,7 @@ func New(a Appliance) *Set {
 	s.Snapshots = snapshots.New(snapshots.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
-		Capture: s.Source.Capture, Send: s.Source.SendWithParts,
+		Capture: s.Source.Capture, Send: s.Source.SendWithParts, Forecast: forecast,
 	})
 	s.Tasks = tasks.New(tasks.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
@@ -223,6 +223,7 @@ func New(a Appliance) *Set {
 		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage, Keys: a.Machine.Keys,
 		Me: a.Me, Name: a.Name, Started: a.Started, Store: a.Store, Pools: a.Pools, Peers: a.Peers, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks, Limits: a.Limits,
+		Snapshots: s.Snapshots,
 	})
 	s.Space = space.New(space.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Contact: s.Contact,
@@ -277,11 +278,11 @@ func New(a Appliance) *Set {
 	})
 	s.NewDisk = newdisk.New(newdisk.Deps{
 		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log,
-		Inventory: s.Inventory, Tasks: s.Tasks, Policies: s.Policies, Storage: s.Storage, Restores: s.Restores,
+		Inventory: s.Inventory, Tasks: s.Tasks, Policies: s.Policies, Storage: s.Storage, Restores: s.Restores, Snapshots: s.Snapshots,
 	})
 	s.Tidy = tidy.New(tidy.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Peers: a.Peers, Runs: a.Runs, Now: a.Now,
-		Inventory: s.Inventory, Tasks: s.Tasks, Policies: s.Policies, Reverts: s.Reverts, Recovery: s.Recovery,
+		Inventory: s.Inventory, Tasks: s.Tasks, Policies: s.Policies, Reverts: s.Reverts, Recovery: s.Recovery, Snapshots: s.Snapshots,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Limits: a.Limits, Restores: s.Restores,
@@ -297,7 +298,7 @@ func New(a Appliance) *Set {
 	})
 	s.Apply = manifest.New(manifest.Deps{
 		Me: a.Me, Store: a.Store, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Now: a.Now,
-		Storage: s.Storage, Tasks: s.Tasks, Policies: s.Policies,
+		Storage: s.Storage, Tasks: s.Tasks, Policies: s.Policies, Snapshots: s.Snapshots,
 	})
 	return s
 }

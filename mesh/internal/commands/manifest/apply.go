@@ -9,8 +9,10 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/pooladmin"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/support/contact"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -27,9 +29,10 @@ type Deps struct {
 	Contact *contact.Service
 	Now     func() time.Time // the wall clock
 
-	Storage  *pooladmin.Service
-	Tasks    *tasks.Service
-	Policies *policy.Service
+	Storage   *pooladmin.Service
+	Tasks     *tasks.Service
+	Policies  *policy.Service
+	Snapshots *snapshots.Service
 }
 
 // Service exports and applies manifests. It is safe for concurrent use.
@@ -61,6 +64,8 @@ type Change struct {
 type Result struct {
 	Changes   []Change
 	Strangers []Appliance // the tables that were ignored, because no other member has their ID
+	Unmatched []Exception // the tables that were ignored, because their policy has no such copy
+	Loss      loss.Account
 }
 
 // PolicyChange is the effect of a [[policy]] table.
@@ -93,7 +98,11 @@ func (svc *Service) Export() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read trust: %w", err)
 	}
-	return Format(policies, u.Tasks, grants, members, svc.Peers.NameOf)
+	overrides, err := state.Read(svc.Store, (*state.Tx).Overrides)
+	if err != nil {
+		return "", fmt.Errorf("read overrides: %w", err)
+	}
+	return Format(Stored{Policies: policies, Tasks: u.Tasks, Overrides: overrides, Grants: grants, Members: members}, svc.Peers.NameOf)
 }
 
 // Apply validates a whole manifest and then makes the changes that it describes. It leaves alone the
@@ -101,6 +110,10 @@ func (svc *Service) Export() (string, error) {
 func (svc *Service) Apply(ctx context.Context, m Manifest, names Names, dry bool) (Result, error) {
 	p := planner{Service: svc, names: names, claimed: map[claim]int{}, batch: new(tasks.Batch), answers: map[certs.ID]bool{}}
 	if err := p.plan(context.WithoutCancel(ctx), m); err != nil {
+		return Result{}, err
+	}
+	account, err := svc.Snapshots.Editing(ctx, p.edits())
+	if err != nil {
 		return Result{}, err
 	}
 	if err := ctx.Err(); err != nil {
@@ -118,5 +131,9 @@ func (svc *Service) Apply(ctx context.Context, m Manifest, names Names, dry bool
 		}
 		changes = append(changes, s.change)
 	}
-	return Result{Changes: changes, Strangers: p.strangers}, nil
+	unmatched, err := p.unmatched(p.policies, dry)
+	if err != nil {
+		return Result{}, &PartialError{Done: len(changes), Err: err}
+	}
+	return Result{Changes: changes, Strangers: p.strangers, Unmatched: unmatched, Loss: account}, nil
 }

@@ -45,23 +45,34 @@ func put[T string | []string | bool | int64](d *document, key string, value T) {
 	d.err = cmp.Or(d.err, toml.NewEncoder(d).Encode(map[string]T{key: value}))
 }
 
-// Format returns the document for the stored state. It omits archived tasks, those that a policy maintains, and
-// recovered ones that wait for trust.
-func Format(
-	policies []state.Policy, tasks []state.Task, grants []state.Grant, members map[certs.ID]policy.Standing, nameOf func(certs.ID) string,
-) (string, error) {
+// Stored is the state that a document describes.
+type Stored struct {
+	Policies  []state.Policy
+	Tasks     []state.Task
+	Overrides state.Overrides
+	Grants    []state.Grant
+	Members   map[certs.ID]policy.Standing
+}
+
+// Format returns the document for the stored state. It omits archived tasks and recovered ones that wait for trust. Of the
+// tasks that a policy maintains, it has only the exceptions.
+func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 	d := new(document)
-	for _, p := range policies {
+	for _, p := range stored.Policies {
 		d.policy(p, nameOf)
+		for _, found := range policy.Deviations(p, stored.Tasks, stored.Overrides) {
+			d.exception(found, nameOf)
+		}
 	}
-	for _, t := range tasks {
+	members := stored.Members
+	for _, t := range stored.Tasks {
 		isOwners := t.Policy == "" && t.RelayedWith == ""
 		if isOwners && !t.Unconfirmed && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
 			d.task(t, nameOf)
 		}
 	}
 	for _, forAll := range []bool{false, true} { // a new grant to one member would inherit from the one for all
-		for _, g := range grants {
+		for _, g := range stored.Grants {
 			if g.IsForAll() == forAll {
 				d.grant(g, members, nameOf)
 			}

@@ -22,6 +22,7 @@ type Manifest struct {
 	Grants     []Grant
 	Tasks      []Task
 	Policies   []Policy
+	Exceptions []Exception
 	Appliances []Appliance
 	Warnings   []string // about values that are likely mistakes
 }
@@ -85,6 +86,9 @@ func Parse(text string) (Manifest, error) {
 		case "policy":
 			m.Policies = append(m.Policies, Policy{Line: t.line, Request: policy.Request{Set: defaults}})
 			set = m.Policies[len(m.Policies)-1].set
+		case "exception":
+			m.Exceptions = append(m.Exceptions, Exception{Line: t.line})
+			set = m.Exceptions[len(m.Exceptions)-1].set
 		case "appliance":
 			m.Appliances = append(m.Appliances, Appliance{Line: t.line})
 			set = m.Appliances[len(m.Appliances)-1].set

@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/pooladmin"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/pools"
@@ -21,6 +22,7 @@ type step struct {
 	claims    []claim
 	unchanged bool
 	change    Change
+	edits     []snapshots.Edit
 	execute   func() error
 }
 
@@ -43,6 +45,9 @@ type planner struct {
 	batch    *tasks.Batch
 	answers  map[certs.ID]bool // by target; see reachable
 
+	policies   []Policy // see withTablesFor
+	exceptions []Exception
+
 	listsHolders bool       // the manifest has [[appliance]] tables, so its policies accept no others
 	unconfirmed  []certs.ID // of those with the key recovered
 	strangers    []Appliance
@@ -59,6 +64,10 @@ func (p *planner) plan(ctx context.Context, m Manifest) error {
 	if err != nil {
 		return err
 	}
+	p.exceptions = m.Exceptions
+	if p.policies, err = p.withTablesFor(m); err != nil {
+		return err
+	}
 	for _, h := range holders {
 		p.restrict(ctx, h)
 	}
@@ -72,13 +81,29 @@ func (p *planner) plan(ctx context.Context, m Manifest) error {
 			return err
 		}
 	}
-	if err := p.planPolicies(ctx, m.Policies, true); err != nil {
+	if err := p.planPolicies(ctx, p.policies, true); err != nil {
 		return err
 	}
 	for _, h := range holders {
 		p.admit(ctx, h)
 	}
-	return p.planPolicies(ctx, m.Policies, false)
+	return p.planPolicies(ctx, p.policies, false)
+}
+
+// edits returns the new settings of existing tasks. If two steps edit a task, the later one counts.
+func (p *planner) edits() (edits []snapshots.Edit) {
+	index := map[string]int{}
+	for _, s := range p.steps {
+		for _, e := range s.edits {
+			if i, isEdited := index[e.Task.Name]; isEdited {
+				edits[i] = e
+				continue
+			}
+			index[e.Task.Name] = len(edits)
+			edits = append(edits, e)
+		}
+	}
+	return edits
 }
 
 // readState reads once what all tables are compared with.
@@ -189,6 +214,10 @@ func (p *planner) planPolicy(ctx context.Context, table Policy, exists bool) (st
 	}
 	req := table.Request
 	req.Targets = targets
+	req.IsAccounted = true
+	if _, req.Exceptions, err = p.exceptionsOf(table.Name); err != nil {
+		return step{}, err
+	}
 	req.KeepHolders = p.listsHolders
 	req.Unconfirmed = p.unconfirmed
 	set := p.Policies.Add
@@ -201,7 +230,7 @@ func (p *planner) planPolicy(ctx context.Context, table Policy, exists bool) (st
 	}
 	return step{
 		claims:    []claim{{kind: "policy", name: req.Name}},
-		unchanged: would.Unchanged, change: Change{Policy: &PolicyChange{Change: would, Added: !exists}},
+		unchanged: would.Unchanged, change: Change{Policy: &PolicyChange{Change: would, Added: !exists}}, edits: would.Edits,
 		execute: func() error {
 			_, err := set(ctx, req, false)
 			return err

@@ -72,7 +72,7 @@ func readTables(content []byte) (tables []table, err error) {
 }
 
 func errUnknownTable() error {
-	return control.Usage("expected [[policy]], [[task]], [[grant]] or [[appliance]].")
+	return control.Usage("expected [[policy]], [[exception]], [[task]], [[grant]] or [[appliance]].")
 }
 
 func (t *table) add(f field, value *unstable.Node) error {

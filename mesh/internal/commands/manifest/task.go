@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/state"
@@ -107,8 +108,14 @@ func (p *planner) planTaskEdit(ctx context.Context, t Task, old state.Task) (ste
 	if err != nil {
 		return step{}, err
 	}
+	var edits []snapshots.Edit
+	if would.Edit != nil {
+		if edits, err = p.Tasks.PlanEdit(old, t.Set); err != nil {
+			return step{}, err
+		}
+	}
 	return step{
-		claims:    []claim{{kind: "task", name: old.Name}},
+		claims: []claim{{kind: "task", name: old.Name}}, edits: edits,
 		unchanged: would.Edit == nil && would.Enabled == nil, change: Change{Task: &would},
 		execute: func() error {
 			_, err := p.editTask(ctx, t, old, false)
@@ -120,7 +127,7 @@ func (p *planner) planTaskEdit(ctx context.Context, t Task, old state.Task) (ste
 func (p *planner) editTask(ctx context.Context, t Task, old state.Task, dry bool) (TaskChange, error) {
 	change := TaskChange{Name: old.Name}
 	if t.Set != (task.Patch{}) {
-		edited, err := p.Tasks.Edit(ctx, old, t.Set, dry)
+		edited, err := p.Tasks.StoreEdit(old, t.Set, dry)
 		if err != nil {
 			return TaskChange{}, err
 		}

@@ -13,9 +13,11 @@ import (
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/pooladmin"
 	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -32,6 +34,7 @@ type Deps struct {
 	Policies  *policy.Service
 	Storage   *pooladmin.Service
 	Restores  *restore.Service
+	Snapshots *snapshots.Service
 }
 
 // Service is safe for concurrent use.
@@ -45,6 +48,7 @@ type Move struct {
 	pooladmin.Adoption
 	Shares []Copy // outer before nested; none if all have continued already
 	Places []Resend
+	Loss   loss.Account // of the snapshots on the former disk
 }
 
 // Continue adopts the disk of a pool, if necessary, and makes the subvolumes on it continue the shares of the same names.

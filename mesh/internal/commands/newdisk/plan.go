@@ -101,7 +101,8 @@ func (svc *Service) plan(ctx context.Context, v pools.View) (Move, error) {
 		}
 	}
 	move.Places = svc.resends(ctx, move.Shares)
-	return move, nil
+	move.Loss, err = svc.leftBehind(ctx, disk, slices.Concat(groups...))
+	return move, err
 }
 
 // isLeftOutWithOuter reports whether c is missing because a share around it is.

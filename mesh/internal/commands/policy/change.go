@@ -1,22 +1,21 @@
 package policy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // Change is the result of adding, editing or removing a policy.
@@ -26,8 +25,9 @@ type Change struct {
 	Accepted  []certs.ID // the holders that this change trusts for the first time
 	Placed    []Placed
 	Demands   []placement.Demand
-	Archived  []string       // names of tasks
-	Prunes    *tasks.Pruning // over all its tasks; nil unless retention is reduced
+	Archived  []string         // names of tasks
+	Edits     []snapshots.Edit // of existing tasks
+	Loss      loss.Account     // of Edits; a Preview leaves that to its caller
 	Unmet     Unmet
 }
 
@@ -71,19 +71,41 @@ func (svc *Service) storeNew(ctx context.Context, r *records, req Request, dry b
 	if err != nil {
 		return Change{}, err
 	}
+	revisions, err := r.planRevisions(p, p, req)
+	if err != nil {
+		return Change{}, err
+	}
 	accepted, err := svc.takeConsent(ctx, r, req, p, dry)
 	if err != nil {
 		return Change{}, err
 	}
+	change := Change{Status: Status{Policy: p}, Accepted: accepted}
+	if change.Edits, change.Loss, err = svc.account(ctx, req, revisions); err != nil {
+		return Change{}, err
+	}
+	// The policy is stored first, so that no task names one that does not exist.
 	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
 		return Change{}, fmt.Errorf("store policy: %w", err)
 	}
 	r.policies = append(r.policies, p)
-	return Change{Status: Status{Policy: p}, Accepted: accepted}, nil
+	if _, err := svc.reviseTasks(r, revisions, dry); err != nil {
+		return Change{}, err
+	}
+	return change, nil
 }
 
-// Edit changes a policy. The changed settings also apply to its tasks, and the tasks of shares or targets
-// that it no longer selects are archived.
+// account returns the new settings of the revised tasks, and what they lose.
+func (svc *Service) account(ctx context.Context, req Request, revisions []tasks.Revision) ([]snapshots.Edit, loss.Account, error) {
+	edits := tasks.Edits(revisions)
+	if req.IsAccounted {
+		return edits, loss.Account{}, nil
+	}
+	account, err := svc.Snapshots.Editing(ctx, edits)
+	return edits, account, err
+}
+
+// Edit changes a policy. Its tasks follow the changed settings, as in effective.Settings.Follow, and the tasks of
+// shares or targets that it no longer selects are archived.
 func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, error) {
 	r, done, err := svc.begin(ctx)
 	if err != nil {
@@ -111,7 +133,11 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	if err != nil {
 		return Change{}, err
 	}
-	change := Change{Status: Status{Policy: p}, Unchanged: SameRules(old, p) && old.Disabled == p.Disabled}
+	revisions, err := r.planRevisions(old, p, req)
+	if err != nil {
+		return Change{}, err
+	}
+	change := Change{Status: Status{Policy: p}, Unchanged: SameRules(old, p) && old.Disabled == p.Disabled && len(revisions) == 0}
 	if change.Unchanged {
 		return change, nil
 	}
@@ -120,11 +146,10 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 			return Change{}, err
 		}
 	}
-	revisionOf := func(t state.Task) tasks.Revision { return follow(t, old, p) }
-	if change.Prunes, err = svc.Tasks.Pruning(ctx, r.tasksOf(p.Name), revisionOf); err != nil {
+	if change.Edits, change.Loss, err = svc.account(ctx, req, revisions); err != nil {
 		return Change{}, err
 	}
-	if change.Archived, err = svc.reviseTasks(*r, p.Name, revisionOf, dry); err != nil {
+	if change.Archived, err = svc.reviseTasks(r, revisions, dry); err != nil {
 		return Change{}, err
 	}
 	// The policy is stored last, so that repeating an interrupted edit completes it.
@@ -142,65 +167,6 @@ func SameRules(a, b state.Policy) bool {
 	return sameShares && sameHolders && len(setting.Changed(a.Settings, b.Settings)) == 0
 }
 
-// follow returns what the edit of a policy does to one of its tasks.
-func follow(t state.Task, old, p state.Policy) tasks.Revision {
-	share := placement.Share{Name: t.Share, PoolName: t.PoolName}
-	deselected := placement.Selects(old, share) && !placement.Selects(p, share)
-	place := state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}
-	isNamed := slices.Contains(p.Targets, place) || slices.Contains(p.Targets, place.Holder())
-	retargeted := len(p.Targets) > 0 && !slices.Equal(old.Targets, p.Targets) && !isNamed
-	revision := tasks.Revision{Task: t.Name, Changed: setting.Changed(old.Settings, p.Settings), Settings: p.Settings}
-	switch phase := lifecycle.PhaseOf(t); {
-	case phase != task.Active && phase != task.Disabled: // a failover is the operator's business
-	case deselected || retargeted:
-		return tasks.Revision{Task: t.Name, Commands: []lifecycle.Event{lifecycle.Archive}}
-	case t.Unconfirmed: // it follows the policy once its target is trusted
-	case p.Disabled && !old.Disabled:
-		revision.Commands = []lifecycle.Event{lifecycle.Disable}
-	case old.Disabled && !p.Disabled:
-		revision.Commands = []lifecycle.Event{lifecycle.Enable}
-	}
-	return revision
-}
-
-// tasksOf returns the tasks of a policy that are not archived.
-func (r records) tasksOf(policy string) []state.Task {
-	return seq.Filter(r.tasks, func(t state.Task) bool { return t.Policy == policy && t.Phase != task.Archived })
-}
-
-// reviseTasks revises the tasks of a policy, in the store and in r, and returns those that it archived.
-// Each set changes as a whole. One transaction could not hold all the tasks of a large policy.
-func (svc *Service) reviseTasks(r records, policy string, revisionOf func(state.Task) tasks.Revision, dry bool) ([]string, error) {
-	sets := map[btrfs.UUID][]tasks.Revision{}
-	for _, t := range r.tasksOf(policy) {
-		set := cmp.Or(t.Set, t.ShareUUID)
-		sets[set] = append(sets[set], revisionOf(t))
-	}
-	defer svc.Store.FlushMirror()
-	revised := map[string]state.Task{}
-	for _, revisions := range sets {
-		members, err := svc.Tasks.Revise(revisions, dry)
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range members {
-			revised[t.Name] = t
-		}
-	}
-	var archived []string
-	for i, old := range r.tasks {
-		t, ok := revised[old.Name]
-		if !ok {
-			continue
-		}
-		r.tasks[i] = t
-		if t.Phase == task.Archived {
-			archived = append(archived, t.Name)
-		}
-	}
-	return archived, nil
-}
-
 // Remove removes a policy. Unless keepTasks is set, it archives its tasks.
 func (svc *Service) Remove(ctx context.Context, name string, keepTasks, dry bool) (Change, error) {
 	r, done, err := svc.begin(ctx)
@@ -212,13 +178,15 @@ func (svc *Service) Remove(ctx context.Context, name string, keepTasks, dry bool
 	if err != nil {
 		return Change{}, err
 	}
-	archived, err := svc.reviseTasks(r, p.Name, func(t state.Task) tasks.Revision {
-		revision := tasks.Revision{Task: t.Name, Release: true}
+	var revisions []tasks.Revision
+	for _, t := range r.tasksOf(p.Name) {
+		revision := tasks.Revision{Task: t, Release: true}
 		if !keepTasks && !lifecycle.PhaseOf(t).InHandover() {
 			revision.Commands = []lifecycle.Event{lifecycle.Archive}
 		}
-		return revision
-	}, dry)
+		revisions = append(revisions, revision)
+	}
+	archived, err := svc.reviseTasks(&r, revisions, dry)
 	if err != nil {
 		return Change{}, err
 	}

@@ -48,7 +48,7 @@ func (svc *Service) ForgetPool(ctx context.Context, name string, dry bool) ([]st
 
 func (svc *Service) archiveAll(all []state.Task, dry bool) error {
 	for _, t := range all {
-		if _, err := svc.Tasks.Revise([]tasks.Revision{{Task: t.Name, Commands: []lifecycle.Event{lifecycle.Archive}}}, dry); err != nil {
+		if _, err := svc.Tasks.Revise([]tasks.Revision{{Task: t, Commands: []lifecycle.Event{lifecycle.Archive}}}, dry); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -50,6 +51,7 @@ type Deps struct {
 
 	Inventory *inventory.Service
 	Tasks     *tasks.Service
+	Snapshots *snapshots.Service
 	Members   *membership.Registry
 	Catalog   *catalog.Catalog
 	Keys      shares.Keys
@@ -77,10 +79,12 @@ func New(d Deps) *Service { return &Service{Deps: d, replaced: make(chan struct{
 
 // records is the stored state that reconciliation depends on. A dry run changes it in memory.
 type records struct {
-	policies []state.Policy
-	tasks    []state.Task
-	peers    []state.Peer
+	policies  []state.Policy
+	tasks     []state.Task
+	peers     []state.Peer
+	overrides state.Overrides
 
+	exceptions   map[string][]Exception  // by policy, for the tasks that are added
 	answers      map[certs.ID]*wire.Info // if not nil, acceptGranters asks each member once; see askHolders
 	plannedPools []string                // see Request.PlannedPools
 	remeasure    bool                    // the owner is told whether the shares fit, so their sizes must be current
@@ -99,7 +103,11 @@ func readRecords(tx *state.Tx) (records, error) {
 	if err != nil {
 		return records{}, fmt.Errorf("read peers: %w", err)
 	}
-	return records{policies: policies, tasks: all, peers: known}, nil
+	overrides, err := tx.Overrides()
+	if err != nil {
+		return records{}, fmt.Errorf("read overrides: %w", err)
+	}
+	return records{policies: policies, tasks: all, peers: known, overrides: overrides}, nil
 }
 
 // peer returns the record of an appliance, which may be empty apart from its ID.

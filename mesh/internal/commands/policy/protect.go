@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/state"
@@ -26,8 +25,7 @@ const (
 // Protected is the result of Protect.
 type Protected struct {
 	Change
-	Created    bool
-	OtherTasks []string // they count as copies, but the requested settings do not apply to them
+	Created bool
 }
 
 // SharedPolicyError means that a request for some shares would change the settings of others too.
@@ -67,7 +65,7 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	r.plannedPools = req.PlannedPools
 	r.remeasure = true
 	o := svc.observe(ctx, r)
-	w := wish{Request: req, shares: shares, policies: r.policies, present: placement.Reconcile(r.policies, o.World, o.tasks)}
+	w := wish{Request: req, shares: shares, policies: r.policies, tasks: r.tasks, present: placement.Reconcile(r.policies, o.World, o.tasks)}
 	w.hasPeers = len(svc.Peers.Others()) > 0
 	if w.isPlain() && slices.ContainsFunc(r.policies, svc.staysHere) && svc.hasGranter(ctx, r) {
 		w.passOver = seq.Filter(r.policies, svc.staysHere)
@@ -79,6 +77,7 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	if err != nil {
 		return Protected{}, err
 	}
+	chosen = w.withTakeOvers(chosen)
 	result := Protected{Created: r.indexOf(chosen.Name) < 0}
 	if result.Created {
 		result.Change, err = svc.add(ctx, r, chosen, dry)
@@ -91,7 +90,6 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	result.Unmet.OtherPolicies = w.passedOver(chosen.Name)
 	isRequested := func(pattern string) bool { return slices.Contains(cleanPatterns(req.Exclude), pattern) }
 	result.Unmet.Folders = seq.Filter(result.Unmet.Folders, isRequested)
-	result.OtherTasks = r.tasksThatDiffer(result.Status, req)
 	return result, nil
 }
 
@@ -99,23 +97,6 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 func (svc *Service) RotatesLocalDisks(p state.Policy) bool {
 	isLocal := func(to state.PolicyTarget) bool { return to.Appliance == svc.Me }
 	return !p.Disabled && p.Settings.MayBeAway() && slices.ContainsFunc(p.Targets, isLocal)
-}
-
-// tasksThatDiffer returns the tasks that count towards p without belonging to it, and lack a setting of req.
-func (r records) tasksThatDiffer(p Status, req Request) []string {
-	counted := map[string]bool{}
-	for _, goal := range p.Goals {
-		for _, t := range goal.Tasks {
-			counted[t.Name] = t.Policy != p.Name
-		}
-	}
-	var names []string
-	for _, t := range r.tasks {
-		if counted[t.Name] && len(setting.Changed(t.Settings, req.Set.Apply(t.Settings))) > 0 {
-			names = append(names, t.Name)
-		}
-	}
-	return names
 }
 
 // staysHere reports whether p sends only to the disks and vaults of this appliance.

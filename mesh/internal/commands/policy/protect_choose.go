@@ -14,6 +14,7 @@ type wish struct {
 	Request
 	shares   []placement.Share
 	policies []state.Policy
+	tasks    []state.Task
 	present  placement.Result
 	rotation *state.Policy // that the targets join; usually nil
 	hasPeers bool
@@ -62,7 +63,7 @@ func (w wish) choose() (Request, error) {
 		if i := slices.IndexFunc(w.policies, func(p state.Policy) bool { return p.Name == w.Name }); i >= 0 {
 			return w.extendNamed(w.policies[i])
 		}
-		return w.create(w.Name), nil
+		return w.continuing(w.create(w.Name)), nil
 	}
 	candidates := seq.Filter(w.policies, w.keepsTargets)
 	if len(w.Targets) == 0 && w.hasPeers { // a vault stands in for no peer
@@ -89,7 +90,10 @@ func (w wish) choose() (Request, error) {
 	if i := slices.IndexFunc(w.policies, lacksPlace); i >= 0 {
 		return w.givePlaceTo(w.policies[i])
 	}
-	return w.create(w.freeName()), nil
+	if i := slices.IndexFunc(w.policies, w.hasExactlyThePlaces); i >= 0 {
+		return w.namePlacesIn(w.policies[i])
+	}
+	return w.continuing(w.create(w.freeName())), nil
 }
 
 // preference ranks policies: enabled ones first, and then those that choose their own targets.

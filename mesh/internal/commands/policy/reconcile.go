@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/mesh/internal/facts/effective"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
@@ -107,9 +108,14 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 	switch c.Action {
 	case placement.Add:
 		share := o.shares[c.Task.Share]
+		settings, err := r.settingsFor(c, share)
+		if err != nil {
+			return err
+		}
 		return svc.Tasks.Place(ctx, batch, tasks.Placement{
 			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
-			Settings: r.settingsFor(c), Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
+			Settings: settings.Settings, Overridden: settings.Overridden,
+			Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})
 	case placement.Archive:
 		_, err := svc.Tasks.Archive(ctx, c.Task.Name, false)
@@ -123,14 +129,20 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 }
 
 // settingsFor returns the settings of the task that c adds.
-func (r records) settingsFor(c placement.Change) task.Settings {
-	if i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like }); i >= 0 {
-		settings := r.tasks[i].Settings
-		settings.AwaySeconds = 0 // it applied to the drained disk
-		settings.AwayMode = ""
-		return settings
+func (r records) settingsFor(c placement.Change, share localShare) (effective.Settings, error) {
+	var p state.Policy // a drain also replaces the tasks that no policy maintains
+	if i := r.indexOf(c.Task.Policy); i >= 0 {
+		p = r.policies[i]
 	}
-	return r.policies[r.indexOf(c.Task.Policy)].Settings
+	added := state.Task{Share: share.Name, PoolName: share.pool.Name, Target: c.Task.Target, TargetPool: c.Task.TargetPool}
+	i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like })
+	if i < 0 {
+		return withExceptions(added, effective.Of(p.Settings, p.Settings, nil), r.exceptions[p.Name])
+	}
+	settings := r.effectiveOf(r.tasks[i], p)
+	settings.AwaySeconds = 0 // it applied to the drained disk
+	settings.AwayMode = ""
+	return settings, nil
 }
 
 func noteFailure(goals []placement.Goal, c placement.Change, err error) {

@@ -16,10 +16,11 @@ import (
 // Status is a policy with the state of its shares.
 type Status struct {
 	state.Policy
-	Holders   []certs.ID // the appliances that it may send to
-	Goals     []placement.Goal
-	Skipped   []placement.Skipped
-	Unmatched []string // patterns that match no share
+	Holders    []certs.ID // the appliances that it may send to
+	Goals      []placement.Goal
+	Skipped    []placement.Skipped
+	Unmatched  []string // patterns that match no share
+	Deviations []Deviation
 }
 
 // Placed is a copy that a change adds.
@@ -45,7 +46,7 @@ func (svc *Service) List(ctx context.Context) ([]Status, error) {
 
 func (svc *Service) status(r records, p state.Policy, result placement.Result) Status {
 	status := Status{
-		Policy: p, Holders: svc.holdersOf(r, p),
+		Policy: p, Holders: svc.holdersOf(r, p), Deviations: Deviations(p, r.tasks, r.overrides),
 		Goals:   seq.Filter(result.Goals, func(g placement.Goal) bool { return g.Policy == p.Name }),
 		Skipped: seq.Filter(result.Skipped, func(s placement.Skipped) bool { return s.Policy == p.Name }),
 	}

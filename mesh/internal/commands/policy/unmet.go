@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,12 +19,14 @@ type Unmet struct {
 	Folders       []string       // exclusions that name no subvolume, so that files at those paths are still copied
 	OtherPolicies []state.Policy // that the request could have meant, and would have changed
 	OwnTasks      []string       // of the policy, which keep other values than the requested ones
+	OtherTasks    []state.Task   // they count as its copies, but do not belong to it, and have other values too
 	ReplaceAfter  bool           // it was requested for a policy that names its targets
 	DeltaOff      bool           // it was requested for a policy that has only vaults
 }
 
 // finishRequest is like finish, and also compares the result with the request.
 func (svc *Service) finishRequest(ctx context.Context, r records, req Request, change Change, dry bool) (Change, error) {
+	r.exceptions = map[string][]Exception{change.Name: req.Exceptions}
 	change = svc.finish(ctx, r, change.Policy, change, dry)
 	if !dry && len(change.Placed) > 0 {
 		var err error
@@ -31,11 +34,16 @@ func (svc *Service) finishRequest(ctx context.Context, r records, req Request, c
 			return Change{}, fmt.Errorf("read tasks: %w", err)
 		}
 	}
+	isNamed := map[string]bool{} // by the account
+	for _, e := range change.Edits {
+		isNamed[e.Task.Name] = len(e.Kept) > 0
+	}
 	for _, t := range r.tasksOf(change.Name) {
-		if wouldChange(req.Set, t.Settings) {
+		if !isNamed[t.Name] && wouldChange(cmp.Or(req.asked, req.Set), t.Settings) {
 			change.Unmet.OwnTasks = append(change.Unmet.OwnTasks, t.Name)
 		}
 	}
+	change.Unmet.OtherTasks = r.tasksThatDiffer(change.Status, cmp.Or(req.asked, req.Set))
 	if len(req.Exclude) > 0 {
 		o := svc.observe(ctx, r)
 		all := slices.Concat(o.Shares, o.ReadOnly)
@@ -80,4 +88,15 @@ func (w wish) passedOver(chosen string) (others []state.Policy) {
 		}
 	}
 	return others
+}
+
+// tasksThatDiffer returns the tasks that count towards p without belonging to it, and lack a requested setting.
+func (r records) tasksThatDiffer(p Status, requested task.Patch) []state.Task {
+	counted := map[string]bool{}
+	for _, goal := range p.Goals {
+		for _, t := range goal.Tasks {
+			counted[t.Name] = t.Policy != p.Name
+		}
+	}
+	return seq.Filter(r.tasks, func(t state.Task) bool { return counted[t.Name] && wouldChange(requested, t.Settings) })
 }

@@ -37,6 +37,9 @@ type Request struct {
 	ReplaceAfterSeconds *int64
 	Enabled             *bool
 	Set                 task.Patch
+	Exceptions          []Exception // they also apply to the tasks that the request adds
+
+	IsAccounted bool // the caller takes the account of Change.Edits itself, together with other edits
 
 	KeepHolders bool       // trust no appliance merely because it grants a pool
 	Unconfirmed []certs.ID // Targets that only a recovery has named, so that naming them implies no trust
@@ -44,6 +47,9 @@ type Request struct {
 	JoinRotation bool     // for Protect: add Targets to the first policy that RotatesLocalDisks accepts, if any
 	ToDisks      bool     // for Protect: Targets were given as mount points, so they are disks that may be unplugged
 	PlannedPools []string // for a dry run of Protect: the pools of the vaults that would be created first
+
+	takesOver []state.Task // of other policies; see withTakeOvers
+	asked     task.Patch   // the settings that change in those
 }
 
 // newPolicy returns the policy that a request adds.

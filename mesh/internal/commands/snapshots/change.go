@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -27,9 +28,10 @@ type Change struct {
 	Snapshots  []string
 	Unchanged  bool
 	Pin        *model.Pin
-	Copies     []Copy      // of a share's snapshot in its places, except those that the change has unpinned
-	Gaps       []model.Gap // the places that the change does not cover
-	Objections []Objection // to a deletion
+	Copies     []Copy       // of a share's snapshot in its places, except those that the change has unpinned
+	Gaps       []model.Gap  // the places that the change does not cover
+	Objections []Objection  // to a deletion
+	Loss       loss.Account // of a deletion
 }
 
 // PinTerms are the options of a new pin.

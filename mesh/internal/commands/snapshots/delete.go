@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
@@ -42,13 +43,18 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 		}
 		removal.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
 		var change Change
+		doomed := Doomed{Subject: s, Origins: []btrfs.UUID{}}
 		for _, item := range removal.Items {
 			if item.Delete {
 				change.Snapshots = append(change.Snapshots, item.Name)
+				doomed.Origins = append(doomed.Origins, item.Origin)
 			}
 			if item.Objection != "" {
 				change.Objections = append(change.Objections, Objection{item.Name, item.Objection, item.Delete})
 			}
+		}
+		if change.Loss, err = svc.Deleting(ctx, doomed); err != nil {
+			return Change{}, err
 		}
 		if dry {
 			return change, nil

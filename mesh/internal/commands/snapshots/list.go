@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/pools"
 
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
@@ -73,10 +74,6 @@ func (svc *Service) list(ctx context.Context, s Subject) (model.Listing[Snapshot
 			continue
 		}
 		asked[route] = true
-		if gap, isUnlisted := svc.Inventory.UnlistedDisk(t); isUnlisted {
-			onTargets[i].Gaps = []model.Gap{gap}
-			continue
-		}
 		g.Go(func() { onTargets[i] = svc.onTarget(ctx, t, "") })
 	}
 	local, err := svc.listLocal(ctx, s)
@@ -161,6 +158,9 @@ func (svc *Service) listLocal(ctx context.Context, s Subject) ([]Snapshot, error
 
 // onTarget asks the target of t for its snapshots. If keep is set, their reasons are those of that policy.
 func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) model.Listing[Snapshot] {
+	if gap, isUnlisted := svc.Inventory.UnlistedDisk(t); isUnlisted {
+		return model.Listing[Snapshot]{Gaps: []model.Gap{gap}}
+	}
 	listing, err := svc.askTarget(ctx, t.Target, places.Selector{Pool: t.TargetPool, Key: t.Replica(), Keep: keep})
 	if err != nil {
 		reason := err.Error()
@@ -214,5 +214,14 @@ func (svc *Service) HeldFor(ctx context.Context, source certs.ID, which places.S
 			return nil, &wire.Refusal{Code: wire.PoolAbsent, Text: gap.Reason}
 		}
 	}
-	return nil, nil
+	return nil, svc.checkNoneKnown(route)
+}
+
+// checkNoneKnown fails if a replica that no pool has is on a disk that is not mounted.
+func (svc *Service) checkNoneKnown(route inventory.Route) error {
+	isListed := slices.ContainsFunc(svc.Pools.Places(), func(v pools.View) bool { return v.Name == route.Pool && v.IsOpen() })
+	if c, isKnown := svc.Inventory.Current().Copy(route); isKnown && !isListed {
+		return &wire.Refusal{Code: wire.PoolAbsent, Text: "pool " + c.PoolName + " is not mounted"}
+	}
+	return nil
 }

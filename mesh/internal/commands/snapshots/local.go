@@ -49,6 +49,11 @@ func (svc *Service) readSource(ctx context.Context, pool *pools.Pool, tasks []st
 	if err != nil {
 		return nil, err
 	}
+	return combine(plans), nil
+}
+
+// combine returns the snapshots in the plans of one share's tasks, oldest first.
+func combine(plans []catalog.Plan) []catalog.Item {
 	var items []catalog.Item
 	index := map[btrfs.UUID]int{}
 	for _, retention := range plans {
@@ -67,7 +72,7 @@ func (svc *Service) readSource(ctx context.Context, pool *pools.Pool, tasks []st
 	slices.SortStableFunc(items, func(a, b catalog.Item) int {
 		return cmp.Or(cmp.Compare(a.Source.OTransID, b.Source.OTransID), cmp.Compare(a.Source.ID, b.Source.ID))
 	})
-	return items, nil
+	return items
 }
 
 // planRetentions returns a plan for each task, without asking its target.

@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/replication/thinning"
 	"btrmesh/mesh/internal/support/contact"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -41,6 +42,8 @@ type Deps struct {
 	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
 	// Send adds a snapshot and its parts to the backlogs of tasks and requests their runs.
 	Send func(context.Context, *pools.Pool, btrfs.Snapshot, []state.Task) error
+	// Forecast asks a full place what thinning would do.
+	Forecast func(ctx context.Context, holder certs.ID, q thinning.Question) (thinning.Forecast, error)
 }
 
 // Service manages the snapshots on one appliance. It is safe for concurrent use.

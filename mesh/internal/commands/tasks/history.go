@@ -79,8 +79,5 @@ func impose(t *state.Task, settings task.Settings) {
 	had := t.Settings
 	t.Settings = settings
 	lifecycle.Propose(t, lifecycle.KeepBoth(settings.KeepTarget, had.KeepTarget))
-	t.KeepSource = max(settings.KeepSource, had.KeepSource)
-	if settings.KeepSourcePolicy != "" || had.KeepSourcePolicy != "" {
-		t.KeepSourcePolicy = lifecycle.KeepBoth(settings.SourceRetention(), had.SourceRetention())
-	}
+	t.Settings = lifecycle.KeepBothOnSource(t.Settings, had)
 }

@@ -1,13 +1,16 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/facts/effective"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/event"
@@ -27,6 +30,7 @@ type Placement struct {
 	TargetPool string
 	Unplugged  bool // the target pool is not mounted
 	Settings   task.Settings
+	Overridden []string // see state.Overrides
 
 	// See state.Task.
 	Policy   string
@@ -54,11 +58,17 @@ func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error 
 			return svc.revive(ctx, t, p)
 		}
 	}
-	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
+	added, err := svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
 		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged, Batch: batch,
 		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
 	}, false)
-	return err
+	if err != nil {
+		return err
+	}
+	return svc.Store.Update(func(tx *state.Tx) error {
+		tx.DeferMirror()
+		return tx.SetOverridden(added.Task.Name, p.Overridden)
+	})
 }
 
 // continues reports whether the share of p is that of an archived task.
@@ -103,6 +113,10 @@ func (svc *Service) revive(ctx context.Context, archived state.Task, p Placement
 			}
 		}
 		p.adopt(&t)
+		err = changeOverrides(tx, t, func(e effective.Settings) effective.Settings { return e.Revived(p.Overridden) })
+		if err != nil {
+			return err
+		}
 		if err := svc.checkNotReplaced(tx, t); err != nil {
 			return err
 		}
@@ -134,13 +148,28 @@ func (svc *Service) Settle(name string) error {
 	})
 }
 
-// Revision is what the edit or removal of a policy does to one of its tasks.
+// Revision is what the edit or removal of a policy, or the edit of a relay, does to one of the tasks that it maintains.
 type Revision struct {
-	Task     string
+	Task     state.Task // as it was planned with
 	Commands []lifecycle.Event
 	Changed  []setting.Setting // take their values from Settings
 	Settings task.Settings
-	Release  bool // the task leaves the policy
+	Release  bool   // the task leaves the policy
+	Joins    string // the policy that maintains the task from now on, if that is another
+
+	// Takes sets these two.
+	Effective *effective.Settings
+	Kept      []setting.Setting
+	// Extends means that the owner has asked for no shorter history, so a longer one that the copy turns out to have stays.
+	Extends bool
+}
+
+// Takes makes r give its task some settings. kept lists those that do not follow the policy.
+func (r *Revision) Takes(after effective.Settings, kept []setting.Setting) {
+	r.Effective = &after
+	r.Settings = after.Settings
+	r.Changed = setting.Changed(r.Task.Settings, after.Settings)
+	r.Kept = seq.Filter(kept, func(s setting.Setting) bool { return !s.Equal(after.Settings, after.Policy) })
 }
 
 // SettingsOf returns the settings that t has after the revision.
@@ -157,7 +186,7 @@ func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error)
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
 		tx.DeferMirror()
 		for i, r := range revisions {
-			t, err := tx.NamedTask(r.Task)
+			t, err := tx.NamedTask(r.Task.Name)
 			if err != nil {
 				return err
 			}
@@ -192,11 +221,29 @@ func (svc *Service) revise(tx *state.Tx, t *state.Task, r Revision) error {
 			return err
 		}
 	}
+	if err := r.storeOverrides(tx); err != nil {
+		return err
+	}
+	t.Policy = cmp.Or(r.Joins, t.Policy)
 	if r.Release {
 		t.Policy = ""
 	}
+	wasSettled := t.KeepTarget == t.SettledKeep
 	svc.setSettings(t, r.SettingsOf(*t))
+	if r.Extends && wasSettled {
+		lifecycle.Propose(t, t.KeepTarget)
+	}
 	return setting.Check(&t.Settings)
+}
+
+func (r Revision) storeOverrides(tx *state.Tx) error {
+	switch {
+	case r.Release:
+		return tx.SetOverridden(r.Task.Name, nil)
+	case r.Effective != nil:
+		return tx.SetOverridden(r.Task.Name, r.Effective.Overridden)
+	}
+	return nil
 }
 
 // cancelRun cancels the run of a task, if it has one.
@@ -206,26 +253,14 @@ func (svc *Service) cancelRun(name string) {
 	}
 }
 
-// Pruning counts the snapshots that a new retention does not keep.
-type Pruning struct {
-	Source int64
-	Target *int64 // nil if the target could not be asked
-	Unkept []snapshots.Unkept
-}
-
-// Pruning counts the snapshots that revisions make tasks delete. It returns nil unless they reduce retention.
-func (svc *Service) Pruning(ctx context.Context, tasks []state.Task, revisionOf func(state.Task) Revision) (*Pruning, error) {
-	changes := make([]snapshots.Edit, len(tasks))
-	for i, t := range tasks {
-		changes[i] = snapshots.Edit{Task: t, Settings: revisionOf(t).SettingsOf(t)}
+// Edits returns the settings that revisions give their tasks.
+func Edits(revisions []Revision) []snapshots.Edit {
+	edits := make([]snapshots.Edit, len(revisions))
+	for i, r := range revisions {
+		edits[i] = snapshots.Edit{Task: r.Task, After: r.SettingsOf(r.Task), Kept: r.Kept}
+		if r.Effective != nil {
+			edits[i].Wanted = r.Effective.Policy
+		}
 	}
-	return svc.pruning(ctx, changes...)
-}
-
-func (svc *Service) pruning(ctx context.Context, changes ...snapshots.Edit) (*Pruning, error) {
-	counts, err := svc.Snapshots.Pruning(ctx, changes)
-	if err != nil {
-		return nil, err
-	}
-	return (*Pruning)(counts), nil
+	return edits
 }

@@ -8,6 +8,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/effective"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/shares"
@@ -36,6 +37,13 @@ func StoreRecovered(tx *state.Tx, t *state.Task, former state.Share) error {
 // StartRecovered ends the recovery of a task, and enables it if it was enabled. An unconfirmed task waits for the
 // owner's trust instead. full means that it has no parent for its first run.
 func (svc *Service) StartRecovered(tx *state.Tx, name string, wasEnabled, full bool) error {
+	recovered, err := tx.NamedTask(name)
+	if err != nil {
+		return err
+	}
+	if err := changeOverrides(tx, recovered, effective.Settings.Adopted); err != nil {
+		return err
+	}
 	return tx.ChangeTask(name, func(t *state.Task) {
 		t.Recovering = false
 		t.FullRequested = full

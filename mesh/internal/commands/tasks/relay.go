@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/setting"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/support/operation"
@@ -176,14 +177,17 @@ func (svc *Service) passOn(tx *state.Tx, old state.Task, changed *state.Task) er
 	return nil
 }
 
-// pruningWithFollowers counts the snapshots that new settings of t make it and its followers delete.
-func (svc *Service) pruningWithFollowers(ctx context.Context, t state.Task, settings task.Settings) (*Pruning, error) {
+// editsWithFollowers returns the settings that t and its followers get if the owner gives t new ones.
+func (svc *Service) editsWithFollowers(t state.Task, settings task.Settings) ([]snapshots.Edit, error) {
 	all, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Task, error) { return followersOf(tx, t) })
 	if err != nil {
 		return nil, err
 	}
-	edit := Revision{Changed: setting.Changed(t.Settings, settings), Settings: settings}
-	return svc.Pruning(ctx, append([]state.Task{t}, all...), func(state.Task) Revision { return edit })
+	var revisions []Revision
+	for _, edited := range append([]state.Task{t}, all...) {
+		revisions = append(revisions, Revision{Task: edited, Changed: setting.Changed(t.Settings, settings), Settings: settings})
+	}
+	return Edits(revisions), nil
 }
 
 // cancelFollowers cancels the runs of the followers that have stopped with t.
@@ -265,7 +269,7 @@ func (svc *Service) adoptFollower(ctx context.Context, follower state.Task, nt n
 
 // stopAndRename renames a follower that may be running. If it fails, the relay enables the follower again.
 func (svc *Service) stopAndRename(ctx context.Context, t state.Task, name string) error {
-	if _, err := svc.Revise([]Revision{{Task: t.Name, Commands: []lifecycle.Event{lifecycle.Disable}}}, false); err != nil {
+	if _, err := svc.Revise([]Revision{{Task: t, Commands: []lifecycle.Event{lifecycle.Disable}}}, false); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)

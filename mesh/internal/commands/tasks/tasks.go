@@ -19,8 +19,10 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/facts/catalog"
+	"btrmesh/mesh/internal/facts/effective"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/support/contact"
 	"btrmesh/mesh/internal/support/event"
@@ -167,26 +169,45 @@ func (svc *Service) notRunnable(tx *state.Tx, t state.Task) error {
 // Edited is the result of Edit.
 type Edited struct {
 	Change
-	Old    task.Settings
-	Prunes *Pruning // nil unless retention is reduced
+	Old  task.Settings
+	Loss loss.Account
 }
 
 // Edit changes the settings of a task. A new limit or window also applies to a running
 // transfer.
 func (svc *Service) Edit(ctx context.Context, t state.Task, patch task.Patch, dry bool) (Edited, error) {
+	edits, err := svc.PlanEdit(t, patch)
+	if err != nil {
+		return Edited{}, err
+	}
+	account, err := svc.Snapshots.Editing(ctx, edits)
+	if err != nil {
+		return Edited{}, err
+	}
+	edited, err := svc.StoreEdit(t, patch, dry)
+	edited.Loss = account
+	return edited, err
+}
+
+// PlanEdit validates a patch, and returns the settings that it gives t and its followers.
+func (svc *Service) PlanEdit(t state.Task, patch task.Patch) ([]snapshots.Edit, error) {
 	settings, err := patched(t, patch)
 	if err != nil {
-		return Edited{}, err
+		return nil, err
 	}
-	prunes, err := svc.pruningWithFollowers(ctx, t, settings)
-	if err != nil {
-		return Edited{}, err
-	}
+	return svc.editsWithFollowers(t, settings)
+}
+
+// StoreEdit is like Edit for a caller that has its own account of the loss.
+func (svc *Service) StoreEdit(t state.Task, patch task.Patch, dry bool) (Edited, error) {
 	var old task.Settings
-	change, err := svc.modify(t.Name, dry, func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
+	change, err := svc.modify(t.Name, dry, func(tx *state.Tx, t *state.Task) (unchanged bool, err error) {
 		old = t.Settings
 		wanted, err := patched(*t, patch)
 		if err != nil {
+			return false, err
+		}
+		if err := changeOverrides(tx, *t, func(e effective.Settings) effective.Settings { return e.Edited(patch, wanted) }); err != nil {
 			return false, err
 		}
 		svc.setSettings(t, wanted)
@@ -201,7 +222,7 @@ func (svc *Service) Edit(ctx context.Context, t state.Task, patch task.Patch, dr
 		}
 		event.TaskEdited(t.Name, len(setting.Changed(old, change.Task.Settings))).Publish(svc.Log)
 	}
-	return Edited{Change: change, Old: old, Prunes: prunes}, nil
+	return Edited{Change: change, Old: old}, nil
 }
 
 // Enable enables a task.

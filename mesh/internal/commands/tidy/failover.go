@@ -22,6 +22,10 @@ import (
 // Failovers deletes the shares that are live on another appliance again, and the replicas that carried shares back to this
 // one. With names, it takes only those, and accepts that they may have files that exist nowhere else.
 func (svc *Service) Failovers(ctx context.Context, names []string, dry bool) (Result, error) {
+	return svc.accounted(ctx, dry, func(dry bool) (Result, error) { return svc.failovers(ctx, names, dry) })
+}
+
+func (svc *Service) failovers(ctx context.Context, names []string, dry bool) (Result, error) {
 	done, err := svc.Reverts.TakeTurn(ctx, restore.Progress{}, dry) // a failover would reuse the shares
 	if err != nil {
 		return Result{}, err

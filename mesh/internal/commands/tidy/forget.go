@@ -24,6 +24,10 @@ import (
 // Forget stops copying a share of this appliance, and deletes its local snapshots and its copies on this appliance's disks and
 // vaults. If name is that of another appliance's share, it deletes the copies that are here. It never deletes a share.
 func (svc *Service) Forget(ctx context.Context, name string, dry bool) (Result, error) {
+	return svc.accounted(ctx, dry, func(dry bool) (Result, error) { return svc.forget(ctx, name, dry) })
+}
+
+func (svc *Service) forget(ctx context.Context, name string, dry bool) (Result, error) {
 	defer svc.Inventory.Expire()
 	tree, err := svc.survey(ctx)
 	if err != nil {

@@ -18,9 +18,11 @@ import (
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/recovery"
 	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/commands/snapshots"
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -43,6 +45,7 @@ type Deps struct {
 	Policies  *policy.Service
 	Reverts   *revert.Service
 	Recovery  *recovery.Service
+	Snapshots *snapshots.Service
 }
 
 // Service is safe for concurrent use.
@@ -72,7 +75,8 @@ type Item struct {
 
 	LeftOutElsewhere ignore.Filter // see health.LeftOutElsewhere
 
-	replicas copySet // of a Copy that is within reach
+	replicas copySet            // of a Copy that is within reach
+	local    []snapshots.Doomed // of Snapshots
 }
 
 // Result is the work of a call, or in a dry run the work that it would do.
@@ -82,6 +86,7 @@ type Result struct {
 	Tasks     []string // that are archived
 	Items     []Item
 	Elsewhere []certs.ID // the members that have more to delete
+	Loss      loss.Account
 }
 
 func (r *Result) noteElsewhere(member certs.ID) {
@@ -105,6 +110,7 @@ func (svc *Service) survey(ctx context.Context) (*sharetree.Tree, error) {
 func (svc *Service) releaseSnapshots(ctx context.Context, pool *pools.Pool, whole *sharetree.Share, dry bool) ([]Item, error) {
 	var deleted, kept []btrfs.UUID // of the outermost subvolume
 	var refusal error
+	var doomed []snapshots.Doomed
 	for _, part := range slices.Backward(whole.WithParts()) { // the outer snapshots go last, because they show that the share lives on
 		for _, reported := range part.Tasks {
 			t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(reported.Name) })
@@ -127,6 +133,11 @@ func (svc *Service) releaseSnapshots(ctx context.Context, pool *pools.Pool, whol
 					kept = append(kept, item.Local)
 				}
 			}
+			origins := []btrfs.UUID{}
+			for _, item := range plan.Doomed() {
+				origins = append(origins, item.Origin)
+			}
+			doomed = append(doomed, snapshots.Doomed{Subject: snapshots.Subject{Tasks: []state.Task{t}}, Origins: origins})
 			if dry {
 				continue
 			}
@@ -137,7 +148,7 @@ func (svc *Service) releaseSnapshots(ctx context.Context, pool *pools.Pool, whol
 	}
 	var items []Item
 	if len(deleted) > 0 {
-		items = append(items, Item{Kind: Snapshots, Name: whole.Name, Pool: pool.Name, Snapshots: len(deleted)})
+		items = append(items, Item{Kind: Snapshots, Name: whole.Name, Pool: pool.Name, Snapshots: len(deleted), local: doomed})
 	}
 	if refusal != nil {
 		items = append(items, Item{Kind: Snapshots, Name: whole.Name, Pool: pool.Name, Snapshots: len(kept), Kept: refusal})

@@ -1,6 +1,8 @@
 package placement
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -54,15 +56,19 @@ func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 	for _, s := range w.Shares {
 		r.drain(s)
 	}
-	// Named targets come first, because their copies also count for the other policies.
-	for _, named := range []bool{true, false} {
-		for _, p := range policies {
-			if !p.Disabled && named == (len(p.Targets) > 0) {
-				r.apply(p)
-			}
+	for _, p := range byPrecedence(policies) {
+		if !p.Disabled {
+			r.apply(p)
 		}
 	}
 	return r.Result
+}
+
+// byPrecedence puts the policies with named targets first, because their copies also count for the others. Among those, one
+// with fewer targets has the settings that the owner has chosen for these places.
+func byPrecedence(policies []state.Policy) []state.Policy {
+	rank := func(p state.Policy) int { return cmp.Or(len(p.Targets), math.MaxInt) }
+	return slices.SortedStableFunc(slices.Values(policies), func(a, b state.Policy) int { return cmp.Compare(rank(a), rank(b)) })
 }
 
 func (t Task) place() state.PolicyTarget {

@@ -57,6 +57,7 @@ func pin(p model.Pin) control.Pin {
 func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.SnapshotChange {
 	shown := control.SnapshotChange{
 		Share: subject, Appliance: svc.Name(), Snapshots: append([]string{}, c.Snapshots...), Unchanged: c.Unchanged,
+		History: svc.History(c.Loss),
 	}
 	if c.Pin != nil {
 		shown.Pin = new(pin(*c.Pin))

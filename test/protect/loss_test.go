@@ -1,0 +1,114 @@
+package protect
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+	"btrmesh/state/task"
+)
+
+var onlyPreview = control.Dry{DryRun: true}
+
+func textOf(plan *control.Plan) string { return strings.Join(say.Texts(plan.Facts), "\n") }
+
+// addVersions gives photos some more snapshots in every place.
+func addVersions(a *meshtest.Member, versions ...string) {
+	for _, version := range versions {
+		time.Sleep(2 * time.Second)
+		a.Write("photos", map[string]string{"version": version})
+		a.WantSynced()
+	}
+}
+
+func TestPreview_CallsAnUnpluggedDiskUnknown(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
+		a := f.Nodes[0]
+		a.AutoPools = true
+		disk := a.AddDisks()[0]
+		a.NewShare("photos", map[string]string{"version": "0"})
+		req := control.Protect{SetPolicy: meshtest.HourlyTo("nas-a:usb1")}
+		req.Set.AwaySeconds = new(int64(14 * 24 * 3600))
+		a.MustProtect(req.SetPolicy)
+		addVersions(a, "1", "2", "3", "4")
+
+		req.Set.KeepTarget = new("last=1")
+		req.Dry = onlyPreview
+		would, err := a.Protect(a.Ctx(), req)
+		a.Check(err)
+		wantWords(t, textOf(would.Plan), "deletes 4 snapshots", "photos: no place keeps its 3 snapshots from ")
+
+		disk.Unmount(syscall.ENOENT)
+		time.Sleep(20 * time.Second)
+		would, err = a.Protect(a.Ctx(), req)
+		a.Check(err)
+		wantWords(t, textOf(would.Plan), "may delete an unknown number")
+		if text := textOf(would.Plan); would.Prunes.Target != nil || strings.Contains(text, "no existing") || strings.Contains(text, "Nothing is") {
+			t.Errorf("the preview takes the disk for empty:\n%s", text)
+		}
+	})
+}
+
+func TestVaultRemove_NamesTheHistoryThatOnlyItHas(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		addVersions(a, "1", "2", "3")
+		_, err := a.RemovePolicy(a.Ctx(), control.RemovePolicy{Policy: "usb"})
+		a.Check(err)
+		would, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb", Dry: onlyPreview})
+		a.Check(err)
+		wantWords(t, textOf(would.Plan), "photos: only this vault has its 2 snapshots from ")
+	})
+}
+
+func TestAdoptCopies_SaysThatTheOldDiskIsUnknown(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		a.CopyToNewDisk("photos", "photos/raw", "docs")
+		would, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", Copied: true, Dry: onlyPreview})
+		a.Check(err)
+		wantWords(t, textOf(would.Plan), "it is not mounted, and may have snapshots that no other place has")
+	})
+}
+
+//test:full
+func TestFullPlace_OffersNoDeletionThatIsNotEnough(t *testing.T) {
+	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+		p.fill(4, 0)
+		p.replaceVideo("docs", 8)
+		failure := p.a.WantSyncFailure("docs has grown the most; the copies need a disk of at least 1.3 MiB").Error.Text()
+		time.Sleep(time.Minute)
+		for _, hint := range append(append(p.a.HintsWith(""), p.b.HintsWith("")...), failure) {
+			if strings.Contains(hint, "delete ") || strings.Contains(hint, "--keep") || strings.Contains(hint, "--when-full") {
+				t.Errorf("this cannot help: %s", hint)
+			}
+		}
+		would, err := p.a.EditPolicy(p.a.Ctx(), control.SetPolicy{Name: "everything", Set: thinTo("last=1"), Dry: onlyPreview})
+		p.a.Check(err)
+		wantWords(t, textOf(would.Plan), "It is full, and thinning would not make room. Nothing is deleted.")
+
+		p.b.Fake.Resize(1_400_000)
+		p.a.WantSynced()
+	})
+}
+
+//test:full
+func TestFullPlace_NamesTheShareWhoseHistoryHoldsTheSpace(t *testing.T) {
+	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+		p.fill(4, 0)
+		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, videoBytes)})
+		p.a.WantSyncFailure("thinning makes room by deleting 2 snapshots of photos, photos/raw, taken up to ")
+		turnOn := control.SetPolicy{Name: "everything", Set: task.Patch{WhenFull: new(task.Thin)}}
+		done, err := p.a.EditPolicy(p.a.Ctx(), turnOn)
+		p.a.Check(err)
+		wantWords(t, strings.Join(say.Texts(say.Style{}.PolicyChange(done)), "\n"),
+			"It is full: the next run deletes 1 snapshot, which makes room.", "photos: no place keeps its snapshot of ")
+		if len(say.PolicyLosses(done)) > 0 {
+			t.Errorf("thinning has gained a question: %v", say.PolicyLosses(done))
+		}
+		p.a.WantSynced()
+		p.wantHistory("0 2 3 4")
+	})
+}
