@@ -28,6 +28,20 @@ func TestOwnerSimulation(t *testing.T) {
 	ownersim.Suite{Seeds: *ownerSeeds, Command: testCommand, Drive: driveSimulated}.Test(t)
 }
 
+var previewSeeds = flag.Uint64("owner.preview-seeds", testtier.Choose[uint64](12, 300), "number of simulations of previews and remedies")
+
+//test:full
+//test:split
+func TestOwnerSimulation_Previews(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	t.Parallel()
+	ownersim.Suite{Seeds: *previewSeeds, Command: testCommand, Drive: func(t *testing.T, config ownersim.Config) {
+		t.Helper()
+		config.Previews = true
+		driveSimulated(t, config)
+	}}.Test(t)
+}
+
 func driveSimulated(t *testing.T, config ownersim.Config) {
 	t.Helper()
 	config.Steps = 18
@@ -35,7 +49,7 @@ func driveSimulated(t *testing.T, config ownersim.Config) {
 	config.Virtual = true
 	seed := config.Script.Seed
 	// Half of the histories with a vault, and as many others, take place in homes behind NAT.
-	isInHomes := seed%10 == 7 || seed%10 == 9
+	isInHomes := !config.Previews && (seed%10 == 7 || seed%10 == 9)
 	size := 3
 	if isInHomes {
 		size++

@@ -10,10 +10,10 @@
 //  1. Snapshots are complete and identical: identify, checkSnapshot, checkSuccession
 //  2. Interruptions expose nothing partial: identify, checkTree, interrupt, expectOrder
 //  3. "Safe" is based on evidence: checkCopies, checkSafe, checkCoverage, checkAlarms
-//  4. No deletion is a surprise: checkDeletion, checkBases, checkAnnounced
+//  4. No deletion is a surprise: checkDeletion, checkBases, checkAnnounced, checkPreview
 //  5. Restores are exact: checkShare, checkTree, checkRestored, execRestoreFile
 //  6. Settings stay: checkSettings, reapply
-//  7. Hints are safe to paste: paste, pasteWarning
+//  7. Previews are true, and hints are safe to paste: checkPreview, paste, pasteWarning, followRemedy
 //  8. Disks are the source of truth: loseDatabase, followed by all other checks
 //  9. Data goes only where both sides consented: checkConsent
 //
@@ -33,6 +33,7 @@ import (
 	"net/http"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 )
 
@@ -69,6 +70,12 @@ type Appliance interface {
 type Clock interface {
 	// SetClock makes the wall clock differ from the true time by offset.
 	SetClock(offset time.Duration)
+}
+
+// Resizer is implemented by the disks of a simulation in virtual time.
+type Resizer interface {
+	Space() (btrfs.Space, error)
+	Resize(totalBytes uint64)
 }
 
 // Disk gives access to a pool without the daemon's knowledge. Paths are relative

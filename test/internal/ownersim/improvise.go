@@ -7,6 +7,10 @@ import (
 
 // improvise chooses a history while playing it, because each choice depends on the state of the mesh.
 func (s *sim) improvise() {
+	if s.Previews {
+		s.improvisePreviews()
+		return
+	}
 	if s.Script.Seed%4 == 3 { // every fourth history has related shares from the start
 		s.play([]operation{cloneShare}, s.running())
 	}

@@ -18,6 +18,19 @@ const (
 	documents   = 11
 )
 
+// Some shares also have these files, which are large enough to fill a place.
+const (
+	albumFile = "album"
+	filmFile  = "film"
+)
+
+// linesOf has the length of each file that is longer than one line.
+var linesOf = map[string]int{
+	payloadFile: 256, // one block, so that btrfs does not inline it
+	albumFile:   1024,
+	filmFile:    16384,
+}
+
 func documentName(i int) string { return fmt.Sprint("document ", i) }
 
 // content identifies the data in a subvolume. A new share starts a family, which its copies,
@@ -30,10 +43,7 @@ func (c content) String() string { return fmt.Sprintf("%d.%d", c.family, c.versi
 // bytes returns the data of the file whose write made c.
 func (c content) bytes(file string) string {
 	line := fmt.Sprintf("%7d %7d\n", c.family, c.version)
-	if file == payloadFile {
-		return strings.Repeat(line, 256) // one block, so that btrfs does not inline it
-	}
-	return line
+	return strings.Repeat(line, max(linesOf[file], 1))
 }
 
 // revision describes a content.

@@ -32,7 +32,6 @@ var unsimulated = map[string]string{
 	"RouteVaultUnlock":      "changes only the lock files of a vault",
 	"RoutePoolForget":       "does what RouteTaskArchive does, for a source disk that visits; the simulation has none",
 	"RouteTidy":             "deletes whole shares, which the oracle takes for a loss; the drills cover it",
-	"RouteShareForget":      "only combines policy edit, task archive, task disable --release and replica delete",
 	"RouteInviteRevoke":     "ends an invite that nobody has used",
 	"RouteShareConvert":     "the simulated pools have no plain folders, leases or open files; the drills and package btrfs test it",
 }

@@ -106,7 +106,7 @@ func parseLine(row string) (line, error) {
 func namedActions() []action {
 	actions := []action{tidying{}, cloneShare}
 	episodes := slices.Concat(routines, mishaps, inPlaceRoutines, inPlaceMishaps, vaultStarts, vaultRoutines, vaultMishaps, outsiderRoutines)
-	episodes = append(episodes, ignoreEpisode)
+	episodes = append(episodes, ignoreEpisode, previewOperations())
 	for _, op := range slices.Concat(episodes...) {
 		actions = append(actions, op)
 	}

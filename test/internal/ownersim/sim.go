@@ -20,6 +20,7 @@ type Config struct {
 	Patience time.Duration // how long a status may be wrong while all connections are up
 	Virtual  bool          // time is virtual, so the owner may let days pass; every appliance is then a Clock
 	Tally    *Tally
+	Previews bool // play only the episodes that compare previews and remedies with their results; needs Virtual
 	// Outsider, if not nil, is a further daemon, and the only one that the appliances can reach without its help.
 	Outsider Appliance
 }
@@ -87,6 +88,7 @@ type sim struct {
 	shortened bool      // some command has set a retention
 	killing   bool      // a kill may interrupt the running command
 	refusal   *refusal  // the last failed command of this step
+	squeezed  *place    // see outgrow
 }
 
 // Run runs one simulation on three appliances that are running, unpaired and without shares.
