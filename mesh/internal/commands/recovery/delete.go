@@ -10,8 +10,8 @@ import (
 	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/facts/catalog"
-	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -22,16 +22,16 @@ import (
 // Loss describes the protection that ends with a deletion.
 type Loss struct {
 	IsLastCopy       bool
-	LeftOutElsewhere ignore.Filter // for the first replica; see health.LeftOutElsewhere
+	LeftOutElsewhere ignore.Filter // for the first replica; see loss.Survey.LeftOut
 }
 
 // Delete deletes a replica that no task needs. btrfs frees the space within about a minute.
-func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (loss Loss, err error) {
+func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (Loss, error) {
 	return svc.DeleteTogether(ctx, []inventory.Replica{r}, dry)
 }
 
 // DeleteTogether is like Delete for several replicas in one pool. It deletes none if one is needed or protected.
-func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Replica, dry bool) (loss Loss, err error) {
+func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Replica, dry bool) (Loss, error) {
 	asked := svc.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
@@ -50,18 +50,17 @@ func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Rep
 		return Loss{}, err
 	}
 	defer leave()
-	deletions, err := svc.planDeletions(ctx, pool, replicas, func(share btrfs.UUID) bool {
-		return health.ConfirmedElsewhere(inv, share, doomed, asked)
-	})
+	elsewhere := loss.Elsewhere(inv, asked)
+	deletions, err := svc.planDeletions(ctx, pool, replicas, func(share btrfs.UUID) bool { return elsewhere.Outlives(share, doomed) })
 	if err != nil {
 		return Loss{}, err
 	}
-	loss.LeftOutElsewhere = health.LeftOutElsewhere(inv, doomed[0])
-	loss.IsLastCopy = slices.ContainsFunc(deletions, func(deletion catalog.Plan) bool {
+	lost := Loss{LeftOutElsewhere: elsewhere.LeftOut(doomed[0])}
+	lost.IsLastCopy = slices.ContainsFunc(deletions, func(deletion catalog.Plan) bool {
 		return slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
 	})
 	if dry {
-		return loss, nil
+		return lost, nil
 	}
 	for i, r := range replicas {
 		if err := svc.Catalog.In(pool).DeleteReplica(ctx, deletions[i]); err != nil {
@@ -72,7 +71,7 @@ func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Rep
 			return Loss{}, err
 		}
 	}
-	return loss, nil
+	return lost, nil
 }
 
 // CheckUnprotected returns the error of DeleteTogether for a protected snapshot, whether or not a task needs the replicas.

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/pools"
@@ -40,7 +41,7 @@ func (svc *Service) failovers(ctx context.Context, names []string, dry bool) (Re
 	if err := svc.checkNames(tree, names); err != nil {
 		return Result{}, err
 	}
-	job := failoverJob{Service: svc, tree: tree, asked: asked, names: names, dry: dry}
+	job := failoverJob{Service: svc, tree: tree, asked: asked, elsewhere: loss.Elsewhere(tree.Inventory, asked), names: names, dry: dry}
 	var result Result
 	for _, whole := range tree.Leftovers(svc.Me) {
 		isUnplugged := !svc.Pools.Of(whole.Pool, whole.PoolName).IsOpen() && len(names) == 0
@@ -55,7 +56,7 @@ func (svc *Service) failovers(ctx context.Context, names []string, dry bool) (Re
 		return Result{}, err
 	}
 	for member := range tree.MemberIDs() {
-		if member != svc.Me && tree.HasLeftovers(member) {
+		if member != svc.Me && job.elsewhere.HasSpareLeftovers(tree, member) {
 			result.noteElsewhere(member)
 		}
 	}
@@ -79,6 +80,8 @@ type failoverJob struct {
 	asked time.Time // older reports are no evidence
 	names []string
 	dry   bool
+
+	elsewhere loss.Survey
 }
 
 func (j failoverJob) selects(s *sharetree.Share) bool {
@@ -103,8 +106,8 @@ func (j failoverJob) deleteShare(ctx context.Context, whole *sharetree.Share, re
 		if remaining, err := j.releaseSnapshots(ctx, pool, whole, true); err != nil || len(remaining) == 0 {
 			return err
 		}
-	}
-	if item.LastCopy, err = j.mayHaveUniqueFiles(ctx, pool, whole, subvolumes); err != nil {
+		item.LastCopy = !j.elsewhere.ShareLivesOn(whole)
+	} else if item.LastCopy, err = hasFiles(ctx, pool, j.elsewhere.Unproven(whole, subvolumes)); err != nil {
 		return err
 	}
 	if item.Kept, err = j.objection(ctx, pool, whole, subvolumes, item.LastCopy); err != nil {
@@ -156,18 +159,11 @@ func subvolumesOf(ctx context.Context, pool *pools.Pool, root btrfs.UUID) ([]btr
 	return all, nil
 }
 
-// mayHaveUniqueFiles reports whether a leftover share, or the last snapshot of a deleted one, is not proven to live on.
-func (j failoverJob) mayHaveUniqueFiles(ctx context.Context, pool *pools.Pool, whole *sharetree.Share, subvolumes []btrfs.Share) (bool, error) {
-	if len(subvolumes) == 0 {
-		return !whole.LivesOn(), nil
-	}
+// hasFiles reports whether one of some subvolumes has anything but directories.
+func hasFiles(ctx context.Context, pool *pools.Pool, subvolumes []btrfs.Share) (bool, error) {
 	for _, subvolume := range subvolumes {
-		part := j.tree.Find(inventory.ShareID{Appliance: j.Me, Subvolume: subvolume.UUID})
-		if part != nil && subvolume.ReadOnly && part.LivesOn() {
-			continue
-		}
-		if hasFiles, err := shares.HasFiles(ctx, pool, subvolume); err != nil || hasFiles {
-			return hasFiles, err
+		if found, err := shares.HasFiles(ctx, pool, subvolume); err != nil || found {
+			return found, err
 		}
 	}
 	return false, nil
@@ -248,7 +244,7 @@ func (j failoverJob) deleteCarriers(ctx context.Context, result *Result) error {
 		if err != nil {
 			return err
 		}
-		if item.LastCopy, err = j.hasUniqueReplica(ctx, set); err != nil {
+		if item.LastCopy, err = j.hasUnprovenFiles(ctx, set); err != nil {
 			return err
 		}
 		switch {
@@ -269,21 +265,18 @@ func (j failoverJob) deleteCarriers(ctx context.Context, result *Result) error {
 	return nil
 }
 
-// hasUniqueReplica reports whether the newest state of a replica in the set has files, and is not proven to be in another copy.
-func (j failoverJob) hasUniqueReplica(ctx context.Context, set copySet) (bool, error) {
+// hasUnprovenFiles reports whether a replica in the set that is not proven to live on has files in its newest snapshot.
+func (j failoverJob) hasUnprovenFiles(ctx context.Context, set copySet) (bool, error) {
 	pool, leave, err := j.Pools.Look(ctx, set[0].Pool)
 	if err != nil {
 		return false, err
 	}
 	defer leave()
+	var unproven []btrfs.Share
 	for _, r := range set {
-		c, _ := j.tree.Copy(r.Route())
-		if j.tree.IsSuperseded(c.Share, j.tree.Position(c)) {
-			continue
-		}
-		if hasFiles, err := shares.HasFiles(ctx, pool, btrfs.Share{UUID: r.Newest().UUID, Name: r.Address}); err != nil || hasFiles {
-			return hasFiles, err
+		if c, _ := j.tree.Copy(r.Route()); !j.elsewhere.ReplicaLivesOn(c) {
+			unproven = append(unproven, btrfs.Share{UUID: r.Newest().UUID, Name: r.Address})
 		}
 	}
-	return false, nil
+	return hasFiles(ctx, pool, unproven)
 }

@@ -11,8 +11,8 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -29,10 +29,12 @@ func (svc *Service) Forget(ctx context.Context, name string, dry bool) (Result, 
 
 func (svc *Service) forget(ctx context.Context, name string, dry bool) (Result, error) {
 	defer svc.Inventory.Expire()
+	asked := svc.Now()
 	tree, err := svc.survey(ctx)
 	if err != nil {
 		return Result{}, err
 	}
+	elsewhere := loss.Elsewhere(tree.Inventory, asked)
 	replicas, err := svc.Inventory.List(ctx)
 	if err != nil {
 		return Result{}, fmt.Errorf("list replicas: %w", err)
@@ -47,7 +49,7 @@ func (svc *Service) forget(ctx context.Context, name string, dry bool) (Result, 
 	}
 	switch {
 	case len(own) == 0:
-		return svc.forgetCopies(ctx, tree, sets, name, dry)
+		return svc.forgetCopies(ctx, tree, elsewhere, sets, name, dry)
 	case slices.ContainsFunc(own, func(s *sharetree.Share) bool { return s.Address() != own[0].Address() }):
 		var addresses []string
 		for _, s := range own {
@@ -55,11 +57,13 @@ func (svc *Service) forget(ctx context.Context, name string, dry bool) (Result, 
 		}
 		return Result{}, fail.AmbiguousShare(name, addresses)
 	}
-	return svc.forgetOwn(ctx, own[0], sets, dry)
+	return svc.forgetOwn(ctx, own[0], elsewhere, sets, dry)
 }
 
 // forgetCopies deletes the copies of another appliance's share.
-func (svc *Service) forgetCopies(ctx context.Context, tree *sharetree.Tree, sets []copySet, name string, dry bool) (Result, error) {
+func (svc *Service) forgetCopies(
+	ctx context.Context, tree *sharetree.Tree, elsewhere loss.Survey, sets []copySet, name string, dry bool,
+) (Result, error) {
 	sets = seq.Filter(sets, func(set copySet) bool {
 		root := set[0]
 		return slices.Contains([]string{root.ShareName(), root.ShareName() + "@" + root.From, root.Name, root.Address}, name)
@@ -86,22 +90,21 @@ func (svc *Service) forgetCopies(ctx context.Context, tree *sharetree.Tree, sets
 		}
 		result.Items = append(result.Items, item)
 	}
-	markLastWholeCopies(tree, result.Items)
+	markLeftOut(tree, elsewhere, result.Items)
 	return result, nil
 }
 
-// markLastWholeCopies sets LeftOutElsewhere. Copies that are deleted together do not stand in for each other.
-func markLastWholeCopies(tree *sharetree.Tree, items []Item) {
-	var doomed []inventory.ReplicaID
+// markLeftOut sets LeftOutElsewhere.
+func markLeftOut(tree *sharetree.Tree, elsewhere loss.Survey, items []Item) {
 	for _, item := range seq.Filter(items, func(item Item) bool { return item.Kept == nil }) {
 		for _, r := range item.replicas {
-			doomed = append(doomed, r.ID)
+			elsewhere = elsewhere.Without(r.ID)
 		}
 	}
 	for i, item := range items {
 		for _, r := range item.replicas {
 			if c, found := tree.Copy(r.Route()); found {
-				items[i].LeftOutElsewhere = cmp.Or(items[i].LeftOutElsewhere, health.LeftOutElsewhere(tree.Inventory, c, doomed...))
+				items[i].LeftOutElsewhere = cmp.Or(items[i].LeftOutElsewhere, elsewhere.LeftOut(c))
 			}
 		}
 	}
@@ -125,7 +128,9 @@ func checkUnused(tree *sharetree.Tree, r inventory.Replica) error {
 }
 
 // forgetOwn is Forget for a share of this appliance.
-func (svc *Service) forgetOwn(ctx context.Context, whole *sharetree.Share, sets []copySet, dry bool) (Result, error) {
+func (svc *Service) forgetOwn(
+	ctx context.Context, whole *sharetree.Share, elsewhere loss.Survey, sets []copySet, dry bool,
+) (Result, error) {
 	if err := checkForgettable(whole); err != nil {
 		return Result{}, err
 	}
@@ -167,9 +172,9 @@ func (svc *Service) forgetOwn(ctx context.Context, whole *sharetree.Share, sets 
 		}
 	}
 	for i := range result.Items {
-		result.Items[i].LastCopy = whole.IsGone()
+		result.Items[i].LastCopy = !elsewhere.IsPresent(whole)
 	}
-	markLastWholeCopies(whole.Tree(), result.Items)
+	markLeftOut(whole.Tree(), elsewhere, result.Items)
 	return result, nil
 }
 

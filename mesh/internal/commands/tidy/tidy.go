@@ -73,7 +73,7 @@ type Item struct {
 	LastCopy  bool  // it may have files that exist nowhere else
 	Kept      error // why it stays, or nil
 
-	LeftOutElsewhere ignore.Filter // see health.LeftOutElsewhere
+	LeftOutElsewhere ignore.Filter // see loss.Survey.LeftOut
 
 	replicas copySet            // of a Copy that is within reach
 	local    []snapshots.Doomed // of Snapshots
@@ -190,8 +190,8 @@ func groupReplicas(tree *sharetree.Tree, replicas []inventory.Replica) []copySet
 // deleteCopy deletes all replicas of a set, or none if one of them must stay.
 func (svc *Service) deleteCopy(ctx context.Context, set copySet, dry bool) (Item, error) {
 	item := itemOf(set)
-	loss, err := svc.Recovery.DeleteTogether(ctx, set, dry)
-	item.LastCopy = loss.IsLastCopy
+	lost, err := svc.Recovery.DeleteTogether(ctx, set, dry)
+	item.LastCopy = lost.IsLastCopy
 	item.Kept = err
 	if item.Kept != nil && !isRefusal(item.Kept) {
 		return Item{}, item.Kept

@@ -48,18 +48,3 @@ func (p Protection) IgnoringTask() (inventory.Task, bool) {
 	}
 	return inventory.Task{}, false
 }
-
-// LeftOutElsewhere returns the filter of another intact copy of the share of c, if each of them may lack files that c has.
-// The copies in doomed do not count.
-func LeftOutElsewhere(inv *inventory.Inventory, c inventory.Copy, doomed ...inventory.ReplicaID) (filter ignore.Filter) {
-	for _, other := range inv.CopiesOf(c.Share) {
-		if other.ID == c.ID || slices.Contains(doomed, other.ID) || other.State != inventory.Intact {
-			continue
-		}
-		if !other.Ignored.ID().MayOmitFilesOf(c.Ignored.ID()) {
-			return ignore.Filter{}
-		}
-		filter = other.Ignored
-	}
-	return filter
-}

@@ -264,45 +264,6 @@ func TestNeedsRun(t *testing.T) {
 	}
 }
 
-func TestConfirmedElsewhere(t *testing.T) {
-	shareGone := func(m *mesh) { m.task.Drift = inventory.Deleted }
-	copyGone := func(m *mesh) { m.b.Copies = nil }
-	cases := map[string]struct {
-		changes []func(*mesh)
-		except  bool // the copy on nas-b is the one to be deleted
-		want    bool
-	}{
-		"only the share":   {[]func(*mesh){copyGone}, false, true},
-		"only the copy":    {[]func(*mesh){shareGone}, false, true},
-		"neither":          {[]func(*mesh){shareGone, copyGone}, false, false},
-		"only this copy":   {[]func(*mesh){shareGone}, true, false},
-		"promoted":         {[]func(*mesh){shareGone, func(m *mesh) { promote(m.copy) }}, true, true},
-		"damaged copy":     {[]func(*mesh){shareGone, func(m *mesh) { m.copy.State = inventory.Damaged }}, false, false},
-		"unplugged copy":   {[]func(*mesh){shareGone, func(m *mesh) { m.copy.Offline = true }}, false, false},
-		"stale copy":       {[]func(*mesh){shareGone, func(m *mesh) { m.copy.ObservedAt = now.Add(-time.Second) }}, false, false},
-		"stale source":     {[]func(*mesh){copyGone, func(m *mesh) { m.a.At = now.Add(-time.Second) }}, false, false},
-		"archived task":    {[]func(*mesh){copyGone, func(m *mesh) { m.task.Phase = task.Archived }}, false, false},
-		"relay task":       {[]func(*mesh){copyGone, func(m *mesh) { m.task.Kind = lifecycle.Relay }}, false, false},
-		"another share":    {[]func(*mesh){copyGone, func(m *mesh) { m.task.Share.Subvolume = raw }}, false, false},
-		"displaced share":  {[]func(*mesh){copyGone, func(m *mesh) { m.task.Drift = inventory.Displaced }}, false, true},
-		"diverged share":   {[]func(*mesh){copyGone, func(m *mesh) { m.task.Drift = inventory.Diverged }}, false, true},
-		"unreadable share": {[]func(*mesh){copyGone, func(m *mesh) { m.task.Drift = inventory.Unreadable }}, false, false},
-	}
-	for name, c := range cases {
-		m := newMesh()
-		var except inventory.ReplicaID
-		if c.except {
-			except = m.copy.ID
-		}
-		for _, change := range c.changes {
-			change(m)
-		}
-		if got := ConfirmedElsewhere(m.inventory(), photos, []inventory.Copy{{ID: except}}, now); got != c.want {
-			t.Errorf("%s: got %v", name, got)
-		}
-	}
-}
-
 func TestAssess_NamesEveryMissingPart(t *testing.T) {
 	m := newMesh()
 	inner := m.nest()

@@ -3,9 +3,7 @@ package sharetree
 import (
 	"slices"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/shares"
@@ -57,27 +55,4 @@ func (tree *Tree) HeirOfCarrier(c inventory.Copy) *Share {
 		}
 	}
 	return nil
-}
-
-// HasLeftovers reports whether an appliance has a share or a replica that only an ended failover needed, and whose work lives on.
-func (tree *Tree) HasLeftovers(on certs.ID) bool {
-	isSpareShare := func(s *Share) bool { return !s.IsGone() && s.LivesOn() }
-	isSpareCopy := func(c inventory.Copy) bool {
-		return c.ID.Holder == on && tree.HeirOfCarrier(c) != nil && tree.IsSuperseded(c.Share, tree.Position(c))
-	}
-	return slices.ContainsFunc(tree.Leftovers(on), isSpareShare) || slices.ContainsFunc(tree.Copies(), isSpareCopy)
-}
-
-// LivesOn reports whether s has sent its last state, and a copy of another subvolume is proven to continue that.
-func (s *Share) LivesOn() bool {
-	return slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool {
-		return t.HasSentLast() && s.tree.IsSuperseded(s.Subvolume, t.BasePosition)
-	})
-}
-
-// IsSuperseded reports whether an intact copy of another subvolume covers a state of the given one.
-func (tree *Tree) IsSuperseded(subvolume btrfs.UUID, state model.Position) bool {
-	return slices.ContainsFunc(tree.Copies(), func(c inventory.Copy) bool {
-		return c.Share != subvolume && c.State == inventory.Intact && !c.Offline && tree.Covers(c, state)
-	})
 }

@@ -1,0 +1,84 @@
+package loss
+
+import (
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/state/task"
+)
+
+// Survey answers whether a state exists anywhere else. Only the places that were read for the survey count, whatever has
+// become of the tasks that wrote them. Any other place is unknown, and unknown never permits a deletion.
+type Survey struct {
+	inv    *inventory.Inventory
+	asked  time.Time
+	doomed []inventory.ReplicaID
+}
+
+// Elsewhere returns the survey for which the members were asked at the given time. Older reports are no evidence.
+func Elsewhere(inv *inventory.Inventory, asked time.Time) Survey {
+	return Survey{inv: inv, asked: asked}
+}
+
+// Without returns s without the copies that are about to be deleted, which cannot stand in for each other.
+func (s Survey) Without(doomed ...inventory.ReplicaID) Survey {
+	s.doomed = slices.Concat(s.doomed, doomed)
+	return s
+}
+
+// wasRead reports whether the holder of c has read it for s.
+func (s Survey) wasRead(c inventory.Copy) bool { return !c.Offline && !c.ObservedAt.Before(s.asked) }
+
+// counts reports whether c is known to be intact, and stays.
+func (s Survey) counts(c inventory.Copy) bool {
+	return c.State == inventory.Intact && s.wasRead(c) && !slices.Contains(s.doomed, c.ID)
+}
+
+// sees reports whether the appliance of t has found the subvolume of t for s.
+func (s Survey) sees(t inventory.Task) bool {
+	exists := t.Drift == "" || t.Drift == inventory.Displaced || t.Drift == inventory.Diverged
+	if t.Phase == task.Archived {
+		exists = t.ShareExists
+	}
+	source, _ := s.inv.Member(t.Share.Appliance)
+	return exists && !source.At.Before(s.asked)
+}
+
+// Has reports whether a subvolume exists, was promoted, or has an intact copy that accepts takes.
+func (s Survey) Has(subvolume btrfs.UUID, accepts func(inventory.Copy) bool) bool {
+	isEvidence := func(c inventory.Copy) bool {
+		isPromoted := c.State == inventory.Promoted && s.wasRead(c) // its share outlives the replica
+		return isPromoted || (s.counts(c) && accepts(c))
+	}
+	isOriginal := func(t inventory.Task) bool {
+		return t.Kind == lifecycle.Replicate && t.Share.Subvolume == subvolume && s.sees(t)
+	}
+	return slices.ContainsFunc(s.inv.CopiesOf(subvolume), isEvidence) || slices.ContainsFunc(s.inv.Tasks(), isOriginal)
+}
+
+// Outlives reports whether a subvolume, or the newest state of it that the doomed copies have, survives their deletion.
+func (s Survey) Outlives(subvolume btrfs.UUID, doomed []inventory.Copy) bool {
+	return s.Has(subvolume, func(c inventory.Copy) bool {
+		return !slices.ContainsFunc(doomed, func(d inventory.Copy) bool {
+			mayLackWork := d.Share == subvolume && !s.inv.Covers(c, s.inv.Position(d))
+			return d.ID == c.ID || mayLackWork
+		})
+	})
+}
+
+// IsPresent reports whether a share is known to exist on its appliance, so that its snapshots and copies are not its last trace.
+func (s Survey) IsPresent(whole *sharetree.Share) bool {
+	return !whole.IsGone()
+}
+
+// hasSuccessor reports whether an intact copy of another subvolume has the work of a state.
+func (s Survey) hasSuccessor(state model.Position) bool {
+	return slices.ContainsFunc(s.inv.Copies(), func(c inventory.Copy) bool {
+		return c.Share != state.Subvolume && c.State == inventory.Intact && !c.Offline && s.inv.Covers(c, state)
+	})
+}
