@@ -88,6 +88,9 @@ func (r reading) forksOf(share btrfs.UUID, history []Entry) model.Forks {
 	}
 	for _, previous := range slices.Backward(history) {
 		forks := previous.Provenance.Forks
+		if previous.Share != share && previous.isCopy() { // a failback or rollback holds it, and has not replaced the share
+			continue
+		}
 		if previous.Share != share { // the owner rolled back by hand, which decides only about the subvolume that it replaced
 			return forks.Leaving(previous.Share)
 		}

@@ -76,9 +76,18 @@ func (s Survey) IsPresent(whole *sharetree.Share) bool {
 	return !whole.IsGone()
 }
 
-// hasSuccessor reports whether an intact copy of another subvolume has the work of a state.
-func (s Survey) hasSuccessor(state model.Position) bool {
-	return slices.ContainsFunc(s.inv.Copies(), func(c inventory.Copy) bool {
-		return c.Share != state.Subvolume && c.State == inventory.Intact && !c.Offline && s.inv.Covers(c, state)
-	})
+// successors returns the positions of the copies of other subvolumes that have the work of a state.
+func (s Survey) successors(state model.Position) (found []model.Position) {
+	for _, c := range s.inv.Copies() {
+		isCandidate := c.Share != state.Subvolume && c.State == inventory.Intact && !c.Offline
+		if isCandidate && s.inv.Covers(c, state) {
+			found = append(found, s.inv.Position(c))
+		}
+	}
+	return found
+}
+
+// leavesWholly reports whether the history of p gives up all states of a subvolume, without naming the last one that it has.
+func leavesWholly(p model.Position, subvolume btrfs.UUID) bool {
+	return slices.ContainsFunc(p.Forks, func(f model.Fork) bool { return f.Share == subvolume && f.IsByHand() })
 }

@@ -5,17 +5,23 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // ReplicaLivesOn reports whether the newest state of c is proven to continue in a copy of another subvolume.
-func (s Survey) ReplicaLivesOn(c inventory.Copy) bool { return s.hasSuccessor(s.inv.Position(c)) }
+func (s Survey) ReplicaLivesOn(c inventory.Copy) bool {
+	return slices.ContainsFunc(s.successors(s.inv.Position(c)), func(next model.Position) bool {
+		// The failbacks of earlier releases gave up even the later work of the stand-in. Only a promotion shows that they took this.
+		return c.State == inventory.Promoted || !leavesWholly(next, c.Share)
+	})
+}
 
 // livesOn reports whether a subvolume has sent its last state, and that is proven to continue in a copy of another one.
 func (s Survey) livesOn(part *sharetree.Share) bool {
-	return slices.ContainsFunc(part.Tasks, func(t inventory.Task) bool { return t.HasSentLast() && s.hasSuccessor(t.BasePosition) })
+	return slices.ContainsFunc(part.Tasks, func(t inventory.Task) bool { return t.HasSentLast() && len(s.successors(t.BasePosition)) > 0 })
 }
 
 // ShareLivesOn reports whether the last state of a share that has left is proven to continue elsewhere.
