@@ -80,11 +80,21 @@ func (s Survey) IsPresent(whole *sharetree.Share) bool {
 func (s Survey) successors(state model.Position) (found []model.Position) {
 	for _, c := range s.inv.Copies() {
 		isCandidate := c.Share != state.Subvolume && c.State == inventory.Intact && !c.Offline
-		if isCandidate && s.inv.Covers(c, state) {
+		if isCandidate && continues(s.inv.Position(c), state) {
 			found = append(found, s.inv.Position(c))
 		}
 	}
 	return found
+}
+
+// continues reports whether next, which is of another subvolume, has the work of state.
+func continues(next, state model.Position) bool {
+	if !leavesWholly(next, state.Subvolume) {
+		// A failback that changes no file keeps the sequence at which the stand-in began. Each state then descends from the
+		// other, which means that they are equal, but leaves them without an order.
+		state.Forks = nil
+	}
+	return model.Compare(next, state).Covers()
 }
 
 // leavesWholly reports whether the history of p gives up all states of a subvolume, without naming the last one that it has.

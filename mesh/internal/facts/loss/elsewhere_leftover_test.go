@@ -31,6 +31,7 @@ func afterFailback() *pair {
 
 func TestSurvey_ReplicaLivesOn(t *testing.T) {
 	byEarlierRelease := func(m *pair) { m.copy.Forks = m.copy.Forks.Leaving(otherUUID) }
+	unchanged := func(m *pair) { m.copy.Sequence = 7 }
 	laterWork := func(m *pair) {
 		m.a.Copies[0].State = inventory.Intact
 		m.a.Copies[0].Sequence = 40
@@ -43,6 +44,9 @@ func TestSurvey_ReplicaLivesOn(t *testing.T) {
 		"taken back by an earlier release":     {[]func(*pair){byEarlierRelease}, true},
 		"later work":                           {[]func(*pair){laterWork}, false},
 		"later work, after an earlier release": {[]func(*pair){byEarlierRelease, laterWork}, false},
+		"unchanged":                            {[]func(*pair){unchanged}, true},
+		"unchanged, and not sent since":        {[]func(*pair){unchanged, func(m *pair) { m.copy.Forks = nil }}, false},
+		"unchanged, but later work":            {[]func(*pair){unchanged, laterWork}, false},
 		"filtered copy":                        {[]func(*pair){func(m *pair) { m.copy.Ignored.Patterns = "*.iso" }}, false},
 		"damaged copy":                         {[]func(*pair){func(m *pair) { m.copy.State = inventory.Damaged }}, false},
 		"unplugged copy":                       {[]func(*pair){func(m *pair) { m.copy.Offline = true }}, false},
