@@ -71,16 +71,19 @@ func (s Survey) Outlives(subvolume btrfs.UUID, doomed []inventory.Copy) bool {
 	})
 }
 
-// IsPresent reports whether a share is known to exist on its appliance, so that its snapshots and copies are not its last trace.
+// IsPresent reports whether a share, and each part of it that has a copy, is known to exist on its appliance.
 func (s Survey) IsPresent(whole *sharetree.Share) bool {
-	return !whole.IsGone()
+	return !slices.ContainsFunc(whole.WithParts(), func(part *sharetree.Share) bool {
+		hasBackup := part == whole || len(part.Copies()) > 0
+		isSeen := !part.IsGone() && slices.ContainsFunc(part.Tasks, s.sees)
+		return hasBackup && !isSeen
+	})
 }
 
 // successors returns the positions of the copies of other subvolumes that have the work of a state.
 func (s Survey) successors(state model.Position) (found []model.Position) {
 	for _, c := range s.inv.Copies() {
-		isCandidate := c.Share != state.Subvolume && c.State == inventory.Intact && !c.Offline
-		if isCandidate && continues(s.inv.Position(c), state) {
+		if c.Share != state.Subvolume && s.counts(c) && continues(s.inv.Position(c), state) {
 			found = append(found, s.inv.Position(c))
 		}
 	}

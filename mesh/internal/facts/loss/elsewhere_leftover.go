@@ -21,12 +21,18 @@ func (s Survey) ReplicaLivesOn(c inventory.Copy) bool {
 
 // livesOn reports whether a subvolume has sent its last state, and that is proven to continue in a copy of another one.
 func (s Survey) livesOn(part *sharetree.Share) bool {
-	return slices.ContainsFunc(part.Tasks, func(t inventory.Task) bool { return t.HasSentLast() && len(s.successors(t.BasePosition)) > 0 })
+	return slices.ContainsFunc(part.Tasks, func(t inventory.Task) bool {
+		isAsSent := t.Drift == "" || t.IsGone() // the owner can make it writable for a while
+		return t.HasSentLast() && isAsSent && len(s.successors(t.BasePosition)) > 0
+	})
 }
 
-// ShareLivesOn reports whether the last state of a share that has left is proven to continue elsewhere.
+// ShareLivesOn reports whether the last states of a share that has left, and of its parts, are proven to continue elsewhere.
 func (s Survey) ShareLivesOn(whole *sharetree.Share) bool {
-	return s.livesOn(whole)
+	return !slices.ContainsFunc(whole.WithParts(), func(part *sharetree.Share) bool {
+		wasGivenUp := part != whole && part.IsArchived()
+		return !wasGivenUp && !s.livesOn(part)
+	})
 }
 
 // Unproven returns those of the subvolumes on the disk of a share that has left whose files may exist nowhere else.

@@ -2,6 +2,7 @@ package loss
 
 import (
 	"testing"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
@@ -47,6 +48,7 @@ func TestSurvey_ReplicaLivesOn(t *testing.T) {
 		"unchanged":                            {[]func(*pair){unchanged}, true},
 		"unchanged, and not sent since":        {[]func(*pair){unchanged, func(m *pair) { m.copy.Forks = nil }}, false},
 		"unchanged, but later work":            {[]func(*pair){unchanged, laterWork}, false},
+		"silent holder":                        {[]func(*pair){func(m *pair) { m.copy.ObservedAt = askedAt.Add(-time.Second) }}, false},
 		"filtered copy":                        {[]func(*pair){func(m *pair) { m.copy.Ignored.Patterns = "*.iso" }}, false},
 		"damaged copy":                         {[]func(*pair){func(m *pair) { m.copy.State = inventory.Damaged }}, false},
 		"unplugged copy":                       {[]func(*pair){func(m *pair) { m.copy.Offline = true }}, false},
@@ -56,6 +58,30 @@ func TestSurvey_ReplicaLivesOn(t *testing.T) {
 			change(m)
 		}
 		if got := m.survey().ReplicaLivesOn(m.a.Copies[0]); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestSurvey_ShareLivesOn(t *testing.T) {
+	withPart := func(phase task.Phase) func(*pair) {
+		return func(m *pair) { m.b.Tasks = append(m.b.Tasks, partOf(m.b.Tasks[0], phase)) }
+	}
+	for name, c := range map[string]struct {
+		change func(*pair)
+		want   bool
+	}{
+		"handed back":        {func(*pair) {}, true},
+		"deleted":            {func(m *pair) { m.b.Tasks[0].Drift = inventory.Deleted }, true},
+		"changed afterwards": {func(m *pair) { m.b.Tasks[0].Drift = inventory.Diverged }, false},
+		"unreadable":         {func(m *pair) { m.b.Tasks[0].Drift = inventory.Unreadable }, false},
+		"undone":             {func(m *pair) { m.b.Tasks[0].Phase = task.Disabled }, false},
+		"unsent part":        {withPart(task.Disabled), false},
+		"archived part":      {withPart(task.Archived), true},
+	} {
+		m := afterFailback()
+		c.change(m)
+		if got := m.survey().ShareLivesOn(m.share(m.b.Tasks[0])); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/state/task"
 )
 
@@ -43,6 +44,42 @@ func newPair() *pair {
 }
 
 func (m *pair) survey() Survey { return Elsewhere(inventory.Of(m.a, m.b), askedAt) }
+
+func (m *pair) share(t inventory.Task) *sharetree.Share {
+	return sharetree.Of(m.survey().inv).ShareOf(t)
+}
+
+// partOf returns a task for a deleted part of the share of t.
+func partOf(t inventory.Task, phase task.Phase) inventory.Task {
+	t.Phase = phase
+	t.Share.Subvolume = btrfs.UUID{9}
+	t.ShareName += "/raw"
+	t.Key += "/raw"
+	t.Drift = inventory.Deleted
+	return t
+}
+
+func TestSurvey_IsPresent(t *testing.T) {
+	deletePart := func(m *pair) { m.a.Tasks = append(m.a.Tasks, partOf(*m.task, task.Active)) }
+	for name, c := range map[string]struct {
+		change func(*pair)
+		want   bool
+	}{
+		"present":                     {func(*pair) {}, true},
+		"disabled task":               {func(m *pair) { m.task.Phase = task.Disabled }, true},
+		"archived task":               {func(m *pair) { m.task.Phase, m.task.ShareExists = task.Archived, true }, true},
+		"deleted":                     {func(m *pair) { m.task.Drift = inventory.Deleted }, false},
+		"unreadable":                  {func(m *pair) { m.task.Drift = inventory.Unreadable }, false},
+		"deleted part without a copy": {deletePart, true},
+		"deleted part with a copy":    {func(m *pair) { deletePart(m); m.copy.Share = m.a.Tasks[1].Share.Subvolume }, false},
+	} {
+		m := newPair()
+		c.change(m)
+		if got := m.survey().IsPresent(m.share(m.a.Tasks[0])); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
 
 func TestSurvey_Outlives(t *testing.T) {
 	shareGone := func(m *pair) { m.task.Drift = inventory.Deleted }
