@@ -181,6 +181,8 @@ func describeNotice(n restore.Notice) string {
 	case restore.PlannedAfterMassChange:
 		return fmt.Sprintf("many files of %s were deleted or rewritten after snapshot %s, and this restores the newest state; "+
 			"afterwards, status shows how to restore the earlier one", subject, n.Snapshot)
+	case restore.HadMoved:
+		return subject + " had moved to another appliance, and was not found there. That appliance and its copies may have newer work"
 	case restore.StaysDisabled:
 		return shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", n.Task)
 	case restore.PolicyKept:

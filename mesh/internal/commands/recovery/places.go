@@ -19,6 +19,9 @@ import (
 // addNotices says which tasks and places of s do not return with it.
 func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 	best := s.shelves[0]
+	if s.outer == nil && s.present.IsZero() && p.hasLostHeir(s) {
+		s.notices = append(s.notices, restore.Notice{Kind: restore.HadMoved, Share: s.name})
+	}
 	for _, t := range s.tasks {
 		if t.Recovering && !t.enable {
 			s.notices = append(s.notices, restore.Notice{Kind: restore.StaysDisabled, Task: t.Name})

@@ -16,6 +16,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/vaultpool"
 	"btrmesh/mesh/pools"
@@ -81,6 +82,7 @@ type recoveryPlan struct {
 	grants    []state.Grant                  // without their Pool, which an adoption may change
 	notices   []restore.Notice
 	gaps      []model.Gap
+	elsewhere loss.Survey
 	policies  []state.Policy // the stored ones
 	// inherited are the policies from vaults that this appliance lacks. Only the owner's key can have written them.
 	inherited []state.Policy
@@ -216,6 +218,9 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 	}
 	svc.dropTakenNames(p)
 	svc.askStandIns(ctx, p)
+	if err := svc.askHeirs(ctx, p, table); err != nil {
+		return err
+	}
 	known, err := svc.planInherited(ctx, p, slices.Clone(table.Tasks))
 	if err != nil {
 		return err

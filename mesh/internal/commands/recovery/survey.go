@@ -153,7 +153,7 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 	case len(promoted) > 0 && !hasReturned:
 		p.note(svc.leftOutPromoted(s.name, promoted[0].Copy))
 		return false
-	case len(promoted) == 0 && !isWanted:
+	case len(promoted) == 0 && !isWanted && !p.hasLostHeir(s):
 		last := svc.lastCopyIn(direct[0], s)
 		last.HasNamesake = slices.ContainsFunc(p.namesakesOf(s), func(at *restore.Shelf) bool { return !at.IsGivenUp() })
 		p.note(restore.Notice{Kind: restore.NoLongerCopied, Share: s.name, Last: last})

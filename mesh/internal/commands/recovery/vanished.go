@@ -137,6 +137,7 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 			return false
 		}
 	}
+	history := f.HistoryOf(t.ShareUUID, siblings)
 	gone := vanished{
 		role:         record.Role,
 		isNamed:      slices.Contains(p.options.Shares, t.Share),
@@ -144,7 +145,8 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 		isDeselected: t.Phase == task.Archived && t.Policy != "",
 		isBlocked:    s.problem != nil,
 		isFolder:     s.isFolder,
-		hasCopy:      len(f.HistoryOf(t.ShareUUID, siblings)) > 0,
+		hasCopy:      len(history) > 0,
+		hasLostHeir:  len(history) > 0 && shares.HasMoved(record.Role) && !p.hasHeir(history[len(history)-1]),
 		wasSent:      slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() }),
 		wasDeleted:   len(f.TakenOf(t.ShareUUID)) > 0,
 	}
@@ -176,6 +178,7 @@ type vanished struct {
 	isBlocked    bool // a share with files has its name
 	isFolder     bool // see staysFolder
 	hasCopy      bool // in a place that was searched
+	hasLostHeir  bool // it has moved and has a copy, and is not known to exist anywhere else
 	wasSent      bool
 	wasDeleted   bool // its local snapshots remain, so it was not lost with its disk
 }
@@ -183,6 +186,8 @@ type vanished struct {
 // fate reports whether a recovery restores the share. It also returns the kind of notice that the owner gets, or zero.
 func (v vanished) fate() (returns bool, notice restore.NoticeKind) {
 	switch {
+	case v.hasLostHeir && v.role == shares.Copy: // the other roles lead to a failback
+		return false, restore.NoLongerCopied
 	case shares.HasMoved(v.role):
 		return false, 0
 	case v.isNamed:

@@ -19,6 +19,8 @@ func TestVanished_Fate(t *testing.T) {
 		"deleted":               {vanished{isEnabled: true, hasCopy: true, wasDeleted: true}, false, restore.LeftOutDeleted},
 		"deleted and named":     {vanished{isNamed: true, hasCopy: true, wasDeleted: true}, true, 0},
 		"handed over and named": {vanished{role: shares.HandedOver, isNamed: true, hasCopy: true}, false, 0},
+		"left for good":         {vanished{role: shares.Copy, hasCopy: true}, false, 0},
+		"left for a lost NAS":   {vanished{role: shares.Copy, hasCopy: true, hasLostHeir: true}, false, restore.NoLongerCopied},
 		"paused":                {vanished{hasCopy: true}, true, restore.StaysDisabled},
 		"paused without a copy": {vanished{}, false, 0},
 		"paused, then deleted":  {vanished{hasCopy: true, wasDeleted: true}, false, restore.NoLongerCopied},

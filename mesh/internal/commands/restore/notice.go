@@ -53,6 +53,7 @@ const (
 	NotAssembled           // by a test, because of Problem
 	PlannedAfterMassChange // Snapshot
 	StaysDisabled          // Task
+	HadMoved               // Share had left for another appliance, which was not found
 	SettingsGuessed
 	PolicyKept    // the stored namesake of Policy stays
 	OtherHolder   // Appliance has copies of the appliance Lost, which Successor replaces

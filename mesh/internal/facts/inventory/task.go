@@ -107,6 +107,9 @@ func (t Task) IsGone() bool { return t.Drift == Deleted || t.Drift == Replaced }
 // IsLive reports whether the record of the share of t has it in use.
 func (t Task) IsLive() bool { return t.Role == shares.Live }
 
+// HasMoved reports whether the record of the share of t has it in use on another appliance.
+func (t Task) HasMoved() bool { return shares.HasMoved(t.Role) }
+
 // HasSameShare reports whether the task of another appliance belongs to the share of t, before or after a move.
 func (t Task) HasSameShare(other Task) bool {
 	hasSameID := !t.ID.IsZero() && other.ID == t.ID

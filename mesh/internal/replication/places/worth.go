@@ -11,11 +11,19 @@ func (r Replica) IsGivenUp() bool {
 	if !t.IsGivenUp() {
 		return false
 	}
-	isExcluded := r.Policy != nil && model.MatchesShare(r.Policy.Exclude, t.PoolName, t.ShareName)
-	if !t.IsLive() || isExcluded {
+	if !t.IsLive() || r.isExcluded() {
 		return true
 	}
 	isCopiedElsewhere := len(r.Siblings) > 0
 	hasOutlivedTask := t.ShareExists && t.Policy == "" // a policy archives the tasks of the shares that it no longer selects
 	return !isCopiedElsewhere && !hasOutlivedTask
+}
+
+// HasMoved reports whether r ended only because its share left for another appliance.
+func (r Replica) HasMoved() bool {
+	return r.Task.IsGivenUp() && r.Task.HasMoved() && !r.isExcluded()
+}
+
+func (r Replica) isExcluded() bool {
+	return r.Policy != nil && model.MatchesShare(r.Policy.Exclude, r.Task.PoolName, r.Task.ShareName)
 }
