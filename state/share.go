@@ -33,6 +33,9 @@ type Share struct {
 
 	// OnFormerDisk means that the pool has got another file system since it had Subvolume.
 	OnFormerDisk bool `cbor:"269,keyasint,omitzero"`
+
+	// WorkLeftAt is when the undoing of a failover left files in the share or its parts that its home may lack, or zero.
+	WorkLeftAt time.Time `cbor:"280,keyasint,omitzero"`
 }
 
 // ShareGuard says how a source judges the mass changes of a share. With the zero value, it follows the share's places.

@@ -69,6 +69,7 @@ func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
 				}
 				b.WantWritable(false, "photos", "photos/raw")
 				b.WantFile("photos/raw", "work", "done")
+				keepWorkLeft(a, b)
 				wantProtected(a, b)
 
 				again := b.Succeeds(b.TryFailover(a)).Shares[0]

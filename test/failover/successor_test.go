@@ -35,6 +35,7 @@ func TestReplace_SuccessorOfAStandInEndsTheFailover(t *testing.T) {
 		"on nas-c: sudo btrmesh failover photos --from nas-a --undo": func(a, successor *meshtest.Member) {
 			successor.Succeeds(successor.TryUndoFailover(a))
 			successor.WantFile("photos/raw", "work", "done")
+			keepWorkLeft(a, successor)
 			wantProtected(a, successor)
 		},
 		"sudo btrmesh handover photos --to nas-c --for-good": func(a, successor *meshtest.Member) {

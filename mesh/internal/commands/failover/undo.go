@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -117,7 +118,9 @@ func (svc *Service) undoTree(
 		}
 	}
 	change.Path = live[0].Path
-	change.Notices = append(unsentParts(live, home.Name), svc.FreezeNotices(live[0])...)
+	unsent := unsentParts(live, home.Name)
+	hasWork := len(unsent) > 0
+	change.Notices = append(unsent, svc.FreezeNotices(live[0])...)
 	if !dry {
 		if err := svc.standDown(ctx, pool, tree, live); err != nil {
 			return fmt.Errorf("end the failover of %s: %w", root.Name, err)
@@ -128,6 +131,7 @@ func (svc *Service) undoTree(
 		if err != nil {
 			return err
 		}
+		hasWork = hasWork || slices.ContainsFunc(notices, func(n restore.Notice) bool { return n.Kind == restore.WorkLeft })
 		change.Notices = append(change.Notices, notices...)
 		original, _ := s.share.Original()
 		switch {
@@ -136,6 +140,20 @@ func (svc *Service) undoTree(
 		case original.IsStopped():
 			change.Notices = append(change.Notices, restore.Notice{Kind: restore.HomeStopped, Appliance: home.Name, Task: original.Name})
 		}
+	}
+	if dry || hasWork {
+		return nil
+	}
+	return svc.noteWorkLeft(root, time.Time{})
+}
+
+// noteWorkLeft stores the time at which a share stood down with work of its own, or zero. One without a task has no record.
+func (svc *Service) noteWorkLeft(whole *sharetree.Share, at time.Time) error {
+	if len(whole.Tasks) == 0 {
+		return nil
+	}
+	if err := svc.Tasks.NoteWorkLeft(whole.Tasks[0].Name, at); err != nil {
+		return fmt.Errorf("record the work in %s: %w", whole.Name, err)
 	}
 	return nil
 }
@@ -170,6 +188,9 @@ func (svc *Service) standDown(ctx context.Context, pool *pools.Pool, tree []stan
 		if err := svc.Tasks.StandDown(s.subvolume, home); err != nil {
 			return err
 		}
+	}
+	if err := svc.noteWorkLeft(tree[0].share, svc.Now()); err != nil { // until the comparison shows that there is none
+		return err
 	}
 	for i, s := range slices.Backward(tree) {
 		if !live[i].UUID.IsZero() {

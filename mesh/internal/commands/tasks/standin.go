@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -69,6 +70,12 @@ func (svc *Service) ResumeSupersededNow(ctx context.Context) error {
 // SetHome records for which appliance the share of a task stands in, or that it belongs here if home is zero.
 func (svc *Service) SetHome(name string, home certs.ID) error {
 	_, err := svc.modify(name, false, func(tx *state.Tx, t *state.Task) (bool, error) { return false, shares.SetHome(tx, t, home) })
+	return err
+}
+
+// NoteWorkLeft records when the share of a task stood down with files that its home may lack. Zero means that it has none.
+func (svc *Service) NoteWorkLeft(name string, at time.Time) error {
+	_, err := svc.modify(name, false, func(tx *state.Tx, t *state.Task) (bool, error) { return true, shares.NoteWorkLeft(tx, t, at) })
 	return err
 }
 

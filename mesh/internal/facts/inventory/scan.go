@@ -176,6 +176,7 @@ func (t Task) Of(s state.Share) Task {
 	t.Role = s.Role
 	t.Guard = shares.Guard(s)
 	t.Former = s.Former
+	t.WorkLeftAt = s.WorkLeftAt
 	t.StandIn = !s.Home.IsZero() && s.Home == t.Target
 	if s.TookOver.From == t.Target {
 		t.TookOver = s.TookOver.Subvolume

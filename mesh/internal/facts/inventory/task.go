@@ -88,6 +88,8 @@ type Task struct {
 	ShareExists bool `json:"share_exists,omitempty"`
 	// StillWritable is set if the share has stood down and is not read-only.
 	StillWritable bool `json:"still_writable,omitempty"`
+	// WorkLeftAt is as in state.Share. It identifies one undone failover, and is not adjusted to the reader's clock.
+	WorkLeftAt time.Time `json:"work_left_at,omitzero"`
 
 	Parts  []Part        `json:"parts,omitempty"`  // the nested subvolumes that have a task
 	Alarms []model.Alarm `json:"alarms,omitempty"` // of its local snapshots

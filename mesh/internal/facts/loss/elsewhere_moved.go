@@ -6,6 +6,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/sharetree"
 )
 
 // HasHeir reports whether a share that has left its appliance in the given state is known to be in use as another subvolume,
@@ -16,4 +17,17 @@ func (s Survey) HasHeir(id btrfs.UUID, state model.Position) bool {
 		return isOtherVersion && t.IsLive() && s.sees(t)
 	}
 	return slices.ContainsFunc(s.inv.Tasks(), isHeir) || len(s.successors(state)) > 0
+}
+
+// WorkLeft returns a link of each former stand-in that may have files which its home lacks, and is not known to be deleted. It
+// leads to that home if a task does.
+func WorkLeft(tree *sharetree.Tree) (links []sharetree.Link) {
+	for _, s := range tree.Shares() {
+		if len(s.Tasks) == 0 || s.Tasks[0].WorkLeftAt.IsZero() || s.IsGone() {
+			continue
+		}
+		all := s.Links()
+		links = append(links, all[max(0, slices.IndexFunc(all, sharetree.Link.LeadsHome))])
+	}
+	return links
 }

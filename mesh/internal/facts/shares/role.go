@@ -57,6 +57,9 @@ func Step(s state.Share, event Event) state.Share {
 	if !MayBeFrozen(s.Role) {
 		s.Handover = state.Handover{}
 	}
+	if s.Role != Copy {
+		s.WorkLeftAt = time.Time{}
+	}
 	return s
 }
 
@@ -129,6 +132,11 @@ func Note(tx *state.Tx, t *state.Task, event Event) error {
 // stores t.
 func SetHome(tx *state.Tx, t *state.Task, home certs.ID) error {
 	return change(tx, t, func(s *state.Share) { s.Home = home })
+}
+
+// NoteWorkLeft sets [state.Share.WorkLeftAt] for the share of t. The caller stores t.
+func NoteWorkLeft(tx *state.Tx, t *state.Task, at time.Time) error {
+	return change(tx, t, func(s *state.Share) { s.WorkLeftAt = at })
 }
 
 // NoteNewDisk records that the pool of t has got another file system. The caller stores t.

@@ -201,7 +201,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	scopeAppliances(list)
 	svc.scopeTasks(list, tasks)
 	list = append(list, svc.guardConditions(tree)...) // after withTasks, because their alerts cannot wait
-	list = append(list, svc.uniqueWorkNotes(tree)...)
+	list = slices.Concat(list, svc.uniqueWorkNotes(tree), svc.workLeftNotes(tree))
 	overdue := svc.overdueDisks(inv, r.Disks, svc.Now())
 	list = slices.Concat(list, overdue, svc.allDisksAway(inv, r, overdue), svc.unsentParts(inv, r.Shares))
 	r.RecoveryTests = svc.recoveryTests(me, inv)

@@ -2,9 +2,11 @@ package warning
 
 import (
 	"slices"
+	"time"
 
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 )
@@ -24,6 +26,28 @@ func (svc *Service) uniqueWorkNotes(tree *sharetree.Tree) (notes []control.Condi
 				notes = append(notes, note)
 			}
 		}
+	}
+	return notes
+}
+
+// workLeftNotes reports the work that an undone failover has left on its stand-in, there and at its home.
+func (svc *Service) workLeftNotes(tree *sharetree.Tree) (notes []control.Condition) {
+	const code = "share.work_left"
+	for _, l := range loss.WorkLeft(tree) {
+		standIn := l.From.Appliance
+		if standIn != svc.Me && l.From.Home != svc.Me {
+			continue
+		}
+		subject := svc.Peers.NameOf(standIn) + ":" + l.From.Address()
+		hints := []string{
+			shell.Command("sudo btrmesh notice dismiss %s %s  # to keep it there", code, subject),
+			svc.View.On(standIn, shell.Command("sudo btrmesh tidy %s  # deletes it; first copy the files that you need", l.From.Operand())),
+		}
+		note := apiview.Condition(code, subject, control.Note, hints,
+			"the read-only %s on %s may have files from an undone failover that the live share lacks.", l.From.Name, svc.Peers.NameOf(standIn))
+		note.Scope = noteScope(code, l.From.Name, "read-only shares may have files from an undone failover that the live ones lack")
+		note.Scope.Evidence = l.WorkLeftAt.UTC().Format(time.RFC3339) // a dismissal does not cover the next failover
+		notes = append(notes, note)
 	}
 	return notes
 }
