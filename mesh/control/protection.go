@@ -47,6 +47,8 @@ type Copy struct {
 	// The files that its newest snapshot leaves out, as in TaskSettings.
 	Ignore       string `json:"ignore,omitempty"`
 	IgnoreCaches bool   `json:"ignore_caches,omitempty"`
+	// IgnoredUncopied means that no current copy is known to have those files.
+	IgnoredUncopied bool `json:"ignored_uncopied,omitempty"`
 }
 
 // The states of a share that is not at risk.

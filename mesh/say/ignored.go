@@ -34,18 +34,25 @@ func LeftOutOf(c control.Copy) string {
 
 // Omissions has a sentence for each vault and list of patterns. place names an APPLIANCE:POOL.
 func Omissions(shares []control.Protection, place func(string) string) (sentences []string) {
-	type omission struct{ place, rules string }
+	type omission struct {
+		place, rules string
+		isUncopied   bool
+	}
 	affected := map[omission][]string{}
 	for _, p := range shares {
 		for _, c := range p.Copies {
-			o := omission{c.Appliance + ":" + c.Pool, LeftOutOf(c)}
+			o := omission{c.Appliance + ":" + c.Pool, LeftOutOf(c), c.IgnoredUncopied}
 			if name := cmp.Or(p.PartOf, p.Share); o.rules != "" && !slices.Contains(affected[o], name) {
 				affected[o] = append(affected[o], name)
 			}
 		}
 	}
 	for o, names := range affected {
-		sentences = append(sentences, "Left out of "+firstNames(names)+" in "+place(o.place)+": "+o.rules)
+		sentence := "Left out of " + firstNames(names) + " in " + place(o.place) + ": " + o.rules
+		if o.isUncopied {
+			sentence += ". These files have no known current copy"
+		}
+		sentences = append(sentences, sentence)
 	}
 	slices.Sort(sentences)
 	return sentences

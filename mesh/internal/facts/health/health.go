@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
@@ -90,6 +91,8 @@ type Copy struct {
 	Overdue  bool     // it is Away and older than its task allows
 	Excused  bool     // its disk is Away or catching up, and it is no older than its task allows
 	Missing  []string // nested subvolumes of which its pool has no intact copy, relative to the share
+
+	IgnoredUncopied bool // see loss.Survey.LacksCopyOfIgnored
 }
 
 // IntactCopies counts the intact, whole copies, whatever their age.
@@ -227,6 +230,7 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 			settings = p.Tasks[0].Settings
 		}
 		c.Lateness = Lateness(c.Age, settings)
+		c.IgnoredUncopied = loss.Elsewhere(inv, now.Add(-MaxReportAge)).LacksCopyOfIgnored(reported)
 		c.Missing = missingParts(inv, excusedParts(inv, p, reported), reported, partsOf(c, p.Tasks), maxNestingDepth)
 		isComplete := c.State == inventory.Intact && len(c.Missing) == 0 // a missing part may bring files
 		if isComplete && isEmpty(inv, p.Node, reported) {

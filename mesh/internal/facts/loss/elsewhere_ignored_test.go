@@ -43,3 +43,31 @@ func TestSurvey_LeftOut(t *testing.T) {
 		}
 	}
 }
+
+func TestSurvey_LacksCopyOfIgnored(t *testing.T) {
+	stop := func(m *pair) { m.task.Phase = task.Disabled }
+	catchUp := func(m *pair) { m.copy.Sequence = 8 }
+	unplug := func(m *pair) { m.copy.Offline = true }
+	for name, c := range map[string]struct {
+		changes []func(*pair)
+		want    bool
+	}{
+		"whole copy":            {nil, false},
+		"away":                  {[]func(*pair){unplug}, false},
+		"stopped at that state": {[]func(*pair){stop, catchUp}, false},
+		"stopped earlier":       {[]func(*pair){stop}, true},
+		"stopped and unread":    {[]func(*pair){stop, catchUp, unplug}, true},
+		"removed":               {[]func(*pair){func(m *pair) { m.b.Copies = nil }}, true},
+		"damaged":               {[]func(*pair){func(m *pair) { m.copy.State = inventory.Damaged }}, true},
+		"filtered too":          {[]func(*pair){func(m *pair) { m.copy.Ignored.Patterns = "*.iso" }}, true},
+	} {
+		m := newPair()
+		filtered := m.addVault()
+		for _, change := range c.changes {
+			change(m)
+		}
+		if got := m.survey().LacksCopyOfIgnored(filtered); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
