@@ -39,8 +39,8 @@ func (r rule) violations(t *testing.T, config types.Config, files *token.FileSet
 func (r rule) enforce(t *testing.T, isOwner func(pkg string) bool, problem string, samples map[string]bool) {
 	t.Helper()
 	const header = `package reader
-		import ("btrmesh/mesh/control"; "btrmesh/mesh/internal/facts/inventory"; "btrmesh/state/task")
-		func read(reported inventory.Task, shown control.Task, stored task.Phase, verb string) {`
+		import ("btrmesh/mesh/control"; "btrmesh/mesh/internal/facts/inventory"; "btrmesh/mesh/internal/facts/loss"; "btrmesh/state/task")
+		func read(reported inventory.Task, shown control.Task, stored task.Phase, verb string, account loss.Account) {`
 	files := token.NewFileSet()
 	config := types.Config{Importer: exportData(t, files)}
 	for sample, isBroken := range samples {

@@ -86,6 +86,3 @@ const (
 	OriginException = "exception" // the owner chose it for this copy
 	OriginHistory   = "history"   // the copy was found with a longer retention, and has kept it
 )
-
-// IsLackOfRoom reports whether an error code says that a pool or a quota is full.
-func IsLackOfRoom(code string) bool { return code == CodeNoSpace || code == CodeQuotaExceeded }

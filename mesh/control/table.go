@@ -200,8 +200,8 @@ var table = []row{
 	{CodeHostKeyNeeded, ExitNotAllowed, "{text}"},
 	{CodeLoginNeeded, ExitNotAllowed, "{text}"},
 	{CodeNoSpace, ExitTransfer, "vault {vault} is full: the first copy of {first_copy} does not fit. " +
-		"Give it more room, or leave out some shares.\n" + remedies + "hint: btrmesh vault list\nhint: sudo btrmesh space {first_copy}"},
-	{CodeNoSpace, ExitTransfer, "vault {vault} is full.\n" + remedies + "hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}"},
+		"Give it more room, or leave out some shares.\n" + thinning + "\nhint: btrmesh vault list\nhint: sudo btrmesh space {first_copy}"},
+	{CodeNoSpace, ExitTransfer, "vault {vault} is full.\n" + thinning + "\nhint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}"},
 	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: btrmesh space\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.
@@ -326,18 +326,13 @@ const freeSourceSpace = "hint: btrmesh space"
 
 // freeTargetSpace says what uses a target pool, and what makes room there.
 const freeTargetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
-	remedies + "hint: on {target}: btrmesh space"
+	thinning + "\nhint: on {target}: btrmesh space"
 
 const firstCopyTooLarge = "The first copy of {first_copy} does not fit.\n" + freeTargetSpace +
 	"\nhint: on {source}: sudo btrmesh space {first_copy}"
 
-// remedies has what a full place has measured.
-const remedies = "{grown} has grown the most; the copies need a disk of at least {disk}\n" +
-	"{grown} has grown the most; the copies need about {missing} more room\n" + thinning + "\n"
-
 // thinning has its hints only if thinning is measured to make room, or if the place could not measure that.
-const thinning = "thinning makes room by deleting {thinned}\n" +
-	"hint: to stay current by deleting the oldest snapshots: sudo btrmesh task edit {stopping_task} --when-full thin\n" +
+const thinning = "hint: to stay current by deleting the oldest snapshots: sudo btrmesh task edit {stopping_task} --when-full thin\n" +
 	"hint: to stay current by deleting the oldest snapshots: sudo btrmesh policy edit {stopping_policy} --when-full thin\n" +
 	"hint: to ask whether deleting the oldest snapshots helps: sudo btrmesh task edit {unmeasured_task} --when-full thin --dry-run\n" +
 	"hint: to ask whether deleting the oldest snapshots helps: sudo btrmesh policy edit {unmeasured_policy} --when-full thin --dry-run"

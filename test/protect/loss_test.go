@@ -78,7 +78,7 @@ func TestFullPlace_OffersNoDeletionThatIsNotEnough(t *testing.T) {
 	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
 		p.fill(4, 0)
 		p.replaceVideo("docs", 8)
-		failure := p.a.WantSyncFailure("docs has grown the most; the copies need a disk of at least 1.3 MiB").Error.Text()
+		failure := p.a.WantSyncFailure("The copies need a disk of at least 1.3 MiB; docs has grown the most.").Error.Text()
 		time.Sleep(time.Minute)
 		for _, hint := range append(append(p.a.HintsWith(""), p.b.HintsWith("")...), failure) {
 			if strings.Contains(hint, "delete ") || strings.Contains(hint, "--keep") || strings.Contains(hint, "--when-full") {
@@ -99,7 +99,7 @@ func TestFullPlace_NamesTheShareWhoseHistoryHoldsTheSpace(t *testing.T) {
 	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
 		p.fill(4, 0)
 		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, videoBytes)})
-		p.a.WantSyncFailure("thinning makes room by deleting 2 snapshots of photos, photos/raw, taken up to ")
+		p.a.WantSyncFailure("Thinning makes room by deleting 2 snapshots of photos, photos/raw, taken up to ")
 		turnOn := control.SetPolicy{Name: "everything", Set: task.Patch{WhenFull: new(task.Thin)}}
 		done, err := p.a.EditPolicy(p.a.Ctx(), turnOn)
 		p.a.Check(err)

@@ -81,6 +81,11 @@ func TaskExists(share, target, pool, task string, disabledAt time.Time) *control
 		"share", share, "target", target, "pool", pool, "task", task, "since", disabledAt)
 }
 
+// PolicyNotFound reports that there is no policy with exactly that name.
+func PolicyNotFound(name string) *control.Error {
+	return control.Fail(control.CodePolicyNotFound, "policy", name)
+}
+
 // PolicyExists reports that the name of a new policy is taken.
 func PolicyExists(policy string) *control.Error {
 	return control.Fail(control.CodePolicyExists, "policy", policy)

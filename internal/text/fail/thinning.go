@@ -3,6 +3,7 @@ package fail
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"btrmesh/internal/snapshot/model"
@@ -28,7 +29,7 @@ func NotThinned(full *control.Error, why model.Unthinned) *control.Error {
 	if !isKnown {
 		return full
 	}
-	explained := withArg(full, control.ArgAddendum, "It was not thinned "+reason+".")
+	explained := withSentence(full, "It was not thinned %s.", reason)
 	if why == model.ThinAlarm { // the usual hints delete the history that a rollback may need
 		return control.Errorf(full.Code, "%s", explained.Msg).Hint("deal with the alarm first: btrmesh status")
 	}
@@ -47,9 +48,9 @@ type Thinned struct {
 
 // OfferThinning adds the hint to thin to the error about a full place, and says what that deletes.
 func OfferThinning(full *control.Error, by Thinner, what Thinned) *control.Error {
-	thinned := fmt.Sprintf("%s of %s, taken up to %s",
+	full = withSentence(full, "Thinning makes room by deleting %s of %s, taken up to %s.",
 		control.Count(int64(what.Snapshots), "snapshot"), what.Shares, what.Until.Format("2006-01-02 15:04"))
-	return withArg(withArg(withArg(full, "thinned", thinned), "stopping_task", by.Task), "stopping_policy", by.Policy)
+	return withArg(withArg(full, "stopping_task", by.Task), "stopping_policy", by.Policy)
 }
 
 // OfferMeasurement adds the dry run of thinning to the error about a full place that has not said whether thinning helps.
@@ -59,12 +60,12 @@ func OfferMeasurement(full *control.Error, by Thinner) *control.Error {
 
 // NeedsLargerDisk adds the size of a pool that would take the waiting runs, and the share with the largest of them.
 func NeedsLargerDisk(full *control.Error, share string, bytes int64) *control.Error {
-	return withArg(withArg(full, "grown", share), "disk", control.Size(uint64(bytes)))
+	return withSentence(full, "The copies need a disk of at least %s; %s has grown the most.", control.Size(uint64(bytes)), share)
 }
 
 // NeedsMoreRoom is like NeedsLargerDisk for a vault, which may share its storage with other files.
 func NeedsMoreRoom(full *control.Error, share string, missingBytes int64) *control.Error {
-	return withArg(withArg(full, "grown", share), "missing", control.Size(uint64(missingBytes)))
+	return withSentence(full, "The copies need about %s more room; %s has grown the most.", control.Size(uint64(missingBytes)), share)
 }
 
 // FirstCopyTooLarge rewords the error about a full place for a share that has no history there to shorten.
@@ -72,9 +73,22 @@ func FirstCopyTooLarge(full *control.Error, share string) *control.Error {
 	return withArg(full, "first_copy", share)
 }
 
+// IsLackOfRoom reports whether an error code says that a pool, a vault or a quota is full.
+func IsLackOfRoom(code string) bool {
+	return code == control.CodeNoSpace || code == control.CodeQuotaExceeded
+}
+
+// withSentence extends the message of e, which unlike its facts also appears in warnings and in the result of a sync.
+func withSentence(e *control.Error, format string, values ...any) *control.Error {
+	args := map[string]string{}
+	maps.Copy(args, e.Args)
+	args[control.ArgAddendum] = strings.TrimSpace(args[control.ArgAddendum] + " " + fmt.Sprintf(format, values...))
+	return control.Explain(e.Code, args)
+}
+
 func withArg(e *control.Error, name, value string) *control.Error {
 	isOneOff := e.Args["text"] != "" // such a message has no template
-	if value == "" || (isOneOff && name != control.ArgAddendum) {
+	if value == "" || isOneOff {
 		return e
 	}
 	args := map[string]string{name: value}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
@@ -66,7 +67,7 @@ func (p *planner) withTablesFor(m Manifest) ([]Policy, error) {
 			return nil, At(e.Line, control.Usage("an exception needs a policy, a share and a setting."))
 		case slices.ContainsFunc(tables, func(table Policy) bool { return table.Name == e.Policy }):
 		case !p.preview.Has(e.Policy):
-			return nil, At(e.Line, control.Fail(control.CodePolicyNotFound, "policy", e.Policy))
+			return nil, At(e.Line, fail.PolicyNotFound(e.Policy))
 		default:
 			tables = append(tables, Policy{Line: e.Line, Request: policy.Request{Name: e.Policy}})
 		}

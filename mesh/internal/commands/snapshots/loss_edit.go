@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/setting"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -169,7 +169,7 @@ func (s *survey) wasRefusedForRoom(t state.Task) (bool, error) {
 	}
 	return state.Read(s.Store, func(tx *state.Tx) (bool, error) {
 		last, _, err := tx.LastRun(t.Name)
-		return control.IsLackOfRoom(last.Code), err
+		return fail.IsLackOfRoom(last.Code), err
 	})
 }
 

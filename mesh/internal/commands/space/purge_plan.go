@@ -13,8 +13,8 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
-	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -119,7 +119,7 @@ func (svc *Service) evidenceElsewhere(ctx context.Context) (survival, error) {
 	}
 	others := inventory.Of(members...)
 	return func(e catalog.Entry) bool {
-		return health.ConfirmedBy(others, e.Share, asked, func(c inventory.Copy) bool { return inv.Covers(c, e.Position()) })
+		return loss.Elsewhere(others, asked).Has(e.Share, func(c inventory.Copy) bool { return inv.Covers(c, e.Position()) })
 	}, nil
 }
 

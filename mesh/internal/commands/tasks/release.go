@@ -8,9 +8,9 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/catalog"
-	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
+	"btrmesh/mesh/internal/facts/loss"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -90,7 +90,7 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 	release, err := svc.Catalog.In(pool).PlanRelease(ctx, t, func(share btrfs.UUID) bool {
 		// The snapshots of an earlier subvolume stay in the replica when the task moves on.
 		archived := slices.Contains(replica.EarlierShares, share) && !replica.ObservedAt.Before(asked)
-		return archived || health.ConfirmedBy(inv, share, asked, hasTheWork)
+		return archived || loss.Elsewhere(inv, asked).Has(share, hasTheWork)
 	})
 	if err != nil {
 		return catalog.Plan{}, err

@@ -33,7 +33,7 @@ type remedy struct {
 // lacksRoom reports whether a run failed because its place is full.
 func lacksRoom(failure *control.Error) bool {
 	isSourceFull := failure.Args["full"] != ""
-	return control.IsLackOfRoom(failure.Code) && !isSourceFull
+	return fail.IsLackOfRoom(failure.Code) && !isSourceFull
 }
 
 // findRemedy asks the place about a run that has ended with err. The pool of the share must be open.
