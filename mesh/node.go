@@ -136,6 +136,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}
 	n.pools.Meant = n.referencedPools
 	n.pools.Targets = n.targetPools
+	n.pools.Forgotten = n.services.Policies.ForgottenPools
 	n.pools.Moved = n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: n.now, Log: cfg.Log})
 	n.alerts = &alert.Teller{

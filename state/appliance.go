@@ -40,6 +40,9 @@ type Appliance struct {
 
 	KeyPlaces []KeyPlace `cbor:"45,keyasint,omitzero"`
 
+	// ForgottenPools names configured pools that do not count as missing while no task or grant uses them.
+	ForgottenPools []string `cbor:"53,keyasint,omitzero"`
+
 	AlertReports []AlertReport `cbor:"60,keyasint,omitzero"`
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -38,6 +39,7 @@ func applianceCommand() *cli.Command {
 			name: "remove", args: one, dry: true, run: runApplianceRemove,
 			flags: []cli.Flag{
 				flagLost.define("record that the appliance was lost or stolen"),
+				flagForget.define("also take it out of the policies here, archive its tasks, and stop reporting its shares as lost"),
 				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
 		},
@@ -175,10 +177,14 @@ func runApplianceLanes(s *session) error {
 
 func runApplianceRemove(s *session) error {
 	req := func(dry control.Dry) control.RemoveAppliance {
-		return control.RemoveAppliance{Appliance: s.arg(0), Lost: s.has(flagLost), Also: s.many(flagAlso), Dry: dry}
+		return control.RemoveAppliance{
+			Appliance: s.arg(0), Lost: s.has(flagLost), Forget: s.has(flagForget), Also: s.many(flagAlso), Dry: dry,
+		}
 	}
 	return askConfirmed(s, control.RouteApplianceRemove, req, func(c control.MemberChange) error {
 		switch p := c.Plan; {
+		case p != nil && p.Removal == nil && s.has(flagForget): // it was removed earlier
+			return s.confirm("appliance", c.Appliance, append([]string{"This will " + p.Would + "."}, factLines(p.Facts)...)...)
 		case p == nil || p.Removal == nil:
 			return control.Errorf(control.CodeInternal, "the daemon returned no preview of the removal.")
 		case p.Refused != nil:
@@ -189,7 +195,7 @@ func runApplianceRemove(s *session) error {
 		if r.Self {
 			first = r.Appliance + ", this appliance, would permanently leave the mesh."
 		}
-		return s.confirm("appliance", r.Appliance, append([]string{first}, factLines(say.Removing(r))...)...)
+		return s.confirm("appliance", r.Appliance, append([]string{first}, factLines(slices.Concat(say.Removing(r), c.Plan.Facts))...)...)
 	}, func(c control.MemberChange) []string {
 		if c.Unchanged {
 			return []string{c.Appliance + " was already removed; nothing changed."}
@@ -198,6 +204,7 @@ func runApplianceRemove(s *session) error {
 		if c.Self {
 			lines[0] = "✓ " + c.Appliance + " has left the mesh. To rejoin, it needs a new identity and a new invite."
 		}
+		lines = append(lines, factLines(say.GivingUp(c.GivenUp))...)
 		if len(c.Also) > 0 {
 			lines = append(lines, "  Removed with it: "+strings.Join(c.Also, ", ")+".")
 		}

@@ -25,6 +25,7 @@ const (
 	flagEnabled        boolFlag = "enabled"
 	flagFailed         boolFlag = "failed"
 	flagFollow         boolFlag = "follow"
+	flagForget         boolFlag = "forget"
 	flagForGood        boolFlag = "for-good"
 	flagFull           boolFlag = "full"
 	flagJSON           boolFlag = "json"

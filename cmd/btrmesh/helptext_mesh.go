@@ -70,7 +70,8 @@ var meshDocs = map[string]commandDoc{
 	},
 	"appliance remove": {
 		summary: "Permanently remove an appliance from the mesh",
-		details: "Its replicas are kept. To rejoin, it needs a new identity and a new invite.",
+		details: "Its replicas are kept. To rejoin, it needs a new identity and a new invite. " +
+			"With --forget, which also accepts a former member, nothing on this appliance waits for it any more.",
 		examples: []string{
 			"sudo btrmesh appliance remove nas-c --dry-run",
 			"sudo btrmesh appliance remove nas-c --lost",
@@ -131,6 +132,7 @@ var meshDocs = map[string]commandDoc{
 	"pool forget": {
 		summary: "Stop waiting for a disk that will not return",
 		details: "It archives the tasks that copy from or to the pool, which must not be mounted. It deletes no copy. " +
+			"APPLIANCE:POOL names a disk of another member. If the pool has a new disk, it gives up only the shares of the former one. " +
 			"If the disk had your own shares and has died, use btrmesh recover instead.",
 		examples: []string{"sudo btrmesh pool forget usb --dry-run"},
 	},

@@ -83,8 +83,9 @@ var vaultDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh guest end nas-a --dry-run"},
 	},
 	"vault remove": {
-		summary:  "Forget a vault and its key",
-		details:  "Its files stay, and only the recovery sheet opens them. No policy or task may still have it as a target.",
+		summary: "Forget a vault and its key",
+		details: "Its files stay, and only the recovery sheet opens them. " +
+			"Without --lost, no policy or task may still have it as a target.",
 		examples: []string{"sudo btrmesh vault remove usb --dry-run"},
 	},
 }

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 const (
@@ -45,7 +46,10 @@ func poolCommand() *cli.Command {
 			args: grant[:1], dry: true, long: true, run: runPoolAdopt,
 			flags: []cli.Flag{flagCopied.define("continue the shares that you have copied to the disk, with their history")},
 		},
-		leaf{name: "forget", args: grant[:1], dry: true, run: runPoolForget})
+		leaf{
+			name: "forget", args: grant[:1], dry: true, run: runPoolForget,
+			flags: []cli.Flag{flagLost.define("also take the pool out of its policies, and end its grants")},
+		})
 }
 
 func shareCommand() *cli.Command {
@@ -252,7 +256,9 @@ func runPoolAdopt(s *session) error {
 }
 
 func runPoolForget(s *session) error {
-	req := func(dry control.Dry) control.ForgetPool { return control.ForgetPool{Pool: s.arg(0), Dry: dry} }
+	req := func(dry control.Dry) control.ForgetPool {
+		return control.ForgetPool{Pool: s.arg(0), Lost: s.has(flagLost), Dry: dry}
+	}
 	return askConfirmed(s, control.RoutePoolForget, req, func(p control.ForgottenPool) error {
 		if p.Unchanged {
 			return nil
@@ -263,9 +269,15 @@ func runPoolForget(s *session) error {
 		if p.Unchanged {
 			result = "No task waits for pool " + p.Pool + "; nothing changed."
 		}
-		if p.Warning != "" {
-			return []string{result, "Warning: " + p.Warning + "."}
+		lines := []string{result}
+		if p.GivenUp != nil {
+			rest := *p.GivenUp
+			rest.Archived = nil // the first line counts them
+			lines = append(lines, factLines(say.GivingUp(&rest))...)
 		}
-		return []string{result}
+		if p.Warning != "" {
+			return append(lines, "Warning: "+p.Warning+".")
+		}
+		return lines
 	})
 }

@@ -48,7 +48,10 @@ func vaultCommand() *cli.Command {
 		},
 		leaf{name: "prune", args: []string{"NAME"}, dry: true, long: true, run: runVaultPrune, flags: []cli.Flag{cancel}},
 		leaf{name: "unlock", args: []string{"NAME"}, dry: true, long: true, run: runVaultUnlock},
-		leaf{name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove},
+		leaf{
+			name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove,
+			flags: []cli.Flag{flagLost.define("also take the vault out of its policies, and archive its tasks")},
+		},
 		vaultHostCommand())
 }
 
@@ -237,14 +240,19 @@ func runVaultUnlock(s *session) error {
 }
 
 func runVaultRemove(s *session) error {
-	req := func(dry control.Dry) control.RemoveVault { return control.RemoveVault{Vault: s.arg(0), Dry: dry} }
+	req := func(dry control.Dry) control.RemoveVault {
+		return control.RemoveVault{Vault: s.arg(0), Lost: s.has(flagLost), Dry: dry}
+	}
 	confirm := func(c control.VaultChange) error {
 		warnings := each(c.Warnings, func(w string) string { return "Warning: " + w + "." })
-		warnings = append(warnings, factLines(s.VaultHistory(c.History))...)
-		return s.confirm("vault", c.Vault.Name, append([]string{"This will " + c.Plan.Would + "."}, warnings...)...)
+		lines := slices.Concat([]string{"This will " + c.Plan.Would + "."}, factLines(c.Plan.Facts), warnings)
+		return s.confirm("vault", c.Vault.Name, lines...)
 	}
 	return askConfirmed(s, control.RouteVaultRemove, req, confirm, func(c control.VaultChange) []string {
-		removed := "✓ Removed vault " + c.Vault.Name + " and its key. Its files are still at " + c.Vault.Location + "."
-		return append([]string{removed}, factLines(s.VaultHistory(c.History))...)
+		result := "✓ Removed vault " + c.Vault.Name + " and its key. Its files are still at " + c.Vault.Location + "."
+		if s.has(flagLost) {
+			result = "✓ Removed vault " + c.Vault.Name + "."
+		}
+		return slices.Concat([]string{result}, factLines(say.GivingUp(c.GivenUp)), factLines(s.VaultHistory(c.History)))
 	})
 }

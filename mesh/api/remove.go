@@ -11,11 +11,18 @@ import (
 )
 
 // RemoveAppliance permanently removes a member, which may be this appliance, from the mesh.
-func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (control.MemberChange, error) {
+func (a *API) RemoveAppliance(ctx context.Context, req control.RemoveAppliance) (control.MemberChange, error) {
+	if req.Forget {
+		return a.forgetAppliance(ctx, req)
+	}
 	p, err := a.resolvePeer(req.Appliance)
 	if err != nil {
 		return control.MemberChange{}, err
 	}
+	return a.removeAppliance(p, req)
+}
+
+func (a *API) removeAppliance(p state.Peer, req control.RemoveAppliance) (control.MemberChange, error) {
 	decided := a.HeldAgainst(p.Name)
 	removal, err := a.svc.Roster.Remove(p, req.Also, req.Lost, req.DryRun)
 	if err != nil {
@@ -75,6 +82,11 @@ func (a *API) KeepAppliance(_ context.Context, req control.KeepAppliance) (contr
 	changed, err := a.svc.Roster.Keep(p, req.DryRun)
 	if err != nil {
 		return control.MemberChange{}, err
+	}
+	if !req.DryRun {
+		if err := a.svc.Warnings.SetForgotten(p.ID, false); err != nil {
+			return control.MemberChange{}, err
+		}
 	}
 	change.Unchanged = !changed
 	change.Plan = req.Would("keep %s as a member on this appliance", p.Name)

@@ -235,6 +235,9 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 		return control.VaultChange{}, err
 	}
 	i := slices.IndexFunc(all, func(v control.Vault) bool { return v.Name == req.Vault })
+	if i < 0 && req.Lost {
+		return a.forgetUnknownVault(ctx, req)
+	}
 	if i < 0 {
 		return control.VaultChange{}, fail.VaultNotFound(req.Vault)
 	}
@@ -243,10 +246,13 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 	if err != nil {
 		return control.VaultChange{}, err
 	}
-	if err := a.svc.VaultJobs.Remove(ctx, v.Name, req.DryRun); err != nil {
+	givenUp, err := a.removeVault(ctx, req)
+	if err != nil {
 		return control.VaultChange{}, err
 	}
 	change := control.VaultChange{Vault: v, Known: true, Plan: req.Would("forget vault %s and its recovery key; its files stay", v.Name)}
+	change.GivenUp = givenUp
+	addGivenUp(change.Plan, givenUp)
 	change.Warnings = []string{"afterwards, only the recovery sheet opens it"}
 	if !v.Confirmed {
 		change.Warnings = append(change.Warnings, "its key has not been confirmed, so you may not have that sheet")

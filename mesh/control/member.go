@@ -42,6 +42,10 @@ type RemoveAppliance struct {
 	Appliance string   `json:"-" query:"appliance"`
 	Lost      bool     `json:"lost,omitempty"` // lost or stolen
 	Also      []string `json:"also,omitempty"`
+
+	// Forget also takes it out of the local policies, archives the local tasks that send to it, and ends the local
+	// warnings about its shares. The appliance may have been removed already.
+	Forget bool `json:"forget,omitempty"`
 	Dry
 }
 
@@ -64,6 +68,8 @@ type MemberChange struct {
 	Duplicate   bool     `json:"duplicate,omitempty"` // a duplicate key was resolved
 	Unchanged   bool     `json:"unchanged,omitempty"`
 	Plan        *Plan    `json:"plan,omitempty"`
+
+	GivenUp *GivenUp `json:"given_up,omitempty"` // only with RemoveAppliance.Forget
 }
 
 // RemovalPreview describes the effects of removing an appliance.

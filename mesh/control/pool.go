@@ -91,7 +91,8 @@ type PoolAdoption struct {
 
 // ForgetPool archives the tasks that wait for a disk that will not return. It deletes no copy.
 type ForgetPool struct {
-	Pool string `json:"-" query:"pool"`
+	Pool string `json:"-" query:"pool"` // APPLIANCE:POOL for a disk of another member
+	Lost bool   `json:"lost,omitempty"` // also take it out of the policies, and end its grants
 	Dry
 }
 
@@ -103,7 +104,8 @@ type ForgottenPool struct {
 	Unchanged bool     `json:"unchanged,omitempty"` // it was forgotten already
 	Plan      *Plan    `json:"plan,omitempty"`
 
-	Warning string `json:"warning,omitempty"` // if the configuration still names the pool
+	Warning string   `json:"warning,omitempty"` // if the configuration still names the pool
+	GivenUp *GivenUp `json:"given_up,omitempty"`
 }
 
 // GrantChange is the response to AllowPool and DenyPool. Name prefixes are expanded.

@@ -155,7 +155,7 @@ var table = []row{
 		"sending {promoted} back to {home} requires a full transfer.\n" +
 		"hint: sudo btrmesh replica reverse {replica} --every {every}"},
 	{CodeReplicaNeeded, ExitConflict, "{silent} is unreachable and may still replicate to {replica}.\n" +
-		"hint: if it is permanently lost: sudo btrmesh appliance remove {silent} --lost"},
+		"hint: if it will not return: sudo btrmesh appliance remove {silent} --lost"},
 	{CodeOperationRunning, ExitConflict, "{running} is still running.\nwait until it ends, or cancel it\nhint: {cures}"},
 	{CodeNotRunning, ExitConflict, "{task} is not running.\nhint: btrmesh task list"},
 	{CodeServiceOff, ExitConflict, "the replication service is off on {here}.\nhint: sudo btrmesh service on"},
@@ -225,7 +225,7 @@ var table = []row{
 	{CodeNameTaken, ExitConflict, "the mesh already has an appliance called {name}.\n" +
 		"hint: sudo btrmesh appliance rename {name}2\n" +
 		"hint: " + step.InviteSuccessor("{name}").Intro("or, to take its place, run on a member that exchanged copies with it").Template() + "\n" +
-		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost"},
+		"hint: if it will not return, run on a member: sudo btrmesh appliance remove {name} --lost"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over TCP at {tcp} ({why}), " +
 		"and its lanes are set to tcp.\n" +
 		"open that TCP port on {appliance}\nhint: sudo btrmesh appliance lanes {appliance} auto"},
@@ -235,7 +235,7 @@ var table = []row{
 	{CodePeerUnreachable, ExitUnreachable, "{replaced} does not answer: its address is used by another appliance, " +
 		"{other}.\n" +
 		"hint: " + step.InviteSuccessor("{replaced}").Intro("if {replaced} was reinstalled").Template() + "\n" +
-		"hint: if it is gone for good: sudo btrmesh appliance remove {replaced} --lost"},
+		"hint: if it will not return: sudo btrmesh appliance remove {replaced} --lost"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} did not answer at {tried}.\nhint: btrmesh status {appliance}"},
 	{CodePeerUnreachable, ExitUnreachable, "{address} did not answer at {tried}.\n" +
 		"is the daemon running there, and is its port open?\nif it is behind NAT in another home, it needs a gateway: btrmesh gateway --help"},
@@ -247,7 +247,8 @@ var table = []row{
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was {gone}.\n" +
 		"hint: if that was a mistake: sudo btrmesh appliance keep {appliance}\n" +
 		"hint: " + step.InviteSuccessor("{appliance}").Intro("if it has a successor").Template() + "\n" +
-		"hint: otherwise: sudo btrmesh task disable {task} --release"},
+		"hint: to stop only this task: sudo btrmesh task disable {task} --release\n" +
+		"hint: if it will not return: sudo btrmesh appliance remove {appliance} --lost --forget"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh.\nhint: btrmesh appliance list --all"},
 	{CodePeerRemoved, ExitNotAllowed, "{joiner} was {gone}.\n" +
 		"to rejoin, it needs a new identity: stop btrmesh, remove its state directory, start it, and use a new invite\n" +

@@ -97,6 +97,8 @@ type VaultChange struct {
 	// TakeoverPending means that the vault cannot be written. It names PreviousOwner as its writer until it can.
 	TakeoverPending bool `json:"takeover_pending,omitempty"`
 
+	GivenUp *GivenUp `json:"given_up,omitempty"` // only with RemoveVault.Lost
+
 	Warnings []string `json:"warnings,omitempty"`
 	Plan     *Plan    `json:"plan,omitempty"`
 
@@ -150,6 +152,7 @@ type UnlockVault struct {
 // RemoveVault makes the appliance forget a vault and its key. The repository stays.
 type RemoveVault struct {
 	Vault string `json:"-" query:"vault"`
+	Lost  bool   `json:"lost,omitempty"` // also take it out of the policies, and archive its tasks
 	Dry
 }
 

@@ -43,7 +43,8 @@ type Set struct {
 	Ready func(context.Context, *Pool)                    // called with a pool that was mounted, before it is used
 	Moved func()                                          // called when a pool appears or disappears
 
-	Targets func() []Target // lists the local pools that tasks send to
+	Targets   func() []Target // lists the local pools that tasks send to
+	Forgotten func() []string // lists the pools that are left out while they are unplugged; may be nil
 
 	Me       string // ID of this appliance
 	StateDir string // directory of the appliance's key
@@ -109,6 +110,10 @@ func (p *Set) Decide() {
 	now := Decide(Facts{
 		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: meant, targets: targets, before: before, Fstab: p.Fstab(),
 	})
+	if p.Forgotten != nil {
+		forgotten := p.Forgotten()
+		now = slices.DeleteFunc(now, func(v View) bool { return v.IsUnplugged() && slices.Contains(forgotten, v.Name) })
+	}
 	p.markSilent(now)
 	p.mu.Lock()
 	newest := turn > p.decided

@@ -98,10 +98,11 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"keep":   (*Server).keepAppliance,
 	"adopt":  (*Server).adoptPool,
 
-	"forget-pool": (*Server).forgetPool,
-	"trust":       (*Server).trust,
-	"allow":       (*Server).allowPool,
-	"deny":        (*Server).denyPool,
+	"forget-pool":      (*Server).forgetPool,
+	"forget-appliance": (*Server).forgetAppliance,
+	"trust":            (*Server).trust,
+	"allow":            (*Server).allowPool,
+	"deny":             (*Server).denyPool,
 
 	"add-disk":       (*Server).addDisk,
 	"replace-target": (*Server).replaceTarget,

@@ -242,11 +242,12 @@ func (s *Server) stopVaultWork(v control.Vault) *form {
 
 func (s *Server) removeVault(r *http.Request) (*form, error) {
 	name := param(r, "vault")
-	would, err := s.API.RemoveVault(r.Context(), control.RemoveVault{Vault: name, Dry: dryRun})
+	isLost := param(r, "lost") != ""
+	would, err := s.API.RemoveVault(r.Context(), control.RemoveVault{Vault: name, Lost: isLost, Dry: dryRun})
 	if err != nil {
 		return nil, err
 	}
-	intro := s.plannedEffect(would.Plan)
+	intro := s.plannedFacts(would.Plan)
 	for _, warning := range would.Warnings {
 		intro = append(intro, "Warning: "+s.plain(warning)+".")
 	}
@@ -254,7 +255,7 @@ func (s *Server) removeVault(r *http.Request) (*form, error) {
 	return &form{
 		Title: "Remove vault " + name + "?", Button: "Remove vault", Danger: true, Intro: intro, Fields: []*field{confirmation(name)},
 		submit: func(ctx context.Context) (outcome, error) {
-			_, err := s.API.RemoveVault(ctx, control.RemoveVault{Vault: name})
+			_, err := s.API.RemoveVault(ctx, control.RemoveVault{Vault: name, Lost: isLost})
 			return outcome{Notice: "Removed vault " + name + " and its key", next: "/places"}, err
 		},
 	}, nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -29,6 +30,23 @@ func ReadUsage(tx *state.Tx) (Usage, error) {
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Phase == task.Archived })
 	u := Usage{Site: me.Site, Peers: peers, Tasks: tasks, Replicas: replicas, Grants: grants}
 	return u, errors.Join(meErr, peersErr, tasksErr, replicasErr, grantsErr)
+}
+
+// SharesIn returns the names of the shares that tasks send from a pool.
+func (u Usage) SharesIn(pool string) (names []string) {
+	for _, t := range u.Tasks {
+		if t.PoolName == pool {
+			names = append(names, t.Share)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// SendsTo reports whether a task or a grant has a pool of this appliance, me, as its target.
+func (u Usage) SendsTo(me certs.ID, pool string) bool {
+	return slices.ContainsFunc(u.Tasks, func(t state.Task) bool { return t.Target == me && t.TargetPool == pool }) ||
+		slices.ContainsFunc(u.Grants, func(g state.Grant) bool { return g.PoolName == pool })
 }
 
 // UsesPool reports whether a grant or an enabled task refers to a pool.

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/setting"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/replication/vaultpool"
@@ -175,7 +176,7 @@ func (svc *Service) checkUnused(tx *state.Tx, name string) error {
 	for _, p := range policies {
 		if slices.Contains(p.Targets, place) {
 			return control.Errorf(control.CodePoolInUse, "policy %s sends copies to vault %s. Edit or remove it first.", p.Name, name).
-				Hint(shell.Command("btrmesh policy show %s", p.Name))
+				Hint(shell.Command("btrmesh policy show %s", p.Name)).Hint(step.ForgetVault(name).String())
 		}
 	}
 	tasks, err := tx.Tasks()
@@ -191,7 +192,7 @@ func (svc *Service) checkUnused(tx *state.Tx, name string) error {
 		}
 	}
 	if len(refusal.Hints) > 0 {
-		return refusal
+		return refusal.Hint(step.ForgetVault(name).String())
 	}
 	return nil
 }

@@ -195,6 +195,8 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	}
 	var unknownOwners []control.Condition
 	r.Shares, unknownOwners = svc.withoutDiskSharers(me, r.Shares)
+	var forgotten []control.Condition
+	r.Shares, forgotten = svc.withoutForgotten(me, r.Shares)
 	tasks := withStandingFailures(r.Tasks)
 	moves := svc.moveConditions(tree)
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, safe)
@@ -207,7 +209,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv), svc.isolatedVolumes(me),
 		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), svc.placesOnSameDisk(me, inv, r.Shares),
-		failedRecoveryTests(r.RecoveryTests), unknownOwners)
+		failedRecoveryTests(r.RecoveryTests), unknownOwners, forgotten)
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.identify(r.Conditions)
 	scopeParts(r.Conditions, tree)

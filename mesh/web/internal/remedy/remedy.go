@@ -67,7 +67,7 @@ type command struct {
 }
 
 // switches are the flags of hints that take no value.
-var switches = strings.Fields("all before-alarm cancel check deep disabled dry-run failed full help late local-only lost " +
+var switches = strings.Fields("all before-alarm cancel check deep disabled dry-run failed forget full help late local-only lost " +
 	"overwrite read-data release resume skip-damaged allow-missing take-over test undo wait newer-work yes")
 
 // templates shows, by command, where hints have a word that stands for the user's choice. The same word in any other

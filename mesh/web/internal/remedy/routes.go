@@ -69,6 +69,7 @@ var routes = []route{
 	{"web", "Open Access", "/access"},
 
 	{"appliance keep", "Keep the appliance…", "/appliances?do=keep&appliance={1}"},
+	{"appliance remove --forget", "Forget the appliance…", "/?do=forget-appliance&appliance={1}"},
 	{"appliance remove", "Remove the appliance…", "/appliances?do=remove&appliance={1}&lost={lost}"},
 	{"appliance replace", "Name its successor…", "/appliances?do=replace"},
 	{"appliance trust", "Trust it…", "/?do=trust&appliance={1}"},
@@ -95,7 +96,7 @@ var routes = []route{
 	{"pool allow", "Change the access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
 	{"pool adopt --copied", "Continue the copied shares…", "/?do=adopt&pool={1}&copied=yes"},
 	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
-	{"pool forget", "Forget the disk…", "/?do=forget-pool&pool={1}"},
+	{"pool forget", "Forget the disk…", "/?do=forget-pool&pool={1}&lost={lost}"},
 	{"pool list", "See the places", "/places"},
 
 	{"vault add --help", "Add a vault…", "/places?do=add-vault"},
@@ -111,6 +112,7 @@ var routes = []route{
 	{"vault prune --cancel", "Stop the prune…", "/vaults/{1}?do=stop-vault"},
 	{"vault prune", "Prune the vault…", "/vaults/{1}?do=prune-vault&dry-run={dry-run}"},
 	{"vault rekey", "Replace the key…", "/vaults/{1}?do=rekey-vault"},
+	{"vault remove --lost", "Forget the vault…", "/?do=remove-vault&vault={1}&lost=yes"},
 	{"vault remove", "Remove the vault…", "/vaults/{1}?do=remove-vault"},
 	{"vault sheet", "Show the recovery sheet", "/vaults/{1}/sheet"},
 	{"vault unlock", "Unlock the vault…", "/vaults/{1}?do=unlock-vault"},
