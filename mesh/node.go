@@ -137,6 +137,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.pools.Meant = n.referencedPools
 	n.pools.Targets = n.targetPools
 	n.pools.Forgotten = n.services.Policies.ForgottenPools
+	n.pools.Advise = n.services.Warnings.MissingPoolHints
 	n.pools.Moved = n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: n.now, Log: cfg.Log})
 	n.alerts = &alert.Teller{

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -139,7 +140,9 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 func (a *API) checkNoneAway(inv *inventory.Inventory, isWanted func(source certs.ID, share string) bool) error {
 	for _, c := range inv.Copies() {
 		if c.ID.Holder == a.Me && c.Offline && hasAlarm(c.Alarms, model.AbandonedBranch) && isWanted(c.ID.Source, string(c.ID.Key)) {
-			return control.Errorf(control.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", a.svc.View.Place(c))
+			place := a.svc.View.Place(c)
+			return control.Errorf(control.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", place).
+				Hint(advice.GiveUp(c.PoolName).String())
 		}
 	}
 	return nil

@@ -97,6 +97,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	} else {
 		a.failAway(result.Copies)
 	}
+	a.adviseOnAbsent(ended, result.Copies)
 	result.Copies = append(result.Copies, planned...)
 	if !req.DryRun {
 		a.snapshotUnsent(ctx, ended)

@@ -44,6 +44,20 @@ func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Prote
 	}
 }
 
+// adviseOnAbsent adds the last resort to the failed copies whose places are absent. copies corresponds to ended.
+func (a *API) adviseOnAbsent(ended []tasks.Syncing, copies []control.SyncCopy) {
+	inv := a.svc.Inventory.Current()
+	for i, one := range ended {
+		if !failsSync(copies[i]) {
+			continue
+		}
+		if steps := a.svc.View.Adviser.ForAbsentTarget(inv, a.svc.Inventory.Task(one.Task)); len(steps) > 0 {
+			copies[i].Error = copyOfError(copies[i].Error)
+			copies[i].Error.Hints = step.Append(copies[i].Error.Hints, steps...)
+		}
+	}
+}
+
 // missingShareCodes are the failures of a run whose share is deleted or replaced.
 var missingShareCodes = []string{control.CodeShareNotFound, control.CodeNoCommonSnapshot, control.CodeNotASubvolume}
 
@@ -175,7 +189,7 @@ func (a *API) blockedError(t state.Task, reason string) *control.Error {
 // failsSync reports whether a copy makes the sync fail. It is the only place that decides this.
 func failsSync(c control.SyncCopy) bool { return c.Error != nil }
 
-// maxSyncHints limits the hints of a failed sync, which may have one for each share.
+// maxSyncHints limits the hints of a failed sync, which may have one for each share. Others make room for a last resort.
 const maxSyncHints = 4
 
 // syncError names each place and cause once, with the shares that it affects. It returns nil if nothing failed.
@@ -204,7 +218,10 @@ func syncError(copies []control.SyncCopy) *control.Error {
 		}
 		e = e.Fact("%s: %s", subject, key.text)
 	}
-	for _, hint := range hints[:min(len(hints), maxSyncHints)] {
+	hints, lastResorts := step.SplitLastResorts(hints)
+	lastResorts = lastResorts[:min(len(lastResorts), maxSyncHints/2)]
+	hints = hints[:min(len(hints), maxSyncHints-len(lastResorts))]
+	for _, hint := range slices.Concat(hints, lastResorts) {
 		e = e.Hint(hint)
 	}
 	return e

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/text/shell"
 	"btrmesh/internal/text/step"
+	"btrmesh/mesh/control"
 )
 
 // degraded returns a hint for mounting a pool with a missing disk.
@@ -26,10 +27,21 @@ func (v View) PartlyMounted() string {
 		"mount the whole file system and use that as the pool: %s", v.Name, v.Path, mountTop(v.UUID, "DIRECTORY"))
 }
 
-var recoverHint = step.Recover().Intro("if the old disk had your shares, this also restores them").String()
-
-func copiedHint(v View) string {
-	return step.AdoptCopies(v.Name).Intro("if you have copied your shares to the new disk").String()
+// advise completes the hints of the pools whose disks are not mounted.
+func (p *Set) advise(views []View, meant []Meant) {
+	for i, v := range views {
+		isOwnDiskThere := !v.There.UUID.IsZero() && v.There.UUID == v.UUID
+		if p.Advise == nil || v.State != control.PoolAbsent || isOwnDiskThere {
+			continue
+		}
+		var instead View
+		if !v.There.UUID.IsZero() {
+			instead = v
+		} else if found := namesakes(v.Name, views, meant); len(found) == 1 {
+			instead = found[0]
+		}
+		views[i].Hints = p.Advise(v, instead)
+	}
 }
 
 func adoptCommand(v View) string { return step.Adopt(v.Name).String() }

@@ -23,6 +23,7 @@ import (
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/stall"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/support/event"
 )
@@ -45,6 +46,9 @@ type Set struct {
 
 	Targets   func() []Target // lists the local pools that tasks send to
 	Forgotten func() []string // lists the pools that are left out while they are unplugged; may be nil
+	// Advise returns all hints for a pool whose disk is not mounted. instead is the disk that can take its place, or zero.
+	// Advise may be nil.
+	Advise func(missing, instead View) []string
 
 	Me       string // ID of this appliance
 	StateDir string // directory of the appliance's key
@@ -115,6 +119,7 @@ func (p *Set) Decide() {
 		now = slices.DeleteFunc(now, func(v View) bool { return v.IsUnplugged() && slices.Contains(forgotten, v.Name) })
 	}
 	p.markSilent(now)
+	p.advise(now, meant)
 	p.mu.Lock()
 	newest := turn > p.decided
 	if newest {
@@ -223,7 +228,8 @@ func (p *Set) Displaced(id btrfs.UUID, v View) (View, bool) {
 	if !v.IsOpen() || id.IsZero() || !expected.IsUnplugged() {
 		return View{}, false
 	}
-	return expected.Absent("the disk at "+v.Path+" has its name, but is another one", "to use that disk instead: "+adoptCommand(v)), true
+	adopt := step.Adopt(v.Name).AsLastResort().Remark("uses that disk instead")
+	return expected.Absent("the disk at "+v.Path+" has its name, but is another one", adopt.String()), true
 }
 
 // All iterates over the usable pools in name order. Each pool is open only during its iteration.

@@ -196,7 +196,7 @@ func (f Facts) discover() []View {
 	for _, t := range f.meant {
 		if !slices.ContainsFunc(list, func(v View) bool { return v.UUID == t.ID }) {
 			name, _ := f.name(btrfs.Mount{UUID: t.ID})
-			list = append(list, f.missing(name, t.ID, list))
+			list = append(list, f.missing(name, t.ID))
 		}
 	}
 	return list
@@ -275,7 +275,7 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 		return v.unmounted(m.Err)
 	case wrongDisk:
 		return v.Absent(fmt.Sprintf("another file system is at %s (expected %s, found %s)", v.Path, v.UUID, m.UUID),
-			shell.Command("sudo umount %s && ", path)+v.Mount, "to use the mounted disk instead: "+adoptCommand(v), recoverHint, copiedHint(v))
+			shell.Command("sudo umount %s && ", path)+v.Mount)
 	case errors.Is(m.Err, fs.ErrPermission): // other users could read the replicas
 		private := v.Path + "/" + btrfs.DirName
 		return v.Failed(m.Err.Error(), shell.Command("sudo chown root %s && sudo chmod 700 %s", private, private))
@@ -321,8 +321,8 @@ func (f Facts) partlyMounted(v View) View {
 	return v
 }
 
-// missing returns the view of a pool that tasks or grants refer to but that is not mounted. others are the pools so far.
-func (f Facts) missing(name string, id btrfs.UUID, others []View) View {
+// missing returns the view of a pool that tasks or grants refer to but that is not mounted.
+func (f Facts) missing(name string, id btrfs.UUID) View {
 	v := View{Place: Place{Name: name}, UUID: id}
 	for _, b := range f.before {
 		if b.UUID == id {
@@ -330,15 +330,7 @@ func (f Facts) missing(name string, id btrfs.UUID, others []View) View {
 		}
 	}
 	v.Mount = f.mountCommand(v)
-	replace := "to use a replacement disk, mount it with the label " + control.Quote(name) + ", then: "
-	var copied []string
-	if found := namesakes(name, others, f.meant); len(found) == 1 {
-		replace = shell.Command("if the disk at %s, for now called %s, replaces it: ", found[0].Path, found[0].Name)
-		copied = []string{copiedHint(v)}
-	}
-	forget := shell.Command("if the disk was only visiting: sudo btrmesh pool forget %s", name)
-	hints := slices.Concat([]string{v.Mount, v.degraded(), replace + adoptCommand(v), recoverHint}, copied, []string{forget})
-	return v.Absent("its file system, "+id.String()+", was not found", hints...)
+	return v.Absent("its file system, "+id.String()+", was not found", v.Mount, v.degraded())
 }
 
 // namesakes returns the pools whose disks have the given label, and that no task or grant refers to.

@@ -105,10 +105,7 @@ func TestDecide_ConfiguredPool(t *testing.T) {
   sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank`},
 		"another disk is there": {there: mounted("bb x /mnt2/tank top"), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
   pool tank is not mounted: another file system is at /mnt2/tank (expected aa…, found bb…)
-  sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank
-  to use the mounted disk instead: sudo btrmesh pool adopt tank
-  if the old disk had your shares, this also restores them: sudo btrmesh recover
-  if you have copied your shares to the new disk: sudo btrmesh pool adopt tank --copied`},
+  sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank`},
 		"a share of it is there": {there: mounted("aa x /mnt2/tank"), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
   pool tank is not mounted: a different subvolume is mounted at /mnt2/tank, or .btrmesh was deleted there
   mount the original subvolume, such as the top level: sudo umount /mnt2/tank && sudo mount -o subvolid=5 UUID=aa… /mnt2/tank
@@ -187,18 +184,11 @@ func TestDecide_Discovery(t *testing.T) {
   pool data is not mounted: its file system, bb…, was not found
   sudo mount UUID=bb… DIRECTORY
   if that fails because a disk is missing: sudo mount -o degraded UUID=bb… DIRECTORY
-  if the disk at /a, for now called data-aa000000, replaces it: sudo btrmesh pool adopt data
-  if the old disk had your shares, this also restores them: sudo btrmesh recover
-  if you have copied your shares to the new disk: sudo btrmesh pool adopt data --copied
-  if the disk was only visiting: sudo btrmesh pool forget data
 data-aa000000 open /a`},
 		"it was unmounted": {meant: meaning("data=bb"), before: []View{{Place: Place{"data", "/b"}, UUID: disk("bb")}}, want: `data absent /b
   pool data is not mounted: its file system, bb…, was not found
   sudo mount UUID=bb… /b
-  if that fails because a disk is missing: sudo mount -o degraded UUID=bb… /b
-  to use a replacement disk, mount it with the label data, then: sudo btrmesh pool adopt data
-  if the old disk had your shares, this also restores them: sudo btrmesh recover
-  if the disk was only visiting: sudo btrmesh pool forget data`},
+  if that fails because a disk is missing: sudo mount -o degraded UUID=bb… /b`},
 	} {
 		f := Facts{meant: c.meant, before: c.before}
 		for _, line := range c.mounts {

@@ -59,11 +59,11 @@ func (d *drill) do(a *appliance, args ...string) bool {
 }
 
 // pasteFirst pastes the first hint in the lines from an appliance that the owner has not tried yet.
-// It returns false if there is none, or if its appliance has had enough hints.
+// The owner gives nothing up. It returns false if there is none, or if its appliance has had enough hints.
 func (d *drill) pasteFirst(from *appliance, lines []string) (result, bool) {
 	for _, h := range parseHints(from.name, lines) {
 		a := d.applianceFor(h)
-		if a == nil || slices.Contains(d.pasted[a], h.String()) {
+		if a == nil || h.givesUp() || slices.Contains(d.pasted[a], h.String()) {
 			continue
 		}
 		if len(d.pasted[a]) == maxHints {
@@ -75,6 +75,8 @@ func (d *drill) pasteFirst(from *appliance, lines []string) (result, bool) {
 	}
 	return result{}, false
 }
+
+func (h hint) givesUp() bool { return h.is("pool forget") || slices.Contains(h.args, "--lost") }
 
 // applianceFor returns the appliance on which to paste a hint, or nil if the hint needs a machine that the owner lacks.
 func (d *drill) applianceFor(h hint) *appliance {

@@ -35,7 +35,8 @@ func TestHints_LeadFromALostApplianceToRecover(t *testing.T) {
 		b.Remove(lost)
 		time.Sleep(time.Minute)
 		const failover = "sudo btrmesh failover --all --from nas-a"
-		wantHints(b, "sudo btrmesh appliance replace nas-a  #", "then, on the successor: sudo btrmesh recover", failover)
+		const forget = "if it will not return and you do not need its shares: sudo btrmesh appliance remove nas-a"
+		wantHints(b, "sudo btrmesh appliance replace nas-a  #", "then, on the successor: sudo btrmesh recover", failover, forget)
 		plan, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", Dry: control.Dry{DryRun: true}})
 		if err != nil || !plan.SourceRemoved {
 			t.Errorf("promotion: %+v, %v; want a removed source", plan, err)
@@ -47,7 +48,7 @@ func TestHints_LeadFromALostApplianceToRecover(t *testing.T) {
 		meshtest.PairNodes(b, next)
 		time.Sleep(time.Minute)
 		former := "nas-a-" + lost.Identity.ID().Short()
-		wantHints(b, "sudo btrmesh appliance replace "+former+" nas-a", "on nas-a: sudo btrmesh recover", failover+"-")
+		wantHints(b, "sudo btrmesh appliance replace "+former+" nas-a", "on nas-a: sudo btrmesh recover", failover+"-", forget+"-")
 		_, err = b.ReplaceAppliance(b.Ctx(), control.ReplaceAppliance{Appliance: former, Successor: "nas-a"})
 		b.Check(err)
 		time.Sleep(time.Minute)

@@ -175,9 +175,12 @@ func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
 				begin(a)
 				settle()
 				const restore = "sudo btrmesh task restore photos-nas-b --as photos"
-				wantCause(a, "not been recovered", "sudo btrmesh recover", restore)
-				wantCause(b, "not been recovered", "on nas-a: sudo btrmesh recover", "on nas-a: "+restore)
-				if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, []string{"sudo btrmesh recover", restore}) {
+				const forget = "sudo btrmesh pool forget tank  # archives the tasks of its former disk; the copies stay"
+				want := []string{"sudo btrmesh recover", restore, "if it will not return: " + forget}
+				wantCause(a, "not been recovered", want...)
+				wantCause(b, "not been recovered", "on nas-a: sudo btrmesh recover", "on nas-a: "+restore,
+					"if it will not return, on nas-a: "+forget)
+				if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, want) {
 					a.T.Errorf("the hints of sync are %q, want those of status", hints)
 				}
 				a.MustRecover(control.RecoveryScope{})

@@ -62,7 +62,7 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 			if !slices.Contains(c.Hints, "first plug in nas-a:usb2") {
 				a.T.Errorf("the hints are %q", c.Hints)
 			}
-			words := strings.Fields(c.Hints[len(c.Hints)-1])
+			words := strings.Fields(c.Hints[len(c.Hints)-2]) // the last one gives up the disk
 			request := control.AcknowledgeReplica{Replica: words[4], Snapshot: words[5]}
 			_, err := a.AcknowledgeReplica(a.Ctx(), request)
 			meshtest.WantError(a.T, err, control.CodePoolAbsent, "usb2")

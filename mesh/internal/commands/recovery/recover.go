@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/support/operation"
 	"btrmesh/mesh/pools"
 )
@@ -196,7 +197,14 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 	default:
 		return nil
 	}
-	return restore.WithGaps(e, r.plan.gaps).Hint(r.repetition(ctx, failed).Intro("to continue").String())
+	e = restore.WithGaps(e, r.plan.gaps).Hint(r.repetition(ctx, failed).Intro("to continue").String())
+	for _, gap := range r.plan.gaps {
+		place, isListed := r.Pools.Place(gap.Pool)
+		if gap.Appliance == r.Name() && gap.Pool != "" && (!isListed || place.IsUnplugged()) {
+			e.Hints = step.Append(e.Hints, advice.GiveUp(gap.Pool))
+		}
+	}
+	return e
 }
 
 // checkAdopted fails if the owner has not consented to a disk that a failback or a grant needs.

@@ -69,7 +69,7 @@ func TestAdviser_Next(t *testing.T) {
 	check(t, nextForPhotos, map[string]row{
 		"dead disk": {
 			func(p *pair) { p.LoseDisk(nasA) },
-			[]string{"recover", "task restore photos-task --as photos"},
+			[]string{"recover", "task restore photos-task --as photos", "if it will not return: pool forget tank"},
 		},
 		"dead disk, then a failover": {
 			func(p *pair) {
@@ -153,6 +153,7 @@ func TestAdviser_Next(t *testing.T) {
 				"appliance replace nas-b",
 				"then, on the successor: recover",
 				"failover --all --from nas-b",
+				"if it will not return and you do not need its shares: appliance remove nas-b --lost --forget",
 			},
 		},
 	})

@@ -26,6 +26,9 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 		return steps
 	}
 	steps := a.undoDeleted(p.Node)
+	if a.MovedTo(p) != "" {
+		return a.ForLostDisk(p)
+	}
 	if a.IsLostWithDisk(p) {
 		return append(steps, slices.Insert(a.ForLostDisk(p), 1, a.restore(p))...)
 	}
@@ -87,14 +90,32 @@ func (a Adviser) IsLostWithDisk(p health.Protection) bool {
 func (a Adviser) ForLostDisk(p health.Protection) []step.Step {
 	t := p.MainTask()
 	recovery := a.on(p.Share.Appliance, step.Recover())
+	forget := a.on(p.Share.Appliance, step.ForgetPool(t.PoolName, false)).Remark("archives the tasks of its former disk; the copies stay")
 	switch {
+	case a.MovedTo(p) != "":
+		return []step.Step{forget}
 	case t.Absence.SameDisk:
 		return []step.Step{recovery, a.archive(p)}
 	case t.Absence.MayBeCopied:
-		return []step.Step{a.on(p.Share.Appliance, step.AdoptCopies(t.PoolName)).Remark("if you have copied it to this disk"), recovery}
+		copied := a.on(p.Share.Appliance, step.AdoptCopies(t.PoolName)).Remark("if you have copied it to this disk")
+		return []step.Step{copied, recovery, forget}
 	default:
-		return []step.Step{recovery}
+		return []step.Step{recovery, forget}
 	}
+}
+
+// MovedTo returns the name of the member that now uses the very subvolume of a share that has left with its disk, or "".
+func (a Adviser) MovedTo(p health.Protection) string {
+	if !a.IsLostWithDisk(p) || p.MainTask().Absence.SameDisk {
+		return ""
+	}
+	for id := range p.Node.Tree().MemberIDs() {
+		there := p.Node.Tree().Find(inventory.ShareID{Appliance: id, Subvolume: p.Share.Subvolume})
+		if there != nil && len(there.Tasks) > 0 && there.IsInUse() {
+			return a.NameOf(id)
+		}
+	}
+	return ""
 }
 
 // archive returns the step that archives the tasks of a deleted share, and of the parts that went with it.

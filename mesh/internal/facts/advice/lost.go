@@ -53,14 +53,16 @@ func (a Adviser) forOrphan(p health.Protection) []step.Step {
 		accept := step.Command("sudo btrmesh notice dismiss " + CodeUnknownOwner + " " + name).Remark("if it only shares this disk")
 		return []step.Step{invite, step.RecoverFrom(a.PathOf(best)).Remark("if it is lost"), failover, accept}
 	}
+	forget := a.forRemoved(tree.Inventory, a.Me, source)
 	if successor, hasJoined := a.namesakeOf(tree, source); hasJoined {
-		return []step.Step{a.on(holder, step.Replace(name, a.NameOf(successor))), a.on(successor, step.Recover()), failover}
+		replace := a.on(holder, step.Replace(name, a.NameOf(successor)))
+		return append([]step.Step{replace, a.on(successor, step.Recover()), failover}, forget...)
 	}
-	return []step.Step{
+	return append([]step.Step{
 		a.on(holder, step.InviteSuccessor(name)).Remark("prints an invite for its successor"),
 		step.Recover().Intro("then, on the successor"),
 		failover,
-	}
+	}, forget...)
 }
 
 // namesakeOf returns the member that now has the name of a removed appliance.

@@ -46,6 +46,15 @@ func isUnwritable(err error) bool {
 
 // describe returns a sentence, without its full stop, and hints for an error that keeps the vault from being used.
 func (v *Vault) describe(err error) (problem string, hints []string) {
+	problem, hints = v.diagnose(err)
+	if isUnwritable(err) { // it is there
+		return problem, hints
+	}
+	return problem, step.Append(hints, step.ForgetVault(v.name))
+}
+
+// diagnose is describe without the last resort.
+func (v *Vault) diagnose(err error) (problem string, hints []string) {
 	state := v.State()
 	location := string(state.Location)
 	addAgain := shell.Command("sudo btrmesh vault add %s %s", v.name, location)

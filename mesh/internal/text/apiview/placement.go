@@ -43,8 +43,7 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
 		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
 			return "vault " + vault + " has not been added to this appliance",
-				step.RecoverFrom(step.Location).
-					Remark(shell.Command("see the sheet of vault %s; if it is lost, disable policy %s", vault, g.Policy)).String()
+				step.RecoverFrom(step.Location).Remark(shell.Command("see the sheet of vault %s", vault)).String()
 		}
 		return "vault " + vault + " is not available", "btrmesh vault list"
 	}
@@ -67,8 +66,7 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 		return holder + " is offline", shell.Command("btrmesh ping %s", holder)
 	case placement.NotGranted:
 		if s.Holder == svc.Me { // which needs no grant
-			return "the backup disk" + say.Prefixed(" ", s.Pool) + " is not available",
-				shell.Command("btrmesh pool list  # mount the disk; if it is lost, disable policy %s", g.Policy)
+			return "the backup disk" + say.Prefixed(" ", s.Pool) + " is not available", "btrmesh pool list  # mount the disk"
 		}
 		return holder + " has not granted a usable pool", allow
 	case placement.ShareRefused:

@@ -227,6 +227,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		if outer := p.MainTask().AbsorbedBy; outer != "" {
 			return "is no longer a subvolume; the files now at its path belong to " + outer
 		}
+		if member := svc.Adviser.MovedTo(p); member != "" {
+			return "has moved to " + member + " with its disk, but its old tasks still wait for it"
+		}
 		if svc.Adviser.IsLostWithDisk(p) {
 			return "is missing together with its local snapshots, and has not been recovered"
 		}

@@ -8,6 +8,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/gateway"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/gateways"
 	"btrmesh/stream"
@@ -67,7 +68,7 @@ func (svc *Service) GatewayLost(g gateways.Used) control.Condition {
 		hints = []string{"for a new code, ask its operator to run: btrmesh gateway invite"}
 	}
 	if !g.IsMember {
-		hints = append(hints, shell.Command("if it is no longer needed: sudo btrmesh gateway leave %s", name))
+		hints = append(hints, step.Command(shell.Command("sudo btrmesh gateway leave %s", name)).AsLastResort().String())
 	}
 	return Condition("gateway.lost", name, control.Degraded, hints, "the gateway %s cannot be used: %s.", name, GatewayProblem(g.Problem))
 }

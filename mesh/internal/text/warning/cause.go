@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/sharetree"
 )
@@ -91,22 +92,25 @@ func mainWarnings(id control.CauseID, warnings []control.Condition) []control.Co
 const maxAlternatives = 3
 
 // commonHints merges the hints of several warnings. All first hints come before all second ones, so that the
-// least destructive commands stay in front.
+// least destructive commands stay in front, and the last resorts end the list.
 func commonHints(warnings []control.Condition) []string {
 	var steps [][]string
+	var all []string
 	seen := map[string]bool{}
 	for _, w := range warnings {
 		hints := w.Hints
 		if len(w.Scope.CommonHints) > 0 {
 			hints = w.Scope.CommonHints
 		}
-		for step, hint := range hints {
-			if step == len(steps) {
+		all = slices.Concat(all, w.Hints, w.Scope.CommonHints)
+		hints, _ = step.SplitLastResorts(hints)
+		for i, hint := range hints {
+			if i == len(steps) {
 				steps = append(steps, nil)
 			}
 			if !seen[hint] {
 				seen[hint] = true
-				steps[step] = append(steps[step], hint)
+				steps[i] = append(steps[i], hint)
 			}
 		}
 	}
@@ -117,5 +121,6 @@ func commonHints(warnings []control.Condition) []string {
 	if len(hints) < len(seen) {
 		hints = append(hints, "for the commands that concern the other shares: btrmesh status --check")
 	}
-	return hints
+	_, lastResorts := step.SplitLastResorts(all)
+	return append(hints, lastResorts[:min(len(lastResorts), maxAlternatives)]...)
 }

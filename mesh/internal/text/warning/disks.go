@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -109,6 +110,8 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 		if policy := d.Tasks[0].Policy; policy != "" {
 			hints = append(hints, svc.View.On(source, shell.Command("btrmesh policy show %s", policy)))
 		}
+		own := slices.IndexFunc(d.Tasks, func(t inventory.Task) bool { return t.Share.Appliance == svc.Me })
+		hints = step.Append(hints, svc.forAwayPlace(inv, d.Tasks[max(own, 0)])...)
 		c := apiview.Condition(codeOverdue, holder+":"+d.Pool, control.Degraded, hints,
 			"disk %s:%s %s, and may be away for only %s; %s.", holder, d.Pool, history, input.SecondsText(int64(d.Allowed/time.Second)), action)
 		c.CanWait = true
@@ -131,6 +134,7 @@ func hasOnlyDisksAway(inv *inventory.Inventory, p health.Protection) bool {
 func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []control.Condition) (list []control.Condition) {
 	var sources []certs.ID
 	disks := map[certs.ID][]string{}
+	lastResorts := map[certs.ID][]step.Step{}
 	missesTarget := func(t inventory.Task) bool { return inv.IsAsleep(t) && !health.IsAwayAsPlanned(inv, r.Disks, t.Target) }
 	for _, p := range r.Shares {
 		isExplained := slices.ContainsFunc(overdue, func(c control.Condition) bool { return svc.explains(c, inv, p) })
@@ -147,12 +151,14 @@ func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []c
 				disk += " (switch " + svc.Peers.NameOf(t.Target) + " on)"
 			}
 			disks[source] = append(disks[source], disk)
+			lastResorts[source] = append(lastResorts[source], svc.forAwayPlace(inv, t)...)
 		}
 	}
 	for _, source := range sources {
 		name := svc.Peers.NameOf(source)
 		slices.Sort(disks[source])
-		c := apiview.Condition(codeAllAway, name, control.Degraded, []string{"btrmesh pool list --all"},
+		hints := step.Append([]string{"btrmesh pool list --all"}, lastResorts[source]...)
+		c := apiview.Condition(codeAllAway, name, control.Degraded, hints,
 			"no disk for the copies from %s is mounted; plug in %s.", name, strings.Join(slices.Compact(disks[source]), " or "))
 		c.CanWait = true
 		c.Scope.Appliances = []string{name}

@@ -109,7 +109,7 @@ func (svc *Service) incidentConditions(inv *inventory.Inventory, places []alarmP
 			case i < 0:
 				own = append(own, a)
 			case at.replica != "":
-				list[i].Hints = append(list[i].Hints, at.acknowledge(a.Snapshot))
+				list[i].Hints = step.Append(append(list[i].Hints, at.acknowledge(a.Snapshot)))
 				list[i].Scope.OtherAlarms = append(list[i].Scope.OtherAlarms, *svc.describeAlarm(at, a))
 				if at.acknowledgeAll != "" && len(list[i].Scope.CommonHints) > 0 {
 					list[i].Scope.CommonHints = append(list[i].Scope.CommonHints, at.acknowledgeAll)
@@ -141,6 +141,7 @@ type alarmPlace struct {
 	pool            string       // of the share
 	holder, replica string       // replica is empty for a local share
 	unplugged       string       // the place, if its disk is away
+	giveUp          []step.Step  // that disk
 	others          []alarmPlace // all that have alarms
 	node            *sharetree.Node[alarmPlace]
 	key             string                          // begins the name of a restored snapshot
@@ -163,7 +164,7 @@ func (at alarmPlace) withDisk(hints []string) []string {
 	if at.unplugged == "" {
 		return hints
 	}
-	return append([]string{"first plug in " + at.unplugged}, hints...)
+	return step.Append(append([]string{"first plug in " + at.unplugged}, hints...), at.giveUp...)
 }
 
 // alarmConditions returns one condition for each alarm.
@@ -277,6 +278,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	}
 	if isAway {
 		at.unplugged = at.place
+		at.giveUp = svc.View.Adviser.ForAbsentCopy(tree.Inventory, c)
 	}
 	if c.Offline {
 		at.place += " (offline)"

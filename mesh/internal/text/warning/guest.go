@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/internal/vault/host"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/hosting"
@@ -33,6 +34,7 @@ func unavailableGuest(g hosting.Guest) control.Condition {
 		return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo dmesg | tail", end},
 			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, control.Plain(g.Problem.Error()))
 	}
+	end = step.Command(shell.Command("sudo btrmesh guest end %s", g.Name)).AsLastResort().String()
 	hostAgain := shell.Command("if the disk was replaced: sudo btrmesh vault host %s --quota %s --min-keep %s",
 		g.Directory, input.SizeText(g.QuotaBytes), input.SecondsText(int64(g.MinKeep.Seconds())))
 	return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo mount -a", hostAgain, end},

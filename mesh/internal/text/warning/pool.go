@@ -27,6 +27,9 @@ const codeReadOnly = "pool.read_only"
 // a disk.
 func (svc *Service) poolConditions(ctx context.Context) (list []control.Condition, err error) {
 	u, err := state.Read(svc.Store, inventory.ReadUsage)
+	if slices.ContainsFunc(svc.Pools.List(), svc.hasNewDisk) {
+		svc.Pools.Decide() // its hints depend on the files that the new disk has by now
+	}
 	for _, v := range svc.Pools.List() {
 		v, health, unread := svc.Pools.Inspect(ctx, v, func(*pools.Pool) error { return nil })
 		list = append(list, svc.PoolConditions(v, u, health, unread)...)

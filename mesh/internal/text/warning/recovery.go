@@ -54,6 +54,8 @@ func (svc *Service) formerPlace(place state.FormerPlace, inv *inventory.Inventor
 	}
 	hints := step.Hints(svc.View.Adviser.ForFormerPlace(inv, place)...)
 	hints = append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeFormerPlace, subject))
+	target := state.PolicyTarget{Appliance: place.Holder, Pool: place.Pool}
+	hints = step.Append(hints, svc.View.Adviser.ForAbsentPlace(inv, svc.Me, target)...)
 	return apiview.Condition(codeFormerPlace, subject, control.Degraded, hints,
 		"%s had copies before the recovery, and gets none now. It may have newer work.", name)
 }

@@ -65,7 +65,7 @@ func (svc *Service) obstacle(list []control.Condition, t inventory.Task, isFull 
 }
 
 // scopeTasks relates the conditions of the local tasks to their causes.
-func (svc *Service) scopeTasks(list []control.Condition, tasks []control.Task) {
+func (svc *Service) scopeTasks(list []control.Condition, inv *inventory.Inventory, tasks []control.Task) {
 	entries := map[string]inventory.Task{}
 	for _, t := range svc.View.Inventory.ReportOf(svc.Me).Tasks {
 		entries[t.Name] = t
@@ -88,6 +88,7 @@ func (svc *Service) scopeTasks(list []control.Condition, tasks []control.Task) {
 		i, isListed := index[own.ID()]
 		if hasCondition && isListed {
 			list[i].Scope = svc.taskScope(t, entry)
+			list[i].Hints = step.Append(list[i].Hints, svc.View.Adviser.ForAbsentTarget(inv, entry)...)
 		}
 		if hasCondition && isListed && root >= 0 {
 			list[i].Scope = effectOf(list[root], list[i].Scope)
@@ -223,6 +224,10 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		scope.Cause.Code = codeLost
 		scope.Summary = "shares of " + name + " are missing together with their local snapshots, and have not been recovered"
 		scope.CommonHints = step.Hints(svc.View.Adviser.ForLostDisk(p)...)
+	}
+	if member := svc.View.Adviser.MovedTo(p); member != "" {
+		scope.Cause.Subject = name + " to " + member
+		scope.Summary = "shares of " + name + " have moved to " + member + " with their disk, but their old tasks still wait for them"
 	}
 	if _, ignoresAll := p.IgnoringTask(); ignoresAll {
 		scope.Cause.Code = codeAllIgnored

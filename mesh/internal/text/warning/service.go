@@ -197,11 +197,12 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	r.Shares, unknownOwners = svc.withoutDiskSharers(me, r.Shares)
 	var forgotten []control.Condition
 	r.Shares, forgotten = svc.withoutForgotten(me, r.Shares)
+	svc.offerRemovals(list, inv, r.Appliances, svc.Now())
 	tasks := withStandingFailures(r.Tasks)
 	moves := svc.moveConditions(tree)
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, safe)
 	scopeAppliances(list)
-	svc.scopeTasks(list, tasks)
+	svc.scopeTasks(list, inv, tasks)
 	list = append(list, svc.guardConditions(tree)...) // after withTasks, because their alerts cannot wait
 	list = slices.Concat(list, svc.uniqueWorkNotes(tree), svc.workLeftNotes(tree))
 	overdue := svc.overdueDisks(inv, r.Disks, svc.Now())

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -131,6 +132,9 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 		if i < 0 {
 			c := svc.View.ShareCondition(p)
 			c.CanWait = p.Severity != health.Critical
+			if slices.Contains(symptoms, p.Status) && p.Status != health.SourceOffline {
+				c.Hints = step.Append(c.Hints, svc.View.Adviser.ForAbsentPlaces(inv, p)...)
+			}
 			c.Scope = svc.shareScope(list[:causes], inv, p)
 			if p.Status == health.Diverged {
 				diverged = append(diverged, unsafeShare{p, len(list)})

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -46,7 +47,8 @@ func (svc *Service) vaultConditions() (list []control.Condition) {
 // BrokenVault reports a vault whose local files cannot be read.
 func BrokenVault(broken vaultpool.Broken) control.Condition {
 	addAgain := shell.Command("sudo btrmesh vault add %s LOCATION", broken.Name)
-	return apiview.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, []string{addAgain},
+	hints := step.Append([]string{addAgain}, step.ForgetVault(broken.Name))
+	return apiview.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, hints,
 		"the local settings of vault %s cannot be read: %s.", broken.Name, control.Plain(broken.Err.Error()))
 }
 
@@ -103,6 +105,7 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		harmed.Scope.Incident = true
 		if isExcused {
 			harmed.Hints = slices.Insert(harmed.Hints, 0, "first plug in "+svc.Name()+":"+pool.Name)
+			harmed.Hints = step.Append(harmed.Hints, step.ForgetVault(v.Name()))
 		}
 	}
 	return append(list, svc.bucketConditions(v)...)
