@@ -229,3 +229,22 @@ func TestGuide_ReplaceARAIDDisk(t *testing.T) {
 		t.Errorf("after the balance, the pools are %+v", pools)
 	}
 }
+
+//test:full
+func TestGuide_GiveUpAWipedDisk(t *testing.T) {
+	t.Parallel()
+	usb := mountAs(t, newExt4Image(t), "usb")
+	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-b"))
+	r.Substitute("/mnt/usb", usb)
+	r.Follow(startPage, "3. Copy the shares to the disk")
+	if err := os.RemoveAll(usb + "/vault"); err != nil {
+		t.Fatal(err)
+	}
+	r.A.Refuses(control.ExitTransfer, "if it will not return: sudo btrmesh vault remove usb --lost", "sync")
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		if out := r.A.Must("vault", "remove", "usb", "--lost", flag); !strings.Contains(out, "no other task copies photos") {
+			t.Errorf("with %s, the command does not name the share at risk:\n%s", flag, out)
+		}
+	}
+	r.A.Must("status", "--check")
+}
