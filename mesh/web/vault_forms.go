@@ -251,7 +251,6 @@ func (s *Server) removeVault(r *http.Request) (*form, error) {
 	for _, warning := range would.Warnings {
 		intro = append(intro, "Warning: "+s.plain(warning)+".")
 	}
-	intro = append(intro, say.Texts(s.locale().historyFacts(s.style().VaultHistory(would.History)))...)
 	return &form{
 		Title: "Remove vault " + name + "?", Button: "Remove vault", Danger: true, Intro: intro, Fields: []*field{confirmation(name)},
 		submit: func(ctx context.Context) (outcome, error) {

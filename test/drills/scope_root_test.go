@@ -39,6 +39,9 @@ func sharesIn(value any) []touchedShare {
 			shares = append(shares, sharesIn(element)...)
 		}
 	case map[string]any:
+		if onlyChangesSettings(value) {
+			return nil
+		}
 		if name, _ := value["share"].(string); name != "" {
 			pool, _ := value["pool"].(string)
 			return []touchedShare{{Pool: pool, Share: name}}
@@ -49,6 +52,15 @@ func sharesIn(value any) []touchedShare {
 		}
 	}
 	return shares
+}
+
+// onlyChangesSettings reports whether a value is the history of a share that gets new settings, and loses no snapshot.
+func onlyChangesSettings(value map[string]any) bool {
+	places, _ := value["places"].([]any)
+	return len(places) > 0 && !slices.ContainsFunc(places, func(place any) bool {
+		fields, _ := place.(map[string]any)
+		return fields["settings"] == nil || fields["deleted"] != nil || fields["unknown"] != nil
+	})
 }
 
 // sharesNamedBy returns the shares that a command or its output mentions, if the command names any.

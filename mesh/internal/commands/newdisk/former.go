@@ -18,7 +18,7 @@ func (svc *Service) leftBehind(ctx context.Context, disk *pools.Pool, tasks []st
 	if len(tasks) == 0 {
 		return loss.Account{}, nil
 	}
-	mounted, err := svc.Pools.See(svc.Pools.Want)
+	mounted, err := svc.Pools.See(nil) // also the mounts that are no pools
 	if err != nil {
 		return loss.Account{}, fmt.Errorf("look for the former disk: %w", err)
 	}
