@@ -42,7 +42,7 @@ var replicationDocs = map[string]commandDoc{
 
 	"apply": {
 		summary:  "Add or change policies, tasks, grants and trust from a TOML file",
-		details:  "FILE has the format of btrmesh export, or is - for stdin. Nothing is removed.",
+		details:  "FILE has the format of btrmesh export, or is - for stdin. It never asks, so use --dry-run to see what shorter rules delete.",
 		examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
 	},
 

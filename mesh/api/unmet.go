@@ -62,5 +62,5 @@ func otherTasksWarning(others []state.Task) string {
 	if others[0].Policy != "" {
 		command = shell.Command("sudo btrmesh policy edit %s", others[0].Policy)
 	}
-	return "the policy does not maintain " + btrfs.Some(names) + "; give the same options to " + command
+	return "the policy does not maintain " + btrfs.Some(names) + "; give your options to \"" + command + "\" instead"
 }

@@ -2,6 +2,7 @@ package say
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -99,28 +100,27 @@ func (s Style) settingSentences(c control.SettingsChange, isLocalOnly bool) (sen
 	changed := seq.Filter(setting.Changed(c.Before, c.After), func(one setting.Setting) bool { return !slices.Contains(c.Kept, one.Name) })
 	mayThinMore := false
 	for _, one := range changed {
-		before, after := one.Show(c.Before, s.Units), one.Show(c.After, s.Units)
-		if before == after { // rounding hides the change
-			before, after = one.Exact(c.Before), one.Exact(c.After)
-		}
+		change := one.Change(c.Before, c.After, s.Units)
 		switch {
 		case one.Name == setting.KeepThere:
 			sentences = append(sentences, "History: "+historyChange(c)+".")
 			mayThinMore = true
 		case one.Name == setting.KeepHere && isLocalOnly:
-			sentences = append(sentences, "History: "+before+" → "+after+".")
+			sentences = append(sentences, "History: "+change+".")
 		case one.Name == setting.KeepHere:
-			sentences = append(sentences, "Snapshots beside the share: "+before+" → "+after+".")
+			sentences = append(sentences, "Snapshots beside the share: "+change+".")
 		case c.After.Thins() && (one.Name == setting.WhenFull || one.Name == setting.KeepAtLeast):
 			mayThinMore = true
+		case one.Name == setting.KeepAtLeast && slices.Contains(c.Kept, setting.WhenFull): // it has no effect
 		case one.Name == setting.Ignore.Name:
 			sentences = append(sentences, patternChanges(c)...)
 		default:
-			sentences = append(sentences, strings.ToUpper(one.Name[:1])+one.Name[1:]+": "+before+" → "+after+".")
+			sentences = append(sentences, strings.ToUpper(one.Name[:1])+one.Name[1:]+": "+change+".")
 		}
 	}
 	if mayThinMore && c.After.Thins() {
-		sentences = append(sentences, "When it is full, thinning may shorten "+reach(c.After, c.AfterSeconds)+" to "+c.After.MinimumHistory()+".")
+		sentences = append(sentences, fmt.Sprintf("When it is full, thinning may cut into its history of %s, but keeps %s.",
+			reach(c.After, c.AfterSeconds), c.After.MinimumHistory()))
 	}
 	return sentences
 }
@@ -189,19 +189,21 @@ func keptSettings(at placeChanges) (sentences []string) {
 
 // laterDeletions says what the runs after a change of settings delete in one place.
 func laterDeletions(at placeChanges) []string {
-	type point struct{ whole, name string }
-	deleted := map[point]bool{}
+	var ofShares, ofParts int64
 	var room control.Room
 	isUnknown, touchesHistory := false, false
 	for _, c := range at.changes {
-		for _, name := range c.Deleted {
-			deleted[point{c.whole, name}] = true
+		if c.share == c.whole {
+			ofShares += int64(len(c.Deleted))
+		} else {
+			ofParts += int64(len(c.Deleted))
 		}
 		room = cmp.Or(room, c.Room)
 		isUnknown = isUnknown || c.Unknown
 		touchesHistory = touchesHistory || (c.Settings != nil && changesHistory(*c.Settings))
 	}
-	count := control.Count(int64(len(deleted)), "snapshot")
+	count := countWithParts(ofShares, ofParts)
+	deletesAny := ofShares+ofParts > 0
 	var sentences []string
 	switch {
 	case room == control.RoomMade:
@@ -210,15 +212,26 @@ func laterDeletions(at placeChanges) []string {
 		sentences = append(sentences, "It is full, and thinning would not make room.")
 	}
 	switch {
-	case room != control.RoomMade && len(deleted) > 0:
+	case room != control.RoomMade && deletesAny:
 		sentences = append(sentences, "The next run that finds a change deletes "+count+".")
-	case len(deleted) == 0 && touchesHistory && !isUnknown:
+	case !deletesAny && touchesHistory && !isUnknown:
 		sentences = append(sentences, "Nothing is deleted.")
 	}
 	if isUnknown {
 		sentences = append(sentences, "It could not be asked, and may delete an unknown number of snapshots.")
 	}
 	return sentences
+}
+
+// countWithParts counts the snapshots of shares and those of their nested subvolumes.
+func countWithParts(ofShares, ofParts int64) string {
+	switch {
+	case ofParts == 0:
+		return control.Count(ofShares, "snapshot")
+	case ofShares == 0:
+		return control.Count(ofParts, "snapshot") + " of nested subvolumes"
+	}
+	return fmt.Sprintf("%s and %d of nested subvolumes", control.Count(ofShares, "snapshot"), ofParts)
 }
 
 // ConcernsHistory reports whether a change of settings affects which snapshots or files are kept. h may be nil.

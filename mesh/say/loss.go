@@ -8,9 +8,11 @@ import (
 	"btrmesh/mesh/control"
 )
 
+const noPlaceKeeps = "no place keeps"
+
 // LostHistory names the periods that no place has after a command, one fact for each share. h may be nil.
 func (s Style) LostHistory(h *control.HistoryChange) []control.Fact {
-	return s.lostPeriods(h, "lost", "no place keeps")
+	return s.lostPeriods(h, "lost", noPlaceKeeps)
 }
 
 // DeletedHistory is like LostHistory for a command that deletes at once, and also names the places that it could not read.
@@ -70,6 +72,9 @@ func (s Style) lostPeriods(h *control.HistoryChange, name, verb string) (facts [
 }
 
 func (s Style) lostSentences(share control.ShareHistory, verb string) string {
+	if verb == noPlaceKeeps && len(share.Unread) > 0 {
+		verb = "no place that could be checked keeps"
+	}
 	var clauses []string
 	if share.Gone != nil {
 		clauses = append(clauses, verb+" "+s.period(*share.Gone))
@@ -86,7 +91,7 @@ func (s Style) lostSentences(share control.ShareHistory, verb string) string {
 	}
 	switch {
 	case len(share.Unread) > 0:
-		text += " " + firstNames(glossary.Addresses(s.Owner, share.Unread)) + " could not be checked from here."
+		text += " Not checked: " + firstNames(glossary.Addresses(s.Owner, share.Unread)) + "."
 	case share.LastCopy:
 		text += " No other snapshot of it remains."
 	}

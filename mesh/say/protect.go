@@ -46,7 +46,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		change.Placed = nil
 	}
 	facts = append(facts, s.PolicyChange(change)...)
-	if len(p.OtherTasks) > 0 {
+	if len(p.OtherTasks) > 0 && s.Owner == "" { // a terminal has the caveat, with its remedy
 		facts = append(facts, control.Fact{Name: "warning", Text: "these tasks keep their own settings: " + firstNames(p.OtherTasks)})
 	}
 	facts = append(facts, Uncopied(p)...)

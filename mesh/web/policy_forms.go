@@ -217,7 +217,7 @@ func (s *Server) apply(*http.Request) (*form, error) {
 	var document string
 	return &form{
 		Title: "Apply a configuration", Button: "Apply",
-		Intro: []string{"Paste the content of an exported file. You see the changes before they apply, and nothing is removed."},
+		Intro: []string{"Paste the content of an exported file. You see the changes before they apply. Whatever the file omits stays as it is."},
 		Fields: []*field{{
 			Name: "toml", Label: "Configuration", Kind: linesField, read: into(&document, verbatim),
 			codes: []string{control.CodeUsage},

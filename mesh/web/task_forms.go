@@ -76,6 +76,9 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 			l := s.locale()
 			leftOut := append(say.IgnoredFiles(change.Ignored, l.Amount), say.Warnings(change.Caveats)...)
 			facts := l.changeFacts(change.History, change.Prunes)
+			if change.History == nil {
+				facts = l.retentionFacts(settings.settings(), t.LocalOnly)
+			}
 			if wanted := settings.settings(); wanted.KeepTarget != t.KeepTarget {
 				facts = append(facts, control.Fact{Name: "kept in each copy", Text: l.outlook(wanted.KeepTarget, wanted)})
 			}

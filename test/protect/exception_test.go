@@ -53,7 +53,7 @@ func TestPolicyEdit_KeepsAndNamesALongerHistory(t *testing.T) {
 		wantRules(a, "photos-nas-b", "yearly=1")
 
 		wantWords(t, editPolicy(a, task.Patch{WhenFull: new(task.Thin)}),
-			"thinning may shorten 1 year to 30d", "docs keeps its own 5 years, and is not thinned", "task edit docs-nas-b --when-full thin")
+			"cut into its history of 1 year, but keeps 30d", "docs keeps its own 5 years, and is not thinned", "task edit docs-nas-b --when-full thin")
 		a.Restart()
 		if a.Shown("docs-nas-b").Thins() || !a.Shown("photos-nas-b").Thins() {
 			t.Errorf("only photos should be thinned")
@@ -139,7 +139,10 @@ func TestProtect_GivesSettingsToThePolicyThatUsesThePlace(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.MustProtect(control.SetPolicy{Exclude: []string{"docs"}})
 		a.MustProtect(control.SetPolicy{To: []string{"nas-b"}, Set: task.Patch{KeepTarget: new("2y")}})
-		done := a.MustProtect(control.SetPolicy{To: []string{"nas-b:tank"}, Set: task.Patch{AwaySeconds: new(int64(7 * 24 * 3600))}})
+		done := a.MustProtect(control.SetPolicy{To: []string{"nas-b"}, Set: task.Patch{AwaySeconds: new(int64(7 * 24 * 3600))}})
+		if again := a.MustProtect(control.SetPolicy{To: []string{"nas-b:tank"}, Set: task.Patch{KeepTarget: new("2y")}}); !again.Unchanged {
+			t.Errorf("the name of the pool has changed the result to %+v", again)
+		}
 		wantRules(a, "photos-nas-b", "yearly=4")
 		if done.Policy.Name != "everything" || !a.Shown("photos-nas-b").MayBeAway() || len(done.Caveats) > 0 {
 			t.Errorf("got %+v", done)

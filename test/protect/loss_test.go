@@ -104,11 +104,22 @@ func TestFullPlace_NamesTheShareWhoseHistoryHoldsTheSpace(t *testing.T) {
 		done, err := p.a.EditPolicy(p.a.Ctx(), turnOn)
 		p.a.Check(err)
 		wantWords(t, strings.Join(say.Texts(say.Style{}.PolicyChange(done)), "\n"),
-			"It is full: the next run deletes 1 snapshot, which makes room.", "photos: no place keeps its snapshot of ")
+			"It is full: the next run deletes 1 snapshot and 1 of nested subvolumes, which makes room.", "photos: no place keeps its snapshot of ")
 		if len(say.PolicyLosses(done)) > 0 {
 			t.Errorf("thinning has gained a question: %v", say.PolicyLosses(done))
 		}
 		p.a.WantSynced()
 		p.wantHistory("0 2 3 4")
+	})
+}
+
+//test:full
+func TestFullPlace_OffersNoThinningDuringAnAlarm(t *testing.T) {
+	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+		p.fill(4, 0)
+		p.a.Write("docs", meshtest.NumberedFiles(0, 20, meshtest.Blob(99, videoBytes)))
+		if failure := p.a.WantSyncFailure("not offered while an alarm is open").Error.Text(); strings.Contains(failure, "--when-full") {
+			t.Errorf("the failure offers thinning: %s", failure)
+		}
 	})
 }

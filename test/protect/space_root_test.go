@@ -78,16 +78,19 @@ func TestSpace_HintForAFullTargetMakesTheRunFit(t *testing.T) {
 		lab.Fill(t, photos, "video", 48<<20)
 		_, refusal, code = a.Run("task", "run", "photos-nas-b", "--wait")
 		a.SettledFree()
+		a.Run("status") // fetches the first report about the copy, which otherwise takes half a minute
 	}
 	t.Log(refusal)
-	_, hint, found := strings.Cut(refusal, "on nas-b: sudo btrmesh ")
-	if !found || !strings.Contains(refusal, "--keep-target") {
+	if !strings.Contains(refusal, "task edit photos-nas-b --when-full thin") || strings.Contains(refusal, "--keep-target") {
 		t.Fatalf("the run ended with:\n%s", refusal)
 	}
-	hint, _, _ = strings.Cut(hint, "\n")
-	if out, _, code := b.Run("status", "--check"); code != control.ExitDegraded || !strings.Contains(out, hint) {
-		t.Errorf("status --check on the target exits with %d:\n%s", code, out)
-	}
+	var hint string
+	b.Eventually(lab.Patience, "a deletion that makes room", func() bool {
+		out, _, code := b.Run("status", "--check")
+		_, hint, _ = strings.Cut(out, "hint: sudo btrmesh snapshot delete ")
+		return code == control.ExitDegraded && hint != ""
+	})
+	hint, _, _ = strings.Cut("snapshot delete "+hint, "  #")
 	b.Must(append(strings.Fields(hint), "--yes")...)
 	b.SettledFree()
 	a.Must("task", "run", "photos-nas-b", "--wait")

@@ -114,15 +114,13 @@ func TestSpace_FullTargetNamesADeletionThatIsEnough(t *testing.T) {
 		if b.Overview().Exit() == control.ExitOK {
 			t.Error("the status of the full target is fine")
 		}
-		onTarget, onSource := b.HintsWith("snapshot delete"), a.HintsWith("snapshot delete")
-		if len(onTarget) == 0 || len(onSource) == 0 || len(a.HintsWith("--keep-target")) == 0 {
+		onTarget := b.HintsWith("snapshot delete")
+		if len(onTarget) == 0 || len(a.HintsWith("on nas-b: btrmesh space")) == 0 || len(a.HintsWith("--keep-target")) > 0 {
 			t.Fatalf("target: %+v\nsource: %+v", b.Overview().Warnings, a.Overview().Warnings)
 		}
-		words := strings.Fields(onSource[0]) // on nas-b: sudo btrmesh snapshot delete REPLICA --before SNAPSHOT
-		if !strings.HasPrefix(onTarget[0], strings.Join(words[2:], " ")) {
-			t.Errorf("the hints differ: %q, %q", onTarget[0], onSource[0])
-		}
-		deleted, err := b.DeleteSnapshots(b.Ctx(), control.DeleteSnapshots{Share: words[6], Before: words[8]})
+		a.WantMention("Thinning makes room by deleting 2 snapshots of photos")
+		words := strings.Fields(onTarget[0]) // sudo btrmesh snapshot delete REPLICA --before SNAPSHOT
+		deleted, err := b.DeleteSnapshots(b.Ctx(), control.DeleteSnapshots{Share: words[4], Before: words[6]})
 		b.Check(err)
 		if len(deleted.Snapshots) != 2 {
 			t.Errorf("deleted %q, want only the two that are needed", deleted.Snapshots)

@@ -384,7 +384,7 @@ func TestVault_LeftoversOfAFailedRunMakeRoom(t *testing.T) {
 }
 
 //test:full
-func TestVault_SuggestedRetentionMakesRoomInTheNextRun(t *testing.T) {
+func TestVault_SuggestedThinningMakesRoomInTheNextRun(t *testing.T) {
 	t.Parallel()
 	vault := filepath.Join(lab.MountExt4(t, "64M"), "vault")
 	a := lab.New(t, "nas-a").Nodes[0]
@@ -397,8 +397,8 @@ func TestVault_SuggestedRetentionMakesRoomInTheNextRun(t *testing.T) {
 		lab.WriteRandom(t, filepath.Join(share, "large"), 10<<20)
 		_, stderr, code = a.Run("sync")
 	}
-	_, hint, _ := strings.Cut(stderr, "to keep fewer snapshots: sudo btrmesh ")
-	command, _, found := strings.Cut(hint, " --dry-run")
+	_, hint, _ := strings.Cut(stderr, "by deleting the oldest snapshots: sudo btrmesh ")
+	command, _, found := strings.Cut(hint, "\n")
 	if !found {
 		t.Fatalf("sync exits with %d: %s", code, stderr)
 	}

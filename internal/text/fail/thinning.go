@@ -49,13 +49,18 @@ type Thinned struct {
 // OfferThinning adds the hint to thin to the error about a full place, and says what that deletes.
 func OfferThinning(full *control.Error, by Thinner, what Thinned) *control.Error {
 	full = withSentence(full, "Thinning makes room by deleting %s of %s, taken up to %s.",
-		control.Count(int64(what.Snapshots), "snapshot"), what.Shares, what.Until.Format("2006-01-02 15:04"))
+		control.Count(int64(what.Snapshots), "snapshot"), what.Shares, what.Until.Format(time.DateTime))
 	return withArg(withArg(full, "stopping_task", by.Task), "stopping_policy", by.Policy)
 }
 
 // OfferMeasurement adds the dry run of thinning to the error about a full place that has not said whether thinning helps.
 func OfferMeasurement(full *control.Error, by Thinner) *control.Error {
 	return withArg(withArg(full, "unmeasured_task", by.Task), "unmeasured_policy", by.Policy)
+}
+
+// NoThinningDuringAlarm says why the error about a full place offers no thinning.
+func NoThinningDuringAlarm(full *control.Error) *control.Error {
+	return withSentence(full, "Thinning is not offered while an alarm is open.")
 }
 
 // NeedsLargerDisk adds the size of a pool that would take the waiting runs, and the share with the largest of them.

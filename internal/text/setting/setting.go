@@ -98,6 +98,14 @@ func (s Setting) Show(of task.Settings, units control.Units) string {
 	return s.show(of, units)
 }
 
+// Change formats two values of the setting as "old → new". It does not round if that would hide the change.
+func (s Setting) Change(before, after task.Settings, units control.Units) string {
+	if s.Show(before, units) == s.Show(after, units) {
+		return s.Exact(before) + " → " + s.Exact(after)
+	}
+	return s.Show(before, units) + " → " + s.Show(after, units)
+}
+
 // Exact formats the setting as it is typed, without rounding.
 func (s Setting) Exact(of task.Settings) string {
 	for _, in := range s.Inputs {

@@ -62,6 +62,7 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 		return Protected{}, err
 	}
 	defer done()
+	req.Targets = withPools(req, r.tasks)
 	r.plannedPools = req.PlannedPools
 	r.remeasure = true
 	o := svc.observe(ctx, r)

@@ -106,3 +106,23 @@ func (w wish) withTakeOvers(req Request) Request {
 	})
 	return req
 }
+
+// withPools returns the targets with the pools that their copies are in, if a time away needs those and each has only one.
+func withPools(req Request, all []state.Task) []state.PolicyTarget {
+	if req.Set.AwaySeconds == nil || *req.Set.AwaySeconds == 0 {
+		return req.Targets
+	}
+	targets := slices.Clone(req.Targets)
+	for i, to := range targets {
+		var pools []string
+		for _, t := range all {
+			if t.Phase != task.Archived && sendsTo(t, to) {
+				pools = appendNew(pools, []string{t.TargetPool})
+			}
+		}
+		if len(pools) == 1 {
+			targets[i].Pool = pools[0]
+		}
+	}
+	return targets
+}

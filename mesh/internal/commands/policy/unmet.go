@@ -90,12 +90,15 @@ func (w wish) passedOver(chosen string) (others []state.Policy) {
 	return others
 }
 
-// tasksThatDiffer returns the tasks that count towards p without belonging to it, and lack a requested setting.
+// tasksThatDiffer returns the tasks that p has instead of its own, and that lack a requested setting.
 func (r records) tasksThatDiffer(p Status, requested task.Patch) []state.Task {
 	counted := map[string]bool{}
 	for _, goal := range p.Goals {
+		hasOwnTask := slices.ContainsFunc(goal.Tasks, func(t placement.Task) bool { return t.Policy == p.Name })
 		for _, t := range goal.Tasks {
-			counted[t.Name] = t.Policy != p.Name
+			place := state.Task{Target: t.Target, TargetPool: t.TargetPool}
+			takesThePlace := sendsToAny(place, p.Targets) || (len(p.Targets) == 0 && !hasOwnTask)
+			counted[t.Name] = t.Policy != p.Name && takesThePlace
 		}
 	}
 	return seq.Filter(r.tasks, func(t state.Task) bool { return counted[t.Name] && wouldChange(requested, t.Settings) })

@@ -30,6 +30,11 @@ func (e Edit) changesRetention() bool {
 	return e.After.KeepTarget != e.Task.KeepTarget || e.After.SourceRetention() != e.Task.SourceRetention()
 }
 
+// mayShortenLocal reports whether the edit concerns the snapshots beside the share. A backlog there follows the rules of the copy.
+func (e Edit) mayShortenLocal() bool {
+	return e.After.SourceRetention() != e.Task.SourceRetention() || !lifecycle.KeepsAll(e.After.KeepTarget, e.Task.KeepTarget)
+}
+
 // mayShortenCopy reports whether the new rules may delete snapshots of a replica that cannot be listed. That replica may
 // still have the rules from before an earlier edit, or those of an earlier task.
 func (e Edit) mayShortenCopy() bool {
@@ -86,10 +91,12 @@ func (s *survey) applyRetention(ctx context.Context, edits []Edit) {
 	for _, e := range edits {
 		edited = append(edited, s.historyOfTask(e.Task))
 	}
-	s.readLocal(ctx, edited) // a backlog there follows the rules of the copy
+	s.readLocal(ctx, edited)
 	for i, e := range edits {
 		local := edited[i].local()
-		local.dropUnkept()
+		if e.mayShortenLocal() {
+			local.dropUnkept()
+		}
 		local.MayLoseMore = local.MayLoseMore || (local.IsUnread && !lifecycle.KeepsAll(e.After.SourceRetention(), e.Task.SourceRetention()))
 		if at := s.shelfOf(e.Task); at != local && e.After.KeepTarget != e.Task.KeepTarget {
 			s.readCopy(ctx, at)
@@ -163,13 +170,14 @@ func (s *survey) applyThinning(ctx context.Context, edits []Edit) error {
 	return nil
 }
 
+// wasRefusedForRoom reports whether the failure that stands is a lack of room. A retry may be running.
 func (s *survey) wasRefusedForRoom(t state.Task) (bool, error) {
-	if t.Failures == 0 || t.LocalOnly {
+	if t.FailedRun == 0 || t.LocalOnly {
 		return false, nil
 	}
 	return state.Read(s.Store, func(tx *state.Tx) (bool, error) {
-		last, _, err := tx.LastRun(t.Name)
-		return fail.IsLackOfRoom(last.Code), err
+		failed, _, err := tx.Run(state.Send, t.Target, t.Name, t.FailedRun)
+		return fail.IsLackOfRoom(failed.Code), err
 	})
 }
 

@@ -28,6 +28,8 @@ const remedyTimeout = time.Minute
 type remedy struct {
 	thinning.Forecast
 	thinner fail.Thinner // zero unless turning thinning on is worth considering
+
+	isAlarmOpen bool // so that thinning is not considered
 }
 
 // lacksRoom reports whether a run failed because its place is full.
@@ -54,6 +56,7 @@ func (s *sending) findRemedy(ctx context.Context, err error) (remedy, error) {
 		if err != nil {
 			return remedy{}, err
 		}
+		found.isAlarmOpen = obstacle == model.ThinAlarm
 		if obstacle == "" {
 			found.thinner = offer.thinner
 			question = QuestionFor(offer.task, offer.running)
@@ -137,6 +140,9 @@ func (s *sending) withRemedy(failure *control.Error, err error) *control.Error {
 		failure = fail.NeedsLargerDisk(failure, r.Largest, r.DiskBytes)
 	case r.MissingBytes > 0:
 		failure = fail.NeedsMoreRoom(failure, r.Largest, r.MissingBytes)
+	}
+	if r.isAlarmOpen {
+		failure = fail.NoThinningDuringAlarm(failure)
 	}
 	var answered model.Unthinned
 	if no, ok := errors.AsType[*wire.Refusal](err); ok {

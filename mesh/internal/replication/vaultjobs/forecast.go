@@ -16,13 +16,14 @@ func (s *Session) route() inventory.Route {
 
 // noteShortage remembers the size of an upload that did not fit, unless that is unknown.
 func (s *Session) noteShortage(ctx context.Context, u vaultpool.Upload) {
-	s.svc.shortages.Clear(s.route())
 	if s.isOfUnknownSize(u) {
+		s.svc.shortages.Clear(s.route())
 		return
 	}
 	bytes, err := s.sizeOf(ctx, u)
 	if err != nil {
 		s.svc.Log.Warn("run not estimated", "task", s.task.Name, "err", err)
+		s.svc.shortages.Clear(s.route())
 		return
 	}
 	s.svc.shortages.Note(s.route(), thinning.Shortage{Bytes: bytes})

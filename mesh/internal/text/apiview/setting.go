@@ -10,12 +10,7 @@ import (
 func SettingChanges(before, after task.Settings) []control.Fact {
 	var changes []control.Fact
 	for _, s := range setting.Changed(before, after) {
-		text := s.Show(before, control.IEC) + " → " + s.Show(after, control.IEC)
-		hiddenByRounding := s.Show(before, control.IEC) == s.Show(after, control.IEC)
-		if hiddenByRounding {
-			text = s.Exact(before) + " → " + s.Exact(after)
-		}
-		changes = append(changes, control.Fact{Name: s.Name, Text: text})
+		changes = append(changes, control.Fact{Name: s.Name, Text: s.Change(before, after, control.IEC)})
 	}
 	return changes
 }

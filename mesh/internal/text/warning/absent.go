@@ -68,7 +68,7 @@ func (svc *Service) hasAnyShare(at pools.Place, names []string) bool {
 		svc.Log.Warn("new disk not opened", "path", at.Path, "err", err)
 		return false
 	}
-	defer disk.Close() //nolint:errcheck // opened for reading
+	defer disk.Close()          //nolint:errcheck // opened for reading
 	ctx := context.Background() //nolint:forbidigo // pools.Set.Decide has no context; the caller abandons a disk that hangs
 	return slices.ContainsFunc(names, func(name string) bool {
 		found, err := hasFilesAt(ctx, disk, name)
