@@ -113,7 +113,7 @@ func (s *sim) makeException() bool {
 	rules, _ := pick(s, []string{"last=40", "5y"})
 	s.must(s.run(s.at, "task", "edit", t.Name, "--keep-target", rules))
 	delete(s.at.tasks, t.Name) // checkPreview follows its settings from now on
-	s.exceptions[t.Name] = t.KeepTarget != s.settingsOfTasks()[t.Name].KeepTarget || s.exceptions[t.Name]
+	s.noteOwnRules(t)
 	return true
 }
 

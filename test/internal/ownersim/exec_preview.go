@@ -36,7 +36,7 @@ func (s *sim) previewTaskEdit() bool {
 	c.wants = func(other control.Task) bool { return other.Name == t.Name }
 	delete(s.exceptions, t.Name)
 	s.checkPreview(c)
-	s.exceptions[t.Name] = t.KeepTarget != s.settingsOfTasks()[t.Name].KeepTarget
+	s.noteOwnRules(t)
 	return true
 }
 

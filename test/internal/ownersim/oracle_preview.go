@@ -159,14 +159,23 @@ func (s *sim) checkRemaining(p promise, before volumes) {
 		if p.unknown[at] {
 			continue
 		}
-		if p.deletes(v) && !isGone(v) {
-			s.fail("the preview announced the deletion of a snapshot that stays: %s", v)
-		}
 		promised := filter(before, func(other volume) bool { return shelfOf(other) == at && !p.deletes(other) })
 		if lost := filter(promised, isGone); len(lost) > s.displaced(at, len(promised), before) {
 			s.fail("the preview did not announce the deletion of these snapshots:\n%s", lost)
 		}
 	}
+	if slices.ContainsFunc(p.deleted, func(v volume) bool { return !isGone(v) && s.isLocalPart(shelfOf(v)) }) {
+		s.runEverything()
+	}
+	if staying := filter(p.deleted, func(v volume) bool { return !isGone(v) }); len(staying) > 0 {
+		s.fail("the preview announced the deletion of snapshots that stay:\n%s", staying)
+	}
+}
+
+// isLocalPart reports whether a shelf is beside a nested subvolume. Its task releases a snapshot one run later than the task
+// of the share around it.
+func (s *sim) isLocalPart(at shelf) bool {
+	return at.isLocal && slices.ContainsFunc(s.disks.shares(s.at), func(v volume) bool { return v.family == at.family && s.disks.isNested(v) })
 }
 
 // displaced returns how many of the snapshots on a shelf the runs since before may have replaced, as any run does once the
@@ -176,12 +185,15 @@ func (s *sim) displaced(at shelf, count int, before volumes) int {
 		_, existed := before.find(v.UUID)
 		return !existed && v.Replica != "" && v.family == at.family
 	})
-	if at.isLocal { // each task keeps its own newest ones, and a part releases its oldest one run later than the share around it
-		isPart := slices.ContainsFunc(s.disks.shares(s.at), func(v volume) bool { return v.family == at.family && s.disks.isNested(v) })
-		if isPart {
-			return len(received) + 1
+	if at.isLocal { // each task keeps its own newest ones
+		replaced := len(received)
+		if s.squeezed != nil { // the snapshot of a refused run replaces one too
+			replaced = max(replaced, 1)
 		}
-		return len(received)
+		if s.isLocalPart(at) {
+			replaced++
+		}
+		return replaced
 	}
 	added := len(filter(received, func(v volume) bool { return v.place == at.place }))
 	for _, t := range s.listTasks(s.at) {
@@ -197,14 +209,14 @@ func (s *sim) displaced(at shelf, count int, before volumes) int {
 func (s *sim) checkPromisedSettings(c previewed, p promise, before []control.Task) {
 	now := s.settingsOfTasks()
 	for _, t := range before {
-		got, isListed := now[t.Name]
+		got, exists := now[t.Name]
 		want, isPromised := p.settings[t.Name]
 		if !isPromised {
 			want = t.TaskSettings
 		}
-		hasException := s.exceptions[t.Name] && t.Policy != ""
+		hasException := s.exceptions[t.Name]
 		switch {
-		case !isListed: // it was archived
+		case !exists: // it was archived
 		case got != want:
 			s.fail("%s has %+v, but the preview said %+v", t.Name, got, want)
 		case hasException && c.ofPolicy && !covers(got.KeepTarget, t.KeepTarget):
@@ -212,19 +224,29 @@ func (s *sim) checkPromisedSettings(c previewed, p promise, before []control.Tas
 		case !hasException && c.wants != nil && c.wants(t) && !isRetention(got.KeepTarget, c.rules):
 			s.fail("%s has %s, although the owner asked for %s", t.Name, got.KeepTarget, c.rules)
 		}
-		if hasException && isListed && got.KeepTarget != t.KeepTarget {
-			s.exceptions[t.Name] = s.isException(t.Name) // the policy may have caught up with it
+		if hasException && exists && got.KeepTarget != t.KeepTarget {
+			s.exceptions[t.Name] = s.isListed(t.Name) // the policy may have caught up with it
 		}
 	}
 }
 
-// isException reports whether its policy lists a retention of a task's own.
-func (s *sim) isException(task string) bool {
-	policies, err := call(s.t.Context(), s.at, control.RoutePolicies, "", control.None{})
+// noteOwnRules notes that the owner has set the retention of a task. The value of its policy ends an exception.
+func (s *sim) noteOwnRules(t control.Task) {
+	s.exceptions[t.Name] = t.Policy != "" && s.settingsOfTasks()[t.Name].KeepTarget != s.policyCalled(t.Policy).KeepTarget
+}
+
+func (s *sim) policyCalled(name string) control.Policy {
+	p, err := call(s.t.Context(), s.at, control.RoutePolicy, name, control.PolicyRequest{})
 	s.must(err)
+	return p
+}
+
+// isListed reports whether the policy of a task lists a retention of its own.
+func (s *sim) isListed(task string) bool {
+	t, _ := last(filter(s.listTasks(s.at), func(t control.Task) bool { return t.Name == task }))
 	isRetention := func(o control.SettingOrigin) bool { return o.Name == "keep there" }
-	return slices.ContainsFunc(policies, func(p control.Policy) bool {
-		return slices.ContainsFunc(p.Exceptions, func(e control.Exception) bool { return e.Task == task && slices.ContainsFunc(e.Settings, isRetention) })
+	return slices.ContainsFunc(s.policyCalled(t.Policy).Exceptions, func(e control.Exception) bool {
+		return e.Task == task && slices.ContainsFunc(e.Settings, isRetention)
 	})
 }
 

@@ -62,7 +62,7 @@ func (s *sim) followRemedy() bool {
 	}
 	var offers []offer
 	for _, n := range s.running() {
-		for _, w := range s.status(n).Warnings {
+		for _, w := range filter(s.status(n).Warnings, func(w control.Condition) bool { return w.Level != control.Note }) {
 			for _, hint := range w.Hints {
 				m := costlyHint.FindStringSubmatch(hint)
 				switch {
