@@ -205,10 +205,10 @@ func laterDeletions(at placeChanges) []string {
 	count := countWithParts(ofShares, ofParts)
 	deletesAny := ofShares+ofParts > 0
 	var sentences []string
-	switch {
-	case room == control.RoomMade:
+	switch room {
+	case control.RoomMade:
 		sentences = append(sentences, "It is full: the next run deletes "+count+", which makes room.")
-	case room == control.RoomNotMade:
+	case control.RoomNotMade:
 		sentences = append(sentences, "It is full, and thinning would not make room.")
 	}
 	switch {
