@@ -272,6 +272,7 @@ func TestRecover_VaultWithTheNameOfARemovedOne(t *testing.T) {
 		_, err = a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb"})
 		a.Check(err)
 		recoverFromVault(a, v)
+		time.Sleep(time.Second) // in virtual time, the recovery's own run could otherwise have the timestamp of the write
 		a.Write("photos", map[string]string{"note": "second"})
 		a.WantSynced()
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-" + a.Name, As: "check"}))
