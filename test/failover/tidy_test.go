@@ -85,7 +85,7 @@ func TestTidy_NamesTheHistoryOfTheStandIn(t *testing.T) {
 		tidyUp(b)
 		done := tidyUp(a)
 		lost := strings.Join(say.Texts(say.Style{}.DeletedHistory(done.History)), "\n")
-		if !strings.Contains(lost, "docs: no place keeps its ") {
+		if !strings.Contains(lost, "docs: no place that could be checked keeps its ") {
 			t.Errorf("the result names no lost period of docs: %q", lost)
 		}
 	})
