@@ -252,7 +252,8 @@ func changesHistory(c control.SettingsChange) bool {
 // Exceptions lists the copies whose settings do not all come from their policy.
 func (s Style) Exceptions(p control.Policy) (facts []control.Fact) {
 	for _, e := range p.Exceptions {
-		facts = append(facts, control.Fact{Name: "exception", Text: e.Share + " → " + glossary.Address(s.Owner, e.Place) + ": " + OwnSettings(e)})
+		text := e.Share + " → " + glossary.Address(s.Owner, e.Place) + ": " + OwnSettings(e)
+		facts = append(facts, control.Fact{Name: "exception", Text: text})
 	}
 	return facts
 }

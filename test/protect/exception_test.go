@@ -53,7 +53,8 @@ func TestPolicyEdit_KeepsAndNamesALongerHistory(t *testing.T) {
 		wantRules(a, "photos-nas-b", "yearly=1")
 
 		wantWords(t, editPolicy(a, task.Patch{WhenFull: new(task.Thin)}),
-			"cut into its history of 1 year, but keeps 30d", "docs keeps its own 5 years, and is not thinned", "task edit docs-nas-b --when-full thin")
+			"cut into its history of 1 year, but keeps 30d", "docs keeps its own 5 years, and is not thinned",
+			"task edit docs-nas-b --when-full thin")
 		a.Restart()
 		if a.Shown("docs-nas-b").Thins() || !a.Shown("photos-nas-b").Thins() {
 			t.Errorf("only photos should be thinned")
@@ -172,7 +173,8 @@ func TestProtect_GivesSettingsToOnlyOneOfTwoPlaces(t *testing.T) {
 		a.WantTasks("music-nas-b music-nas-c photos-nas-b photos-nas-c")
 		wantRules(a, "music-nas-c", "last=9")
 		wantRules(a, "photos-nas-b", "monthly=6")
-		if every := []int64{a.Shown("photos-nas-c").EverySeconds, a.Shown("music-nas-c").EverySeconds}; !slices.Equal(every, []int64{3600, 3600}) {
+		every := []int64{a.Shown("photos-nas-c").EverySeconds, a.Shown("music-nas-c").EverySeconds}
+		if !slices.Equal(every, []int64{3600, 3600}) {
 			t.Errorf("the intervals are %v", every)
 		}
 	})

@@ -47,7 +47,8 @@ func TestPreview_CallsAnUnpluggedDiskUnknown(t *testing.T) {
 		would, err = a.Protect(a.Ctx(), req)
 		a.Check(err)
 		wantWords(t, textOf(would.Plan), "may delete an unknown number")
-		if text := textOf(would.Plan); would.Prunes.Target != nil || strings.Contains(text, "no existing") || strings.Contains(text, "Nothing is") {
+		text := textOf(would.Plan)
+		if would.Prunes.Target != nil || strings.Contains(text, "no existing") || strings.Contains(text, "Nothing is") {
 			t.Errorf("the preview takes the disk for empty:\n%s", text)
 		}
 	})

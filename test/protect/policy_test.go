@@ -90,7 +90,8 @@ func TestPolicy_EditCountsSnapshotsOfAllTasks(t *testing.T) {
 			Name: "everything", Set: task.Patch{KeepSource: new(int64(1)), KeepTarget: new("1")}, Dry: control.Dry{DryRun: true},
 		})
 		a.Check(err)
-		if got := say.Pruning(*change.Prunes); !strings.Contains(got, "1 snapshot on the source and 4 snapshots on the target") { // both tasks hold it
+		// Both tasks hold the same snapshot on the source.
+		if got := say.Pruning(*change.Prunes); !strings.Contains(got, "1 snapshot on the source and 4 snapshots on the target") {
 			f.T.Error(got)
 		}
 	})

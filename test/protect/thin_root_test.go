@@ -277,7 +277,8 @@ func TestThin_IsOfferedOnlyIfItMakesRoom(t *testing.T) {
 			before := p.snapshots()
 
 			lab.Fill(t, p.path(""), "film", 13*p.videoBytes)
-			if _, diag, code := a.Run("sync"); code == 0 || !strings.Contains(diag, "photos has grown the most") || strings.Contains(diag, "--when-full") {
+			_, diag, code := a.Run("sync")
+			if code == 0 || !strings.Contains(diag, "photos has grown the most") || strings.Contains(diag, "--when-full") {
 				t.Fatalf("with a film that cannot fit, sync exits with %d:\n%s", code, diag)
 			}
 			lab.MustRun(t, "rm", p.path("film"))

@@ -28,7 +28,8 @@ var (
 )
 
 func previewOperations() []operation {
-	return append([]operation{addDisk, buildHistory, makeException, hidePlace, outgrow, followRemedy, previewThinning, previewForget}, previews...)
+	own := []operation{addDisk, buildHistory, makeException, hidePlace, outgrow, followRemedy, previewThinning, previewForget}
+	return append(own, previews...)
 }
 
 // improvisePreviews plays three episodes on the first share, and at times forgets it in the end.

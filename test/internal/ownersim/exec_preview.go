@@ -52,7 +52,8 @@ func (s *sim) retentionPatch(rules string) task.Patch {
 func (s *sim) taskEdit(name string, patch task.Patch) previewed {
 	set, err := json.Marshal(patch)
 	s.must(err)
-	return previewed{on: s.at, description: fmt.Sprintf("task edit %s %s", name, set), run: func(dry control.Dry) (*control.HistoryChange, error) {
+	description := fmt.Sprintf("task edit %s %s", name, set)
+	return previewed{on: s.at, description: description, run: func(dry control.Dry) (*control.HistoryChange, error) {
 		change, err := call(s.t.Context(), s.at, control.RouteTaskEdit, name, control.EditTask{Set: set, Dry: dry})
 		return change.History, err
 	}}

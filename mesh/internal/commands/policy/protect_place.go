@@ -80,7 +80,8 @@ func (w wish) continuing(req Request) Request {
 	for _, t := range writers {
 		p, _ := w.policyOf(t)
 		req.Exclude = appendNew(slices.Clone(req.Exclude), seq.Filter(w.remainingExclusions(p), func(pattern string) bool {
-			return !slices.ContainsFunc(writers, func(other state.Task) bool { return !selectsShareOf(state.Policy{Exclude: []string{pattern}}, other) })
+			excluding := state.Policy{Exclude: []string{pattern}}
+			return !slices.ContainsFunc(writers, func(other state.Task) bool { return !selectsShareOf(excluding, other) })
 		}))
 	}
 	return req

@@ -31,7 +31,8 @@ func (s *Session) noteShortage(ctx context.Context, u vaultpool.Upload) {
 
 // Forecast answers a question about a vault that has refused runs.
 func (svc *Service) Forecast(ctx context.Context, q thinning.Question) (thinning.Forecast, error) {
-	demand := svc.shortages.Demand(svc.Inventory.Current, func(route inventory.Route, _ thinning.Shortage) bool { return route.Pool == q.Pool })
+	isSameVault := func(route inventory.Route, _ thinning.Shortage) bool { return route.Pool == q.Pool }
+	demand := svc.shortages.Demand(svc.Inventory.Current, isSameVault)
 	if demand.Largest == "" {
 		return thinning.Forecast{}, nil
 	}

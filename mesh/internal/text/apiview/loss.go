@@ -150,14 +150,16 @@ func reducesRetention(d loss.Deletion) bool {
 	if c == nil {
 		return false
 	}
-	return !lifecycle.KeepsAll(c.After.KeepTarget, c.Before.KeepTarget) || !lifecycle.KeepsAll(c.After.SourceRetention(), c.Before.SourceRetention())
+	return !lifecycle.KeepsAll(c.After.KeepTarget, c.Before.KeepTarget) ||
+		!lifecycle.KeepsAll(c.After.SourceRetention(), c.Before.SourceRetention())
 }
 
 // Exceptions renders the tasks that deviate from their policy.
 func (svc *Service) Exceptions(deviations []policy.Deviation) (list []control.Exception) {
 	for _, d := range deviations {
 		t := d.Task
-		shown := control.Exception{Share: t.Share, Pool: t.PoolName, Place: svc.place(loss.Place{Holder: t.Target, Pool: t.TargetPool}), Task: t.Name}
+		place := svc.place(loss.Place{Holder: t.Target, Pool: t.TargetPool})
+		shown := control.Exception{Share: t.Share, Pool: t.PoolName, Place: place, Task: t.Name}
 		for _, s := range d.From(effective.Exception, effective.History) {
 			shown.Settings = append(shown.Settings, control.SettingOrigin{
 				Name: s.Name, Value: s.Show(t.Settings, control.IEC), Origin: string(d.OriginOf(s)),
