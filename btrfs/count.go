@@ -63,25 +63,31 @@ func (p *Pool) CountChanges(ctx context.Context, r CountRequest) (_ Changes, err
 	}
 	defer before.Close() //nolint:errcheck // opened for reading
 
-	c := counter{before: fileTree{before, beforeInfo.ID}, after: fileTree{after, afterInfo.ID}, seen: map[uint64]bool{}}
+	c := counter{before: fileTree{before, beforeInfo.ID}, after: fileTree{after, afterInfo.ID}}
+	err = c.compare(ctx, r, beforeInfo, afterInfo)
+	return c.Changes, err
+}
+
+// compare counts the changes in the way that suits the two snapshots.
+func (c *counter) compare(ctx context.Context, r CountRequest, beforeInfo, afterInfo Subvolume) (err error) {
+	c.seen = map[uint64]bool{}
 	if err := c.passOver(ctx, r.Folder, r.Moved); err != nil {
-		return Changes{}, err
+		return err
 	}
 	oldRoot, oldErr := c.before.inodeAt(cmp.Or(r.Folder, "."))
 	newRoot, newErr := c.after.inode(rootInode)
 	switch {
 	case oldErr != nil || newErr != nil:
-		err = cmp.Or(oldErr, newErr)
+		return cmp.Or(oldErr, newErr)
 	case !oldRoot.isDir():
-		return countFiles(ctx, after)
+		c.Changes, err = countFiles(ctx, c.after.root)
+		return err
 	case r.Folder != "" || !oldRoot.isSame(newRoot):
-		err = c.byPath(ctx, oldRoot.number)
+		return c.byPath(ctx, oldRoot.number)
 	case r.Incremental:
-		err = c.byInode(ctx, beforeInfo.RTransID+1)
-	default:
-		err = c.byInode(ctx, firstOwnLeaf(afterInfo, beforeInfo))
+		return c.byInode(ctx, beforeInfo.RTransID+1)
 	}
-	return c.Changes, err
+	return c.byInode(ctx, firstOwnLeaf(afterInfo, beforeInfo))
 }
 
 // countFiles counts every file of a subvolume as added.
@@ -103,6 +109,7 @@ type counter struct {
 	Changes
 	before, after fileTree
 	seen          map[uint64]bool // the hard-linked files of before that were visited, and those to pass over
+	sampler       *sampler        // nil unless the lost files are wanted; the counts are then not exact
 }
 
 // passOver marks the files in some directories below a folder of the old tree as visited.
@@ -159,7 +166,7 @@ func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, mat
 	if err := cmp.Or(oldErr, newErr); err != nil {
 		return err
 	}
-	for name, number := range oldNames {
+	for name, number := range c.sampler.inOrder(oldNames) {
 		old, oldErr := c.before.inode(number)
 		now, newErr := c.after.inode(newNames[name])
 		err := cmp.Or(oldErr, newErr, ctx.Err())
@@ -170,6 +177,7 @@ func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, mat
 		case !c.firstVisit(old):
 		case !now.isRegular() || matched[now.number]:
 			c.Deleted++
+			err = c.sampler.unlinked(entryName{oldDir, name}, old)
 		default:
 			if now.links > 1 {
 				matched[now.number] = true
@@ -181,12 +189,15 @@ func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, mat
 			return err
 		}
 	}
-	return nil
+	return c.sampler.finishFolder(ctx, oldDir, newNames, func(name string, _ fileInode) (bool, error) { return oldNames[name] != 0, nil })
 }
 
 // countRewritten counts a file whose extents differ. If its content is the same, the written bytes are
 // taken off the total.
 func (c *counter) countRewritten(ctx context.Context, old, now fileInode, written int64) (err error) {
+	if c.sampler != nil {
+		return c.sampler.rewritten(old, now, written)
+	}
 	same := old.size == now.size && old.mtime.Equal(now.mtime)
 	if same {
 		same, err = c.sameContent(ctx, old, now)

@@ -111,17 +111,20 @@ func (c *counter) countRemoved(ctx context.Context, dir uint64, newNames map[str
 		now, err := after.find(it.key)
 		if err == nil && !bytes.Equal(now.data, it.data) {
 			name, number := dirEntryOf(it)
-			err = c.countUnlinked(ctx, number, newNames[name])
+			err = c.countUnlinked(ctx, entryName{dir, name}, number, newNames[name])
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return c.sampler.finishFolder(ctx, dir, newNames, func(_ string, file fileInode) (bool, error) {
+		old, err := c.before.inode(file.number)
+		return old.isSame(file), err
+	})
 }
 
 // countUnlinked counts an inode that lost a name. successor is the inode that has the name now, or 0.
-func (c *counter) countUnlinked(ctx context.Context, number, successor uint64) error {
+func (c *counter) countUnlinked(ctx context.Context, name entryName, number, successor uint64) error {
 	old, now, err := c.versions(number)
 	switch {
 	case err != nil || old.isSame(now): // it has another name
@@ -130,6 +133,9 @@ func (c *counter) countUnlinked(ctx context.Context, number, successor uint64) e
 		return c.countRemoved(ctx, number, nil)
 	case !c.firstVisit(old):
 		return nil
+	}
+	if err := c.sampler.unlinked(name, old); err != nil {
+		return err
 	}
 	old, now, err = c.versions(successor)
 	savedByRename := now.isRegular() && now.links == 1 && !old.isSame(now)

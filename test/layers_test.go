@@ -50,8 +50,11 @@ var layers = map[string][]string{
 		"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "internal/gateway",
 		"stream/transfer", "stream/wire",
 	},
-	"mesh/plan":  {"btrfs", "certs", "mesh/control"},
-	"mesh/pools": {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire"},
+	"mesh/plan": {"btrfs", "certs", "mesh/control"},
+	"mesh/pools": {
+		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire",
+		"internal/files/scramble",
+	},
 	"mesh/runs": {
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan",
 		"mesh/pools", "state", "stream", "stream/transfer", "stream/wire",
@@ -96,7 +99,7 @@ var layers = map[string][]string{
 	"internal/snapshot/model":    {"btrfs"},
 	"btrfs": {
 		"btrfs/internal/alias", "btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream",
-		"internal/machine/mounts",
+		"internal/machine/mounts", "internal/files/scramble",
 	},
 	"btrfs/internal/alias":      {},
 	"btrfs/internal/memo":       {},
@@ -104,6 +107,7 @@ var layers = map[string][]string{
 	"internal/snapshot/nesting": {"btrfs"},
 	"internal/text/glossary":    {},
 	"internal/text/sharecount":  {"btrfs", "mesh/control"},
+	"internal/files/scramble":   {},
 	"internal/files/filetree":   {"btrfs"},
 	"internal/files/foldersize": {"btrfs"},
 	"internal/files/ondisk":     {"btrfs", "btrfs/receive", "certs", "internal/vault/backend", "internal/vault/format", "internal/vault/repo"},
@@ -115,7 +119,9 @@ var layers = map[string][]string{
 	"btrfs/digest":     {"btrfs", "btrfs/internal/property"},
 	"btrfs/image":      {"internal/machine/mkfs"},
 	"btrfs/receive":    {"btrfs", "btrfs/internal/alias", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
-	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "internal/testkit/testimage"},
+	"btrfs/btrfstest": {
+		"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "internal/files/scramble", "internal/testkit/testimage",
+	},
 	"test/bench": {
 		"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper",
 		"internal/vault/sftp/sftptest",
@@ -200,7 +206,7 @@ var foundation = []string{
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
 	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway", "internal/files/ondisk",
-	"internal/files/foldersize", "internal/vault/sftp",
+	"internal/files/foldersize", "internal/files/scramble", "internal/vault/sftp",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.
@@ -244,15 +250,16 @@ var identifiers = map[string]map[string][]string{
 // owners names, for each foreign module with one owner, the packages that may
 // import it.
 var owners = map[string][]string{
-	"github.com/quic-go/quic-go":       {"stream"},
-	"github.com/hashicorp/mdns":        {"mesh/discover"},
-	"github.com/hashicorp/memberlist":  {"mesh/gossip"},
-	"github.com/dgraph-io/badger/v4":   {"state"},
-	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
-	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
-	"github.com/pkg/sftp":              {"internal/vault/sftp"},
-	"github.com/minio/minio-go/v7":     {"internal/vault/s3", "internal/vault/s3/s3test"},
-	"github.com/restic/chunker":        {"internal/vault/format", "internal/vault/repo", "internal/vault/backup"},
+	"github.com/quic-go/quic-go":         {"stream"},
+	"github.com/hashicorp/mdns":          {"mesh/discover"},
+	"github.com/hashicorp/memberlist":    {"mesh/gossip"},
+	"github.com/dgraph-io/badger/v4":     {"state"},
+	"github.com/urfave/cli/v2":           {"cmd/btrmesh"},
+	"github.com/cpuguy83/go-md2man/v2":   {"cmd/btrmesh"},
+	"github.com/gabriel-vasile/mimetype": {"internal/files/scramble"},
+	"github.com/pkg/sftp":                {"internal/vault/sftp"},
+	"github.com/minio/minio-go/v7":       {"internal/vault/s3", "internal/vault/s3/s3test"},
+	"github.com/restic/chunker":          {"internal/vault/format", "internal/vault/repo", "internal/vault/backup"},
 	"golang.org/x/sys/unix": {
 		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/files/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",

@@ -18,13 +18,7 @@ func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Ch
 			return btrfs.Changes{}, err
 		}
 	}
-	var before files
-	after, err := f.FilesOf(r.After)
-	if err == nil && !r.Before.IsZero() {
-		before, err = f.FilesOf(r.Before)
-	}
-	before = before.below(r.Folder)
-	maps.DeleteFunc(before, func(name, _ string) bool { return r.Moved.Contains(name) })
+	before, after, err := f.compared(r)
 	for name, content := range after {
 		switch old, existed := before[name]; {
 		case !existed:
@@ -38,6 +32,17 @@ func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Ch
 	}
 	c.Deleted = int64(len(before)-len(after)) + c.Added
 	return c, err
+}
+
+// compared returns the two sides of a comparison.
+func (f *Fake) compared(r btrfs.CountRequest) (before, after files, err error) {
+	after, err = f.FilesOf(r.After)
+	if err == nil && !r.Before.IsZero() {
+		before, err = f.FilesOf(r.Before)
+	}
+	before = before.below(r.Folder)
+	maps.DeleteFunc(before, func(name, _ string) bool { return r.Moved.Contains(name) })
+	return before, after, err
 }
 
 // below returns a copy of the files in a folder, by their paths in it. "" is the top.

@@ -6,11 +6,17 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/files/scramble"
 )
 
 // changeCounter extends [Shares].
 type changeCounter interface {
 	CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Changes, error)
+}
+
+// changeSampler extends [Shares].
+type changeSampler interface {
+	SampleChanges(ctx context.Context, r btrfs.CountRequest, maxBytes int64) (scramble.Finding, error)
 }
 
 // logReplayer extends [Shares] on a file system that replays a log after a power failure.
@@ -38,6 +44,7 @@ var (
 	_ adopter       = (*receive.Target)(nil)
 	_ repairer      = (*receive.Target)(nil)
 	_ changeCounter = (*btrfs.Pool)(nil)
+	_ changeSampler = (*btrfs.Pool)(nil)
 	_ logReplayer   = (*btrfs.Pool)(nil)
 	_ annotator     = (*receive.Target)(nil)
 )
@@ -49,6 +56,15 @@ func (p *Pool) CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Ch
 		return btrfs.Changes{}, errors.ErrUnsupported
 	}
 	return Read(p, func() (btrfs.Changes, error) { return c.CountChanges(ctx, r) })
+}
+
+// SampleChanges calls [btrfs.Pool.SampleChanges].
+func (p *Pool) SampleChanges(ctx context.Context, r btrfs.CountRequest, maxBytes int64) (scramble.Finding, error) {
+	s, ok := p.direct().Shares.(changeSampler)
+	if !ok {
+		return scramble.Finding{}, errors.ErrUnsupported
+	}
+	return Read(p, func() (scramble.Finding, error) { return s.SampleChanges(ctx, r, maxBytes) })
 }
 
 // LastChange calls [btrfs.Pool.LastChange]. In a pool without a log, CTransID covers every change.
