@@ -76,8 +76,11 @@ func wasReadable(name string, head []byte) bool {
 		return true
 	}
 	// Random bytes sometimes match a short signature, so the header or the name has to agree.
-	format := formatOf(head)
-	return format != nil && (hasHeader(head) || format.Extension() == endingOf(name))
+	format, ending := formatOf(head), endingOf(name)
+	if format == nil {
+		return false
+	}
+	return hasHeader(head) || ending != "" && ending == format.Extension()
 }
 
 // continues reports whether a head that looks random is an honest version of an old one, in a format that is not known.

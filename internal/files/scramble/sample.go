@@ -131,8 +131,8 @@ func (s *Sample) Unlinked(deleted, added []File) {
 
 func (s *Sample) add(old, now File, how relation) {
 	k := kind{relation: how, growth: growthOf(old, now), ending: endingOf(now.Name), keepsTime: old.Modified.Equal(now.Modified)}
-	// Some compressors write no signature. Unlike encryption, they make a file smaller.
-	if wasCompressed := k.growth == shrank && old.Name != now.Name; wasCompressed {
+	// Some compressors write no signature, above all Brotli. Unlike encryption, they make most files smaller.
+	if wasCompressed := old.Name != now.Name && (k.growth == shrank || k.ending == ".br"); wasCompressed {
 		s.unverifiable.add(old.Folder)
 		return
 	}
