@@ -155,6 +155,7 @@ var layers = map[string][]string{
 
 	"internal/vault/recoverykey": {},
 
+	"test/internal/chores":     {},
 	"test/internal/daemon":     {},
 	"test/internal/distro":     {"btrfs/image", "test/internal/daemon"},
 	"test/internal/runner":     {"internal/testkit/testimage", "internal/testkit/testtier", "test/internal/daemon"},
@@ -181,7 +182,7 @@ var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/test
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
-	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "loss", "health", "advice", "placement"),
+	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "loss", "incident", "health", "advice", "placement"),
 	inFolder("facts", "effective"),
 	inFolder("facts", "ignored"),
 	inFolder("facts", "traffic", "progress"),
