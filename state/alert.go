@@ -28,6 +28,7 @@ type AlertDelivery struct {
 	Shares       []string `cbor:"114,keyasint,omitzero"` // that the message lists
 	ShareDigests []byte   `cbor:"115,keyasint,omitzero"` // of each share that needs no further alert, 4 bytes of its SHA-256
 	Snoozed      bool     `cbor:"116,keyasint,omitzero"` // it is sent again when its snooze ends
+	EventDigests []byte   `cbor:"293,keyasint,omitzero"` // like ShareDigests, of the keys of events; earlier releases store none
 }
 
 // AlertDeliveryVersion is the format of the AlertDelivery values that this release writes.

@@ -30,6 +30,8 @@ type Share struct {
 	TookOver Takeover `cbor:"240,keyasint,omitzero"` // the last one in place
 
 	Guard ShareGuard `cbor:"245,keyasint,omitzero"`
+	// Routine is the number of files in a mass change that the owner has called normal for the share and its parts, or zero.
+	Routine int64 `cbor:"292,keyasint,omitzero"`
 
 	// OnFormerDisk means that the pool has got another file system since it had Subvolume.
 	OnFormerDisk bool `cbor:"269,keyasint,omitzero"`

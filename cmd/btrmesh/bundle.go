@@ -42,7 +42,7 @@ func runBundle(s *session) error {
 		{"version.json", answerOf(s, control.RouteVersion, control.None{})},
 		{"system.txt", exec.CommandContext(s.ctx, "uname", "-a").Output},
 		{"config.toml", func() ([]byte, error) { return redactedConfig(s.text(flagConfig)) }},
-		{"status.json", answerOf(s, control.RouteStatus, control.StatusRequest{})},
+		{"status.json", answerOf(s, control.RouteStatus, control.StatusRequest{NoFileNames: true})},
 		{"doctor.json", answerOf(s, control.RouteDoctor, control.DoctorRequest{})},
 		{"history.json", answerOf(s, control.RouteHistory, control.HistoryRequest{Limit: 200})},
 		{"events.json", func() ([]byte, error) {

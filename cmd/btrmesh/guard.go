@@ -8,9 +8,13 @@ import (
 
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
-const flagNewerWork boolFlag = "newer-work"
+const (
+	flagNewerWork boolFlag = "newer-work"
+	flagRoutine   boolFlag = "routine"
+)
 
 func acknowledgeCommand() *cli.Command {
 	return leaf{
@@ -18,12 +22,15 @@ func acknowledgeCommand() *cli.Command {
 		flags: []cli.Flag{
 			flagFrom.define("only the shares of the appliance `NAME`"),
 			flagNewerWork.define("end the alarms about work that a restore left out instead; retention may then delete it"),
+			flagRoutine.define("such changes are normal for SHARE: raise no alarm for up to twice as many files, unless they become unreadable"),
 		},
 	}.command()
 }
 
 func runAcknowledge(s *session) error {
-	req := control.Acknowledge{Shares: s.args(), From: s.text(flagFrom), NewerWork: s.has(flagNewerWork), Dry: s.dry}
+	req := control.Acknowledge{
+		Shares: s.args(), From: s.text(flagFrom), NewerWork: s.has(flagNewerWork), Routine: s.has(flagRoutine), Dry: s.dry,
+	}
 	return ask(s, control.RouteAcknowledge, req, func(done control.Acknowledged) []string {
 		var lines []string
 		for _, change := range done.Changes {
@@ -33,6 +40,15 @@ func runAcknowledge(s *session) error {
 			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Shares, ", ")+".")
 		}
 		lines = append(lines, done.Undecided...)
+		hasNext := false
+		for _, routine := range done.Routines {
+			lines = append(lines, "✓ "+say.Routine(routine), "  to undo it: "+routine.Undo)
+			lines = append(lines, each(routine.Next, func(hint string) string { return "  each target decides for itself; " + hint })...)
+			hasNext = hasNext || len(routine.Next) > 0
+		}
+		if hasNext {
+			return lines
+		}
 		if len(lines) == 0 && req.NewerWork {
 			return []string{"This appliance has no such alarm about newer work; nothing changed."}
 		}
@@ -52,6 +68,12 @@ func runReplicaGuard(s *session) error {
 		lines := []string{fmt.Sprintf("✓ The guard of %s is %s.", c.Replica, describeGuard(c.Guard, c.OnSource))}
 		if c.OnSource {
 			lines = append(lines, "  This applies to the share's local snapshots. Any copies keep their own settings.")
+		}
+		if c.EndedRoutine {
+			lines = append(lines, "  Its mass changes no longer count as routine.")
+		}
+		if c.RoutineFiles > 0 {
+			lines = append(lines, "  "+say.Routine(control.Routine{Share: c.Replica, Files: c.RoutineFiles}))
 		}
 		if n := int64(len(c.Acknowledged)); n > 0 {
 			lines = append(lines, "  Acknowledged "+control.Count(n, "mass change")+"; snapshot list shows how long they stay pinned.")

@@ -162,13 +162,13 @@ var restoreDocs = map[string]commandDoc{
 		summary: "End the mass-change alarms of this appliance, for all shares of an incident",
 		details: "On a target, it also ends the source's alarm. A source cannot end the alarms of its targets. " +
 			"The snapshots from before the changes stay pinned for at least a week.",
-		examples: []string{"sudo btrmesh acknowledge --from nas-a"},
+		examples: []string{"sudo btrmesh acknowledge --from nas-a", "sudo btrmesh acknowledge scans --routine"},
 	},
 	"replica guard": {
 		summary: "Set the mass-change guard of one replica or share",
 		details: "SETTING is a percentage of the files, off, default (that of the grant) or rotating. Use rotating for a share " +
 			"that deletes its oldest files all the time, such as a camera's: only the loss within one run then counts. " +
-			"Name a local share as POOL:SHARE to set the guard of its own snapshots.",
+			"Name a local share as POOL:SHARE to set the guard of its own snapshots. default also undoes acknowledge --routine.",
 		examples: []string{"sudo btrmesh replica guard camera@nas-a rotating"},
 	},
 	"replica acknowledge": {

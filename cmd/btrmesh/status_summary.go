@@ -210,6 +210,9 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 	if len(nested) > 0 {
 		text += plain("  " + say.Tally(len(nested), "nested subvolume", nested))
 	}
+	if share.Routine != nil {
+		text += plain("  "+say.Routine(*share.Routine), "    to undo it: "+share.Routine.Undo)
+	}
 	if table := s.copiesTable(share, own.Copies); len(table.rows) > 0 {
 		text += "\n" + table.text(s.out, true)
 	}

@@ -84,6 +84,7 @@ func clipped(d state.AlertDelivery) state.AlertDelivery {
 	d.Hints = leading(d.Hints, maxHintBytes)
 	d.Shares = leading(d.Shares, maxShareBytes)
 	d.ShareDigests = d.ShareDigests[:min(len(d.ShareDigests), maxDigestBytes)]
+	d.EventDigests = d.EventDigests[:min(len(d.EventDigests), maxDigestBytes/2)]
 	return d
 }
 

@@ -132,6 +132,7 @@ func continues(c control.Cause, d state.AlertDelivery, now moment) bool {
 func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change {
 	var changes []change
 	known := newShareSet(c.Around, nil)
+	knownEvents := newShareSet(nil, nil)
 	wasCritical, wasSnoozed := false, false
 	for i, d := range reports {
 		if d.Version == 0 { // an earlier release recorded no shares, and perhaps no level
@@ -140,12 +141,17 @@ func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change
 			changes = append(changes, change{kind: followed, delivery: d})
 		}
 		known.add(d.ShareDigests)
+		knownEvents.add(d.EventDigests)
 		wasCritical = wasCritical || d.Level == control.Critical
 		wasSnoozed = wasSnoozed || d.Snoozed
 	}
 	isWorse := c.Level == control.Critical && !wasCritical
+	isNewEvent := func(keys []string) bool { // an alert of an earlier release covers the present ones
+		return len(knownEvents.digests) > 0 && !slices.ContainsFunc(keys, knownEvents.has)
+	}
 	isNewIncident := func(w control.Condition) bool {
-		return w.Scope.Incident && !known.covers(w.Scope.Shares) && now.allows(c, w.Since)
+		isUnreported := !known.covers(w.Scope.Shares) || slices.ContainsFunc(w.Scope.Events, isNewEvent)
+		return w.Scope.Incident && isUnreported && now.allows(c, w.Since)
 	}
 	isNews := (isWorse || wasSnoozed) && now.allows(c, c.Since) || slices.ContainsFunc(c.Warnings, isNewIncident)
 
@@ -154,8 +160,10 @@ func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change
 		next.Snoozed = isSnoozed(c) || d.Snoozed && !isNews
 		if idOf(d) == c.ID {
 			next.ShareDigests = digests(reportedShares(c, known))
+			next.EventDigests = eventDigests(c, isNewEvent)
 		}
-		if next.Snoozed != d.Snoozed || !slices.Equal(next.ShareDigests, d.ShareDigests) {
+		isSame := slices.Equal(next.ShareDigests, d.ShareDigests) && slices.Equal(next.EventDigests, d.EventDigests)
+		if next.Snoozed != d.Snoozed || !isSame {
 			changes = append(changes, change{kind: followed, delivery: next})
 		}
 	}
@@ -196,6 +204,20 @@ func reportedShares(c control.Cause, known shareSet) []string {
 	return slices.DeleteFunc(slices.Clone(c.Shares), func(share string) bool { return !known.has(share) })
 }
 
+// eventDigests returns those of the events of c that need no further alert.
+func eventDigests(c control.Cause, isNew func(keys []string) bool) []byte {
+	var all []string
+	for _, w := range c.Warnings {
+		for _, keys := range w.Scope.Events {
+			if !isNew(keys) {
+				all = append(all, keys...)
+			}
+		}
+	}
+	slices.Sort(all)
+	return digests(slices.Compact(all))
+}
+
 // upgraded completes an alert of an earlier release from the cause that it belongs to.
 func upgraded(d state.AlertDelivery, c control.Cause) state.AlertDelivery {
 	d.Version = state.AlertDeliveryVersion
@@ -214,6 +236,7 @@ func deliveryOf(c control.Cause, at time.Time) state.AlertDelivery {
 	return state.AlertDelivery{
 		Version: state.AlertDeliveryVersion, Code: c.ID.Code, Subject: c.ID.Subject, SentCode: c.Code, SentSubject: c.Subject,
 		Level: c.Level, Urgent: c.Urgent, Text: c.Text, Hints: c.Hints, Shares: c.Shares, ShareDigests: digests(c.Shares), Raised: at,
+		EventDigests: eventDigests(c, func([]string) bool { return false }),
 	}
 }
 

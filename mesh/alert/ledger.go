@@ -114,7 +114,8 @@ func (e entry) after(c change) entry {
 	case raised:
 		// If a problem returns before a channel has heard of its end, that channel needs no new message.
 		isWorse := e.Level == control.Critical && before.Level != control.Critical
-		if len(before.Told) > 0 && !isWorse && newShareSet(c.around, before.ShareDigests).covers(e.Shares) {
+		isSame := newShareSet(c.around, before.ShareDigests).covers(e.Shares) && slices.Equal(before.EventDigests, e.EventDigests)
+		if len(before.Told) > 0 && !isWorse && isSame {
 			e.Told = before.Told
 		}
 		if len(before.Told) > 0 {

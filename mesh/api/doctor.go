@@ -23,7 +23,7 @@ func (a *API) Doctor(ctx context.Context, req control.DoctorRequest) ([]control.
 // examine runs the checks on this appliance.
 func (a *API) examine(ctx context.Context, req control.DoctorRequest) ([]control.Check, error) {
 	a.svc.Doctor.AskVaults(ctx, req)
-	st, err := a.Status(ctx, control.StatusRequest{Appliance: req.Appliance})
+	st, err := a.Status(ctx, control.StatusRequest{Appliance: req.Appliance, NoFileNames: true})
 	if err != nil {
 		return nil, err
 	}

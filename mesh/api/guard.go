@@ -19,6 +19,7 @@ import (
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
@@ -36,15 +37,27 @@ func (a *API) SetGuard(ctx context.Context, req control.SetGuard) (control.Guard
 	if err != nil {
 		return control.GuardChange{}, err
 	}
+	endedRoutine := false
+	if setting == (model.GuardSetting{}) {
+		if endedRoutine, err = a.endRoutine(ctx, subject, req.DryRun); err != nil {
+			return control.GuardChange{}, err
+		}
+	}
 	if _, err := a.svc.Inventory.Ask(ctx, a.Me); err != nil { // the guard of a source reads its setting from there
 		return control.GuardChange{}, err
 	}
 	shown := control.GuardChange{
 		Replica: subject.Name, OnSource: subject.Replica == nil, Guard: apiview.Guard(setting),
-		Acknowledged: change.Snapshots, Unchanged: change.Unchanged,
+		Acknowledged: change.Snapshots, Unchanged: change.Unchanged && !endedRoutine, EndedRoutine: endedRoutine,
 	}
 	shown.Plan = req.Would("set the guard of %s to %s and acknowledge %s", subject.Name, shown.Guard,
 		control.Count(int64(len(change.Snapshots)), "mass change"))
+	switch {
+	case endedRoutine && req.DryRun:
+		shown.Plan = req.Would("set the guard of %s to %s, so that its routine changes raise the alarm again", subject.Name, shown.Guard)
+	case !setting.Off:
+		shown.RoutineFiles = a.routineOf(subject).Limit()
+	}
 	return shown, nil
 }
 
@@ -101,6 +114,11 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 		}
 	}
 	done := control.Acknowledged{Changes: []control.SnapshotChange{}}
+	if req.Routine {
+		if done.Routines, err = a.declareRoutines(ctx, inv, req); err != nil {
+			return control.Acknowledged{}, err
+		}
+	}
 	var names []string
 	for _, subject := range subjects {
 		if hint := a.ownDecisionHint(subject); hint != "" && kind == model.MassChange && len(req.Shares) == 0 {
@@ -132,6 +150,12 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	done.Parts = sharetree.Arrange(done.Shares, sharecount.CutSource).Nested()
 	if len(done.Shares) > 0 {
 		done.Plan = req.Would("acknowledge the %s of %s", what, strings.Join(done.Shares, ", "))
+	}
+	if req.Routine && req.DryRun {
+		done.Plan = cmp.Or(done.Plan, req.Would("treat the mass changes of %s as routine", strings.Join(req.Shares, ", ")))
+		for _, routine := range done.Routines {
+			done.Plan.Facts = append(done.Plan.Facts, control.Fact{Name: "routine", Text: say.Routine(routine)})
+		}
 	}
 	return done, nil
 }
@@ -195,6 +219,12 @@ func hasAlarm(alarms []model.Alarm, kind model.AlarmKind) bool {
 func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share string) bool, error) {
 	if len(req.Shares) > maxNamedShares {
 		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
+	}
+	if req.Routine && req.NewerWork {
+		return nil, control.Usage("--routine cannot be used with --newer-work.")
+	}
+	if req.Routine && len(req.Shares) == 0 {
+		return nil, control.Usage("--routine needs the name of a share.").Hint("btrmesh status")
 	}
 	var from certs.ID
 	if req.From != "" {

@@ -53,6 +53,10 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 			control.Count(int64(n.Count), "file"), subject, n.Snapshot), true
 	case restore.EarlierAlarm:
 		return fmt.Sprintf("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, n.Snapshot), true
+	case restore.OlderIncident:
+		return fmt.Sprintf("%s is no part of the latest incident, but returns to snapshot %s because of an older alarm. "+
+			"Its present state stays pinned until you unpin it. To leave it alone, run: ", subject, n.Snapshot) +
+			step.RollBackAlarm(n.Names...).String(), true
 	case restore.EarlierRollback:
 		return fmt.Sprintf("%s was rolled back several times, and an undo reverses only the last time", subject), true
 	case restore.UnsentWork:

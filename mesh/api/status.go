@@ -61,6 +61,9 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 		return st, err
 	}
 	a.askForGrants(ctx, st.Send)
+	if control.AccessOf(ctx) >= control.Change && !req.NoFileNames {
+		st = warning.WithFileNames(st)
+	}
 	return st, nil
 }
 

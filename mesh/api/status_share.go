@@ -78,6 +78,9 @@ func (a *API) findAnyShare(ctx context.Context, st control.Status, given string)
 
 // statusOfShares returns the parts of st that concern some shares, with their sizes and histories.
 func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []control.ShareStatus) (control.Status, error) {
+	for i, s := range shares {
+		shares[i].Routine = a.shownRoutine(s.Appliance, s.Pool, s.Share)
+	}
 	named := sharetree.Arrange(shares, func(s control.ShareStatus) (string, string) { return s.Appliance + ":" + s.Pool, s.Share })
 	has := func(appliance, pool, share string) bool { return named.At(appliance+":"+pool, share).IsCovered() }
 	st.Protection = seq.Filter(st.Protection, func(p control.Protection) bool { return has(p.Appliance, p.Pool, p.Share) })

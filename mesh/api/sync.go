@@ -12,8 +12,10 @@ import (
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/incident"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/mesh/internal/text/warning"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -112,6 +114,10 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 		result.Copies = appendUnlisted(result.Copies, omittedParts(assessed))
 		result.Warnings, result.Next = a.staleMounts(ctx, scope)
+		if mentions := a.mentionMassChanges(scope); len(mentions) > 0 {
+			result.Warnings = append(result.Warnings, mentions...)
+			result.Next = append(result.Next, "sudo btrmesh status")
+		}
 	}
 	returned := a.returnedTasks()
 	for _, t := range slices.Concat(selected, retired) {
@@ -130,6 +136,16 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 	}
 	return send(result)
+}
+
+// mentionMassChanges returns a warning about the latest incident, if it concerns the shares in scope and is not rolled back.
+func (a *API) mentionMassChanges(scope syncScope) []string {
+	changes := incident.Of(a.svc.Inventory.Current(), a.Me).Latest().Open()
+	changes = seq.Filter(changes, func(c incident.Change) bool { return scope.has(c.Pool, c.Name) })
+	if len(changes) == 0 {
+		return nil
+	}
+	return []string{warning.MentionIncident(changes)}
 }
 
 // returnedTasks returns the names of the local tasks that the end of a failover has stopped.

@@ -57,6 +57,12 @@ func WithAccess(ctx context.Context, a Access) context.Context {
 	return context.WithValue(ctx, accessKey{}, a)
 }
 
+// AccessOf returns the access that WithAccess has stored.
+func AccessOf(ctx context.Context) Access {
+	has, _ := ctx.Value(accessKey{}).(Access)
+	return has
+}
+
 // rootKey is the context key that marks the requests of root.
 type rootKey struct{}
 

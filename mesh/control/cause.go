@@ -35,6 +35,20 @@ type Alarm struct {
 	Files    int64     `json:"files"`              // in that snapshot
 	Lost     int64     `json:"lost"`               // of those, deleted or rewritten
 	Reversed bool      `json:"reversed,omitempty"` // the share has since been rolled back
+
+	// Scrambled counts the sampled files that were replaced by unreadable ones. It is zero unless they are evidence of an attack.
+	Scrambled int64   `json:"scrambled,omitempty"`
+	Earlier   bool    `json:"earlier,omitempty"` // the share is not part of the latest incident
+	Traces    *Traces `json:"traces,omitempty"`  // only for those who may see the files, and only if this appliance has looked at them
+}
+
+// Traces says where a mass change happened. Its paths are relative to the share, and escaped as by EscapePath.
+type Traces struct {
+	// Folder contains the unreadable files that were found or, if there are none, all lost files. It is empty for the top.
+	Folder   string   `json:"folder,omitempty"`
+	Confined bool     `json:"confined,omitempty"` // no damage is known or suspected outside Folder
+	Examples []string `json:"examples,omitempty"` // of unreadable files
+	Owner    string   `json:"owner,omitempty"`    // the account of those files, or its number
 }
 
 // CauseID identifies a cause for as long as it lasts, while Cause.Code and Cause.Subject follow its warnings.
@@ -54,7 +68,13 @@ type Scope struct {
 
 	Alarm       *Alarm  // of a mass change
 	OtherAlarms []Alarm // that further places have raised about it
+	// These name files, so they are no part of a condition until a client may see them.
+	Traces *Traces
+	Folder FolderHint
+	// Events identifies each separate event behind the condition, by one or more keys. An event without a known key is news.
+	Events [][]string
 
+	Earlier  bool // it belongs to an older incident than other warnings of its cause
 	Effect   bool // the other warnings of the cause explain it and have the hints
 	Symptom  bool // a copy is behind for no known reason
 	Incident bool // it is news even if its cause was already reported for other shares
@@ -65,6 +85,12 @@ type Scope struct {
 	Evidence    string // a dismissal lasts until this changes or, if it is empty, until the text does
 
 	Around map[string][]string // by the name of a part, the names of the shares around it; read-only
+}
+
+// FolderHint is the command that rolls back only the folder of a mass change. The zero value means none.
+type FolderHint struct {
+	Hint     string
+	Precedes []string // the hints that roll back whole shares
 }
 
 // ID returns the identity that c has as a cause.

@@ -22,6 +22,19 @@ type GuardChange struct {
 	Acknowledged []string `json:"acknowledged,omitempty"` // the snapshots whose alarms have ended
 	Unchanged    bool     `json:"unchanged,omitempty"`
 	Plan         *Plan    `json:"plan,omitempty"`
+
+	EndedRoutine bool `json:"ended_routine,omitempty"` // GuardDefault has withdrawn the answer of Acknowledge.Routine
+	// RoutineFiles is the largest loss that still raises no alarm by such an answer, or zero.
+	RoutineFiles int64 `json:"routine_files,omitempty"`
+}
+
+// Routine is the owner's answer that a share's mass changes are normal.
+type Routine struct {
+	Share string `json:"share"`
+	Files int64  `json:"files"` // the largest loss that raises no alarm without evidence of an attack
+	Undo  string `json:"undo"`  // the command that withdraws the answer
+
+	Next []string `json:"next,omitempty"` // the commands for the targets that have yet to get the same answer
 }
 
 // Acknowledge ends the mass-change alarms that this appliance has raised, and its own warnings about those
@@ -31,6 +44,8 @@ type Acknowledge struct {
 	From   string   `json:"from,omitempty"`   // only the shares of this appliance
 	// NewerWork ends the alarms about work that a restore left out instead. Retention may then delete it.
 	NewerWork bool `json:"newer_work,omitempty"`
+	// Routine also declares changes of up to twice the size normal for Shares, which must not be empty.
+	Routine bool `json:"routine,omitempty"`
 	Dry
 }
 
@@ -44,4 +59,6 @@ type Acknowledged struct {
 	Plan      *Plan            `json:"plan,omitempty"`
 
 	Parts []string `json:"parts,omitempty"` // those of Shares that are nested in another
+
+	Routines []Routine `json:"routines,omitempty"`
 }

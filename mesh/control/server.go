@@ -120,7 +120,7 @@ func (s *Server) identify(ctx context.Context, c net.Conn) context.Context {
 
 // check returns an error if the client has less access than needs.
 func (s *Server) check(ctx context.Context, needs Access) error {
-	switch has, _ := ctx.Value(accessKey{}).(Access); {
+	switch has := AccessOf(ctx); {
 	case has >= needs:
 		return nil
 	case has == NoAccess:

@@ -13,6 +13,8 @@ type ShareStatus struct {
 	Span             // over all of Places
 	// Places lists the snapshots that this appliance can see: all of them on the source, and its own on a target.
 	Places []PlaceSpan `json:"places"`
+
+	Routine *Routine `json:"routine,omitempty"` // the answer that this appliance has got
 }
 
 // Span says how far back a share can be restored.

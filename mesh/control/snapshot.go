@@ -57,9 +57,10 @@ type Pin struct {
 	Until     time.Time `json:"until,omitzero"` // zero: until it is removed
 
 	// Only a PinGuard has these fields.
-	Files int64 `json:"files,omitempty"` // in the snapshot
-	Lost  int64 `json:"lost,omitempty"`  // of those, deleted or rewritten when the pin was set
-	Alarm bool  `json:"alarm,omitempty"` // the warning has not been acknowledged
+	Files   int64 `json:"files,omitempty"`   // in the snapshot
+	Lost    int64 `json:"lost,omitempty"`    // of those, deleted or rewritten when the pin was set
+	Alarm   bool  `json:"alarm,omitempty"`   // the warning has not been acknowledged
+	Routine bool  `json:"routine,omitempty"` // the change raised no alarm, because it is normal for the share
 }
 
 // ListSnapshots lists the snapshots of a share, newest first. Share names a local share, one of its

@@ -47,6 +47,8 @@ type Node struct {
 type StatusRequest struct {
 	Appliance string `query:"appliance"` // taken as Share if no appliance has this name and a share does
 	Share     string `query:"share"`     // SHARE, POOL:SHARE, SHARE@SOURCE or a path
+
+	NoFileNames bool `query:"no_file_names"` // leave out the files of a mass change, as for a client with read-only access
 }
 
 // Exit returns the exit code of `status --check`: that of the worst warning.

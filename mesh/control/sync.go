@@ -29,7 +29,7 @@ type Sync struct {
 
 	Idle []string `json:"idle,omitempty"` // the local disks that SyncShares.To names, once they can be unmounted
 
-	Warnings []string `json:"warnings,omitempty"` // about mounts that do not show the copied shares
+	Warnings []string `json:"warnings,omitempty"` // about a mass change, or mounts that do not show the copied shares
 	Next     []string `json:"next,omitempty"`     // the commands that correct those
 }
 

@@ -28,6 +28,9 @@ func (s Style) Pin(p control.Pin) string {
 	if p.Note != "" {
 		text += " (" + p.Note + ")"
 	}
+	if p.Routine {
+		text += " (routine change)"
+	}
 	return text
 }
 

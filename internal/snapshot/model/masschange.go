@@ -15,8 +15,13 @@ const (
 	MinLostFiles = 10
 	// GuardPinDuration is how long the snapshot before a mass change stays pinned at least.
 	GuardPinDuration = 30 * 24 * time.Hour
-	// MaxAlarms limits the unacknowledged mass changes of one history, so that an attacker cannot fill a pool.
+	// RoutinePinDuration is how long the snapshot before the latest routine change stays pinned.
+	RoutinePinDuration = 7 * 24 * time.Hour
+	// MaxAlarms is the number of unacknowledged mass changes of one history that are all kept. Of further ones, the guard
+	// keeps a bounded selection, so that an attacker cannot fill a pool. Earlier releases raise no further ones.
 	MaxAlarms = 4
+	// IncidentGap is the longest time between two alarms of one incident.
+	IncidentGap = 30 * time.Hour
 )
 
 // Threshold is the percentage of files whose loss is a mass change. Zero turns the guard off.
@@ -25,6 +30,25 @@ type Threshold int64
 // IsReached reports whether deleting or rewriting lost out of files is a mass change.
 func (t Threshold) IsReached(lost, files int64) bool {
 	return t > 0 && lost >= MinLostFiles && lost*100 >= files*int64(t)
+}
+
+// Routine is the number of files in a mass change that the owner has called normal for a share. Zero means none.
+type Routine int64
+
+// Limit returns the largest loss that r covers.
+func (r Routine) Limit() int64 { return 2 * int64(r) }
+
+// Covers reports whether the loss of so many files is normal, unless there is evidence of an attack.
+func (r Routine) Covers(lost int64) bool { return r > 0 && lost <= r.Limit() }
+
+// Traces says where a mass change happened. Its names are only for those who may see the files. It is stored as JSON, so
+// its fields may only be added to.
+type Traces struct {
+	// Folder contains the unreadable files that were found or, if there are none, all lost files. It is empty for the top.
+	Folder     string    `json:"folder,omitempty"`
+	IsConfined bool      `json:"is_confined,omitempty"` // no damage is known or suspected outside Folder
+	Examples   [3]string `json:"examples,omitzero"`     // of unreadable files, relative to the subvolume; some may be empty
+	Owner      uint32    `json:"owner,omitempty"`       // the user ID of those files
 }
 
 // IsNearlyAll reports whether part is so much of a loss that the rest counts as ordinary work.

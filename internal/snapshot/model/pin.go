@@ -31,6 +31,10 @@ type Pin struct {
 	Alarm bool  `json:"alarm,omitempty"` // the warning has not been acknowledged
 	// SeenAt is the snapshot that raised the alarm. It stays if the owner acknowledges this very alarm.
 	SeenAt Point `json:"seen_at,omitzero"`
+	// Scrambled counts the sampled files that became unreadable. It is zero unless they are evidence of an attack.
+	Scrambled int64  `json:"scrambled,omitempty"`
+	Traces    Traces `json:"traces,omitzero"`
+	Routine   bool   `json:"routine,omitempty"` // the owner had called such changes normal, so there was no alarm
 
 	Extra      bool `json:"extra,omitempty"`       // of a PinUndo: the snapshot was taken only for it
 	UniqueWork bool `json:"unique_work,omitempty"` // of a saved state: the takeover that replaced it lacked some of its work
@@ -70,6 +74,9 @@ type Alarm struct {
 	Lost     int64     `json:"lost,omitempty"`
 	Until    time.Time `json:"until,omitzero"` // when the pin of a mass change ends, once it is acknowledged
 
+	Scrambled int64  `json:"scrambled,omitempty"` // as in Pin
+	Traces    Traces `json:"-"`                   // known only on the appliance that raised it
+
 	// The mass change lies between the pinned snapshot and the one that raised the alarm. Earlier releases report neither.
 	PinnedAt Point `json:"pinned_at,omitzero"`
 	SeenAt   Point `json:"seen_at,omitzero"`
@@ -84,6 +91,12 @@ type Alarm struct {
 	// Reversed means that the share has since been rolled back to the snapshot or further, in place or by a swap.
 	Reversed bool `json:"reversed,omitempty"`
 }
+
+// HasEvidence reports whether readable files were found replaced by unreadable ones.
+func (a Alarm) HasEvidence() bool { return a.Scrambled > 0 }
+
+// Raised returns the time of the alarm about a mass change.
+func (a Alarm) Raised() time.Time { return a.Until.Add(-GuardPinDuration) }
 
 // NeedsOwnDecision reports whether a is about a small share that the rollback of an attack has left as it was. The
 // acknowledgement that usually follows such a rollback does not end it.
@@ -100,7 +113,7 @@ func Alarms(history []Snapshot) []Alarm {
 			later := WithCause(s, pin.SeenAt, history[i+1:])
 			alarms = append(alarms, Alarm{
 				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until, Earlier: earlier, EarlierLost: earlierLost,
-				PinnedAt: s.Point(), SeenAt: pin.SeenAt, Later: laterStart(pin, history[i+1:]),
+				PinnedAt: s.Point(), SeenAt: pin.SeenAt, Later: laterStart(pin, history[i+1:]), Scrambled: pin.Scrambled, Traces: pin.Traces,
 				Reversed: isReversedInPlace(s, later) || isReversedBySwap(s, later),
 			})
 		}
@@ -116,15 +129,34 @@ func AcknowledgedChanges(history []Snapshot) []Alarm {
 	var ended []Alarm
 	for _, s := range history {
 		if pin, _ := s.Pin(PinGuard); !pin.Alarm && pin.SeenAt != (Point{}) {
-			ended = append(ended, Alarm{Kind: MassChange, PinnedAt: s.Point(), SeenAt: pin.SeenAt})
+			ended = append(ended, Alarm{Kind: MassChange, PinnedAt: s.Point(), SeenAt: pin.SeenAt, Scrambled: pin.Scrambled})
 		}
 	}
 	return ended
 }
 
-// Repeats reports whether the alarm of a place spans the mass change for which its source raised one.
+// LatestChore returns the size of the last mass change in a history that is still pinned, was not a routine one, and left
+// no evidence of an attack. It is zero if there is none.
+func LatestChore(history []Snapshot) (lost int64) {
+	var raised []time.Time // the pins of one alarm share their time
+	for _, s := range history {
+		if pin, _ := s.Pin(PinGuard); pin.Scrambled > 0 {
+			raised = append(raised, pin.CreatedAt)
+		}
+	}
+	for _, s := range history {
+		pin, isPinned := s.Pin(PinGuard)
+		if isPinned && !pin.Routine && !slices.ContainsFunc(raised, pin.CreatedAt.Equal) {
+			lost = pin.Lost
+		}
+	}
+	return lost
+}
+
+// Repeats reports whether the alarm of a place spans the mass change for which its source raised one, and adds no evidence.
 func (a Alarm) Repeats(onSource Alarm) bool {
-	return a.Overlaps(onSource) && a.SeenAt.Reaches(onSource.SeenAt)
+	addsEvidence := a.HasEvidence() && !onSource.HasEvidence()
+	return a.Overlaps(onSource) && a.SeenAt.Reaches(onSource.SeenAt) && !addsEvidence
 }
 
 // Overlaps reports whether the alarms of two places are known to cover a common part of a subvolume's history.

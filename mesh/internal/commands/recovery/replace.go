@@ -212,6 +212,9 @@ func (svc *Service) reassign(ctx context.Context, r inventory.Replica, successor
 			return err
 		}
 	}
+	if err := svc.Catalog.In(pool).PassGuard(r.Replica, successor.String()); err != nil {
+		return fmt.Errorf("pass on the guard setting of %s: %w", r.Name, err)
+	}
 	if err := pool.Reassign(ctx, r.Replica, successor.String()); err != nil {
 		return err
 	}

@@ -120,13 +120,24 @@ func recoveredSettings(s task.Settings) task.Settings {
 	return s
 }
 
-// home returns the appliance for which s stood in when it was lost, or zero.
-func (s *lostShare) home() certs.ID {
-	var reported []inventory.Task
+// reported returns the tasks that s had when it was lost.
+func (s *lostShare) reported() (tasks []inventory.Task) {
 	for _, at := range s.shelves {
-		reported = append(append(reported, at.Task), at.Siblings...)
+		tasks = append(append(tasks, at.Task), at.Siblings...)
 	}
-	return sharetree.RecordedHome(reported)
+	return tasks
+}
+
+// home returns the appliance for which s stood in when it was lost, or zero.
+func (s *lostShare) home() certs.ID { return sharetree.RecordedHome(s.reported()) }
+
+// formerRecord returns the facts of s that its new record takes over.
+func (s *lostShare) formerRecord() state.Share {
+	former := state.Share{ID: s.chosen.ShareID(), Elsewhere: s.elsewhere, Home: s.home()}
+	for _, t := range s.reported() {
+		former.Routine = max(former.Routine, int64(t.Routine))
+	}
+	return former
 }
 
 // storeTasks stores the unfinished tasks of s, disabled.
@@ -151,7 +162,7 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 			t.NextRun = max(t.NextRun, 1)
 			t.Share = s.localName()
 			t.ShareUUID = cmp.Or(s.present, t.ShareUUID)
-			if err := tasks.StoreRecovered(tx, t, state.Share{ID: s.chosen.ShareID(), Elsewhere: s.elsewhere, Home: s.home()}); err != nil {
+			if err := tasks.StoreRecovered(tx, t, s.formerRecord()); err != nil {
 				return fmt.Errorf("store task %s: %w", t.Name, err)
 			}
 		}

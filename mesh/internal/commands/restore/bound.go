@@ -3,7 +3,6 @@ package restore
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
@@ -52,9 +51,6 @@ func (b Bound) IsLocal() bool { return b.Copy.ID == inventory.ReplicaID{} }
 
 // IsOutOfReach reports whether the place of b could not be asked.
 func (b Bound) IsOutOfReach() bool { return !b.IsLocal() && len(b.History) == 0 }
-
-// Raised returns the time of the alarm.
-func (b Bound) Raised() time.Time { return b.Until.Add(-model.GuardPinDuration) }
 
 // Next returns the first snapshot that the place got after the pinned one.
 func (b Bound) Next() (model.Snapshot, bool) {

@@ -73,6 +73,7 @@ const (
 	PartStaysDeleted  // because of Problem
 	PartNotMoved      // it keeps the name Names[0], because of Problem
 	EarlierAlarm      // Share also has an alarm, from an earlier incident, on Snapshot
+	OlderIncident     // Share returns to Snapshot, but the latest incident has hit only the shares Names
 	EarlierRollback   // Snapshot is the state of Share before the first of several rollbacks
 	UnsentWork        // Count files of Part never reached Appliance
 	SourceOffline     // Appliance may have later changes

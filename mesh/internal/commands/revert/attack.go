@@ -15,9 +15,6 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-// IncidentGap is the longest time between two alarms of one incident.
-const IncidentGap = 30 * time.Hour
-
 // hasMassChange reports whether the share of a local task has a mass-change alarm, according to the last reports.
 func (svc *Service) hasMassChange(name string) bool {
 	inv := svc.Inventory.Current()
@@ -57,7 +54,7 @@ func (a *Attempt) countAltered(ctx context.Context) error {
 
 // baselinePin keeps the first snapshot after the rollback of an attack, for changeSinceReversal.
 func baselinePin(now time.Time) model.Pin {
-	return model.Pin{Kind: model.PinManual, Note: "to notice a further attack", CreatedAt: now, Until: now.Add(IncidentGap)}
+	return model.Pin{Kind: model.PinManual, Note: "to notice a further attack", CreatedAt: now, Until: now.Add(model.IncidentGap)}
 }
 
 // CountLost counts the files of a snapshot that a subvolume lacks or has changed and, if there are any, all of its files.

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/commands/restore"
 	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/internal/facts/incident"
 )
 
 // lastIncident returns the snapshot that precedes the latest series of alarms. earlier names the snapshot of an
@@ -18,7 +19,7 @@ func lastIncident(alarms []restore.Bound) (first, earlier string) {
 	slices.SortFunc(alarms, func(a, b restore.Bound) int { return cmp.Compare(b.Until.Unix(), a.Until.Unix()) }) // last raised first
 	first = alarms[0].Snapshot
 	for i, alarm := range alarms[1:] {
-		if alarms[i].Until.Sub(alarm.Until) > revert.IncidentGap {
+		if alarms[i].Until.Sub(alarm.Until) > model.IncidentGap {
 			return first, alarm.Snapshot
 		}
 		if restore.IsNamedBefore(alarm.Snapshot, first) {
@@ -104,4 +105,22 @@ func outOfReach(bounds []restore.Bound) (restore.Bound, bool) {
 		}
 	}
 	return restore.Bound{}, false
+}
+
+// keepIfOlder protects the present state of a share that the request did not name, if only an older alarm has selected it.
+// It may have months of work since.
+func (r *rollingBack) keepIfOlder(p *revert.Plan, target revert.Target, snapshot string) {
+	if !r.req.BeforeAlarm || len(r.req.Shares) > 0 {
+		return
+	}
+	changes := incident.Of(r.Inventory.Current(), r.Me)
+	if !changes.IsOlder(incident.Share{Pool: target.PoolName, Name: target.Share}) {
+		return
+	}
+	notice := restore.Notice{Kind: restore.OlderIncident, Share: target.Share, Snapshot: snapshot}
+	for _, s := range changes.Latest().Shares() {
+		notice.Names = append(notice.Names, s.Address())
+	}
+	p.KeepSaved = true
+	r.result.Notices = append(r.result.Notices, notice)
 }

@@ -47,7 +47,7 @@ func (in rollbackPool) alterationOf(share btrfs.UUID) alteration {
 // extend returns a later mass change, with the alteration as its start or its possible start. It weighs the two as
 // the guard weighs its baselines.
 func (a alteration) extend(b restore.Bound) restore.Bound {
-	isSameIncident := restore.IsNamedBefore(a.snapshot, b.Snapshot) && b.Raised().Sub(a.at) <= revert.IncidentGap
+	isSameIncident := restore.IsNamedBefore(a.snapshot, b.Snapshot) && b.Raised().Sub(a.at) <= model.IncidentGap
 	total := b.Lost + b.EarlierLost + a.files
 	mayBeWork := model.IsNearlyAll(b.Lost, total) && b.Snapshot != a.result
 	switch {

@@ -265,6 +265,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, target rev
 	if last, found := in.reversions.OfFolder(live.UUID, p.Folder); found && last.Snapshot == c.Root.Name { // the command is repeated
 		p.Notices = append(p.Notices, revert.InterimPins(in.finder, last)...)
 	}
+	r.keepIfOlder(p, target, c.Root.Name)
 	r.plans = append(r.plans, p)
 	if which.IsNewest() && !r.req.Exact {
 		r.planLostParts(ctx, in, target, c.Choice)

@@ -56,3 +56,16 @@ func (svc *Service) storeGuard(pool *catalog.Pool, s Subject, setting model.Guar
 	}
 	return svc.Store.Update(func(tx *state.Tx) error { return shares.SetGuard(tx, s.Tasks[0].Name, setting) })
 }
+
+// SetRoutine replaces the routine of a replica, or of a share on its source. Zero ends it.
+func (svc *Service) SetRoutine(ctx context.Context, s Subject, routine model.Routine) error {
+	if s.Replica == nil {
+		return svc.Store.Update(func(tx *state.Tx) error { return shares.SetRoutine(tx, s.Tasks[0], routine) })
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, s.Replica.Pool.UUID, s.Replica.Pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return svc.Catalog.In(pool).SetRoutine(s.Replica.Replica, routine)
+}

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/effective"
@@ -15,8 +16,8 @@ import (
 	"btrmesh/state"
 )
 
-// StoreRecovered stores a task that a recovery has planned, without starting it. former has the ID, Elsewhere and
-// Home of its share.
+// StoreRecovered stores a task that a recovery has planned, without starting it. former has the ID, Elsewhere,
+// Home and Routine of its share.
 func StoreRecovered(tx *state.Tx, t *state.Task, former state.Share) error {
 	all, err := tx.Tasks()
 	if err != nil {
@@ -27,6 +28,11 @@ func StoreRecovered(tx *state.Tx, t *state.Task, former state.Share) error {
 	}
 	if !former.Home.IsZero() {
 		if err := shares.SetHome(tx, t, former.Home); err != nil {
+			return err
+		}
+	}
+	if former.Routine > 0 {
+		if err := shares.SetRoutine(tx, *t, model.Routine(former.Routine)); err != nil {
 			return err
 		}
 	}

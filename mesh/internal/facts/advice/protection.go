@@ -157,14 +157,13 @@ func (a Adviser) complete(p health.Protection) string {
 	return a.addTaskLike(outer, name)
 }
 
-// BeforeAlarm returns the steps that roll back s, and all shares with an alarm on its appliance. A share that was handed over
-// is read-only, so its takeover comes first.
-func (a Adviser) BeforeAlarm(s *sharetree.Share) (one, all step.Step) {
+// BeforeAlarm returns the step that rolls back some shares on the appliance of s, given their addresses. If s was handed over,
+// it is read-only, so its takeover comes first.
+func (a Adviser) BeforeAlarm(s *sharetree.Share, addresses ...string) step.Step {
 	for _, l := range s.Root().Links() {
 		if replica, _ := l.Replica(); l.IsInHandover() && replica.State != inventory.Promoted {
-			first := a.takeOver(l, operands(l.From)).Remark("a rollback can follow")
-			return first, first
+			return a.takeOver(l, operands(l.From)).Remark("a rollback can follow")
 		}
 	}
-	return a.on(s.Appliance, step.RollBackAlarm(s.Address())), a.on(s.Appliance, step.RollBackAlarm())
+	return a.on(s.Appliance, step.RollBackAlarm(addresses...))
 }

@@ -39,8 +39,9 @@ type record struct {
 	Timeline    timeline         `json:"timeline,omitzero"`      // see timelinePrefix
 	SettledTips []model.Position `json:"settled_tips,omitempty"` // beside Settled, whose sequence is ambiguous on a cloned disk
 
-	Acknowledged model.Point `json:"acknowledged,omitzero"` // beside Guard; see NoteAcknowledged
-	Label        model.Label `json:"label,omitzero"`        // see model.LabelRecord
+	Acknowledged model.Point   `json:"acknowledged,omitzero"` // beside Guard; see NoteAcknowledged
+	Routine      model.Routine `json:"routine,omitempty"`     // beside Guard
+	Label        model.Label   `json:"label,omitzero"`        // see model.LabelRecord
 
 	// FolderReversion is apart from Reversion, which an earlier release would resume or undo for the whole share.
 	FolderReversion *model.Reversion `json:"folder_reversion,omitempty"` // see folderPrefix
@@ -77,7 +78,7 @@ func (r record) version() int {
 func (r record) isEmpty() bool {
 	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Review != nil || r.Provenance != nil
 	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil || r.FolderReversion != nil
-	describesReplica := r.Guard != model.GuardSetting{} || r.Acknowledged != model.Point{} || r.Label != model.Label{}
+	describesReplica := r.answers() != Answers{} || r.Label != model.Label{}
 	return !describesSnapshot && !describesShare && !describesReplica && len(r.Timeline.Epochs) == 0
 }
 

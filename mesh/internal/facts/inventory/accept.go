@@ -16,8 +16,8 @@ func acceptanceOf(c Copy, a model.Alarm) state.AcceptedAlarm {
 	return state.AcceptedAlarm{Holder: c.ID.Holder, Pool: c.ID.Pool, Key: string(c.ID.Key), Snapshot: a.Snapshot, Until: a.Until.Unix()}
 }
 
-// CanAccept reports whether the appliance me can accept alarms of c. A replica at the limit raises no further
-// alarm, so accepting its alarms would hide the next attack.
+// CanAccept reports whether the appliance me can accept alarms of c. At the limit, an earlier release raises no further
+// alarm, and a later one keeps only some, so the owner must end them on the holder.
 func (c Copy) CanAccept(me certs.ID) bool {
 	count := 0
 	for _, a := range c.Alarms {
@@ -44,8 +44,11 @@ func (svc *Service) withAccepted(r Report) Report {
 			continue
 		}
 		r.Copies[i].Alarms = nil
+		routine := svc.RoutineOf(c.ID)
 		for _, a := range c.Alarms {
-			if a.Kind == model.MassChange && (slices.Contains(me.Accepted, acceptanceOf(c, a)) || svc.IsAcknowledged(a)) {
+			isRoutine := routine.Covers(a.Lost) && !a.HasEvidence()
+			isAnswered := isRoutine || slices.Contains(me.Accepted, acceptanceOf(c, a)) || svc.IsAcknowledged(a)
+			if a.Kind == model.MassChange && isAnswered {
 				r.Copies[i].Accepted = append(r.Copies[i].Accepted, a)
 			} else {
 				r.Copies[i].Alarms = append(r.Copies[i].Alarms, a)

@@ -72,6 +72,9 @@ type Copy struct {
 
 	Guard        model.GuardSetting `json:"guard,omitzero"`        // in force; earlier releases do not report it
 	Acknowledged model.Point        `json:"acknowledged,omitzero"` // the owner has accepted the mass changes up to here
+	Routine      model.Routine      `json:"routine,omitempty"`     // the replica's own; see Service.RoutineOf
+	// SeeksEvidence means that its guard samples the changed files. Vaults and earlier releases only count them.
+	SeeksEvidence bool `json:"seeks_evidence,omitempty"`
 }
 
 // AwaitsRecovery reports whether a recovery by the successor of its source would continue c.

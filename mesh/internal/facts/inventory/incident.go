@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -37,6 +38,9 @@ func (inv *Inventory) withSettled(t Task, all []Task) Task {
 
 // settles reports whether the owner has acknowledged in c the change for which its source raised an alarm.
 func (c Copy) settles(a model.Alarm, writer Task) bool {
+	if !c.notices(a) {
+		return false
+	}
 	acknowledged := c.Acknowledged
 	// An earlier release shows it only by having the change and no alarm.
 	isEarlierRelease := c.Guard == model.GuardSetting{} && c.ObservedAt.After(writer.CommittedAt)
@@ -44,6 +48,11 @@ func (c Copy) settles(a model.Alarm, writer Task) bool {
 		acknowledged = model.Point{Share: c.Share, Sequence: c.Sequence}
 	}
 	return acknowledged.Reaches(a.SeenAt) || writer.hasReplaced(a.SeenAt.Share, acknowledged.Share)
+}
+
+// notices reports whether the guard of c can raise an alarm for the change that raised a on its source.
+func (c Copy) notices(a model.Alarm) bool {
+	return !a.HasEvidence() || c.SeeksEvidence || cmp.Or(c.Guard.Threshold, model.DefaultThreshold).IsReached(a.Lost, a.Files)
 }
 
 // hasReplaced reports whether the share of t has had both subvolumes, in this order. Their sequences cannot tell, because a
@@ -67,7 +76,7 @@ func (svc *Service) GuardOf(id ReplicaID, own model.GuardSetting) (model.GuardSe
 	})
 }
 
-// describeGuard sets c.Guard and c.Acknowledged for r.
+// describeGuard sets the fields of c that concern the guard of r.
 func (svc *Service) describeGuard(c *Copy, r Replica) {
 	setting, err := svc.GuardOf(r.ID, r.Guard)
 	if err != nil { // the source then uses the default threshold
@@ -75,4 +84,6 @@ func (svc *Service) describeGuard(c *Copy, r Replica) {
 	}
 	c.Guard = setting
 	c.Acknowledged = r.Acknowledged
+	c.Routine = r.Routine
+	c.SeeksEvidence = !r.Pool.IsVault()
 }

@@ -31,9 +31,7 @@ type Replica struct {
 	Entries    []catalog.Entry // corresponds to Snapshots
 	Alarms     []model.Alarm
 	MassChange MassChange
-	Guard      model.GuardSetting
-
-	Acknowledged model.Point // as in Copy
+	catalog.Answers
 }
 
 // Newest returns the snapshot that was committed last.
@@ -116,7 +114,7 @@ func (svc *Service) replicaOf(
 	r.Entries = describe(onDisk, r.Record)
 	r.Alarms = alarmsOf(records, r)
 	r.MassChange = firstMassChange(r.Alarms)
-	r.Guard, r.Acknowledged, _ = records.GuardSetting(onDisk) // Describer reports the error
+	r.Answers, _ = records.Answers(onDisk) // Describer reports the error
 	return r
 }
 

@@ -40,5 +40,5 @@ func (t Task) withoutProgress() Task {
 
 func sameCopyShape(a, b Copy) bool {
 	return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline && a.Guard == b.Guard &&
-		len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot && a.StoredOn == b.StoredOn
+		len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot && a.StoredOn == b.StoredOn && a.Routine == b.Routine
 }

@@ -132,6 +132,7 @@ func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []sta
 			}
 		}
 		report.Tasks[i].Acknowledged = model.AcknowledgedChanges(catalog.Snapshots(histories[n]))
+		report.Tasks[i].LatestChore = model.LatestChore(catalog.Snapshots(histories[n]))
 	}
 	return nil
 }
@@ -175,6 +176,7 @@ func (t Task) Of(s state.Share) Task {
 	t.ID = s.ID
 	t.Role = s.Role
 	t.Guard = shares.Guard(s)
+	t.Routine = model.Routine(s.Routine)
 	t.Former = s.Former
 	t.WorkLeftAt = s.WorkLeftAt
 	t.StandIn = !s.Home.IsZero() && s.Home == t.Target

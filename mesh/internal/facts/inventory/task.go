@@ -95,6 +95,9 @@ type Task struct {
 	Alarms []model.Alarm `json:"alarms,omitempty"` // of its local snapshots
 
 	Guard model.GuardSetting `json:"-"` // the share's own; known only on the source
+	// Routine is the share's own. It is reported so that a recovery restores it.
+	Routine     model.Routine `json:"routine,omitempty"`
+	LatestChore int64         `json:"-"` // see model.LatestChore; known only on the source
 
 	Settled      []model.Alarm `json:"-"` // alarms that no longer count, because the owner has acknowledged them in a place
 	Acknowledged []model.Alarm `json:"-"` // alarms that the owner has ended on the source; known only there

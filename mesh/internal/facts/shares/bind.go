@@ -71,6 +71,7 @@ func move(tx *state.Tx, t state.Task, previous state.Share, f Found) error {
 	if isSameShare {
 		next.ID = previous.ID
 		next.Guard = previous.Guard
+		next.Routine = previous.Routine
 	}
 	next.Former = formerAfter(previous, next)
 	if carriesRole(t) {

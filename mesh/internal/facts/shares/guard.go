@@ -20,3 +20,8 @@ func SetGuard(tx *state.Tx, name string, setting model.GuardSetting) error {
 		s.Guard = state.ShareGuard{Percent: int64(setting.Threshold), Off: setting.Off, Rotating: setting.Rotating}
 	})
 }
+
+// SetRoutine replaces the Routine of the share of t. The caller need not store t.
+func SetRoutine(tx *state.Tx, t state.Task, routine model.Routine) error {
+	return change(tx, &t, func(s *state.Share) { s.Routine = int64(routine) })
+}

@@ -218,6 +218,7 @@ func (table Table) migrate(tx *state.Tx, tasks []state.Task, promotedFrom certs.
 		if stored, isStored := table.records[subvolume]; isStored {
 			s.ID = cmp.Or(stored.ID, s.ID)
 			s.Guard = stored.Guard
+			s.Routine = stored.Routine
 		}
 	}
 	_, isKnown := table.records[s.Subvolume]

@@ -178,6 +178,7 @@ func Succeed(tx *state.Tx, t *state.Task, old state.Task, isSame bool) error {
 		if isSame {
 			s.ID = previous.ID
 			s.Guard = previous.Guard
+			s.Routine = previous.Routine
 			SetLineage(t, Lineage(old))
 		}
 	})

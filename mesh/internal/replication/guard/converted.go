@@ -17,11 +17,11 @@ func (r review) isConversion(ctx context.Context, entries []catalog.Entry, basel
 		return false, nil
 	}
 	for _, b := range baselines {
-		if !r.threshold.IsReached(b.lost, b.files) {
+		if !r.rules.Threshold.IsReached(b.lost, b.files) {
 			continue
 		}
 		rest, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: b.snapshot, After: snap.Local, Moved: moved})
-		if err != nil || r.threshold.IsReached(lost(rest), b.files) {
+		if err != nil || r.rules.Threshold.IsReached(lost(rest), b.files) {
 			return false, err
 		}
 	}

@@ -18,15 +18,17 @@ const (
 	maxEarlyStarts   = 8 // with this many baselines, no further one starts early
 )
 
-// newPin is a pin to add.
+// newPin is a pin with its snapshot.
 type newPin struct {
 	Snapshot btrfs.UUID // local UUID
 	model.Pin
 }
 
+func (p newPin) isAlarm() bool { return p.Alarm }
+
 // seenIn returns the pin to store if snap has called for p.
 func (p newPin) seenIn(snap model.Snapshot) model.Pin {
-	if p.Alarm {
+	if p.Alarm || p.Routine {
 		p.SeenAt = snap.Point()
 	}
 	return p.Pin
@@ -55,18 +57,68 @@ func (b baseline) trips(s model.GuardSetting) bool {
 // certainLoss leaves out the damaged files of b, which may differ from the share without having changed in it.
 func (b baseline) certainLoss() int64 { return b.lost - int64(len(b.damage.Files)) }
 
-// decide returns the pins to add after a change. baselines are ordered oldest first and end with the
-// previous snapshot. alarms counts the unacknowledged alarms of the replica.
-func decide(t model.Threshold, baselines []baseline, alarms int, now time.Time) []newPin {
-	tripped := seq.Filter(baselines, func(b baseline) bool { return t.IsReached(b.lost, b.files) })
+// rules are the terms on which the guard judges one history.
+type rules struct {
+	model.GuardSetting // in force
+	routine            model.Routine
+}
+
+// decide returns the pins to add after a change, or none if it is an ordinary one. baselines are ordered oldest first and end
+// with the previous snapshot.
+func decide(r rules, baselines []baseline, seen sample, now time.Time) []newPin {
+	tripped := seq.Filter(baselines, func(b baseline) bool { return b.trips(r.GuardSetting) })
+	isUnusual := r.isUnusual(baselines)
 	switch {
-	case len(tripped) > 0 && alarms < model.MaxAlarms:
-		return alarmPins(tripped, now)
-	case len(tripped) == 0 && needsBaseline(baselines, now):
-		watch := model.Pin{Kind: model.PinBaseline, CreatedAt: now, Until: now.Add(baselineLife)}
-		return []newPin{{Snapshot: baselines[len(baselines)-1].snapshot, Pin: watch}}
+	case isUnusual || seen.isEvidence:
+		return seen.describe(alarmPins(seq.Filter(baselines, func(b baseline) bool {
+			return (isUnusual && b.trips(r.GuardSetting)) || (seen.isEvidence && b.snapshot == seen.since.snapshot)
+		}), now))
+	case len(tripped) > 0:
+		return []newPin{routinePin(tripped, now)}
 	}
 	return nil
+}
+
+// isUnusual reports whether the number of lost files alone calls for an alarm.
+func (r rules) isUnusual(baselines []baseline) bool {
+	return slices.ContainsFunc(baselines, func(b baseline) bool { return b.trips(r.GuardSetting) && !r.routine.Covers(b.lost) })
+}
+
+// routinePin keeps the snapshot that an alarm would have named.
+func routinePin(tripped []baseline, now time.Time) newPin {
+	pins := alarmPins(tripped, now)
+	pin := pins[slices.IndexFunc(pins, newPin.isAlarm)]
+	pin.Alarm = false
+	pin.Routine = true
+	pin.Until = now.Add(model.RoutinePinDuration)
+	return pin
+}
+
+// watchPins returns the pin that makes the previous snapshot a baseline, if one is due.
+func watchPins(baselines []baseline, now time.Time) []newPin {
+	if !needsBaseline(baselines, now) {
+		return nil
+	}
+	watch := model.Pin{Kind: model.PinBaseline, CreatedAt: now, Until: now.Add(baselineLife)}
+	return []newPin{{Snapshot: baselines[len(baselines)-1].snapshot, Pin: watch}}
+}
+
+// displaced returns the alarms that give way to the last of open, which is ordered oldest first. The first MaxAlarms stay. So
+// does a later one that is the first of those with evidence, or that loses a further quarter of its files. A repetition of an
+// attack therefore displaces only earlier repetitions.
+func displaced(open []newPin) (ended []newPin) {
+	const quarters = 4
+	worst, hasEvidence := int64(-1), false
+	for i := model.MaxAlarms; i < len(open)-1; i++ {
+		loss := quarters * min(open[i].Lost, open[i].Files) / max(open[i].Files, 1)
+		isFirstEvidence := open[i].Scrambled > 0 && !hasEvidence
+		if loss <= worst && !isFirstEvidence {
+			ended = append(ended, open[i])
+		}
+		worst = max(worst, loss)
+		hasEvidence = hasEvidence || isFirstEvidence
+	}
+	return ended
 }
 
 // alarmPins raises the alarm on the newest baseline that precedes nearly all of the loss, or on the

@@ -43,7 +43,7 @@ func convertedBetween(previous, snap receive.Received) (folders []convertedFolde
 // compareFolders compares the converted folders with the parts that have arrived, and returns the other parts.
 func (r review) compareFolders(ctx context.Context) (awaited []btrfs.UUID, _ error) {
 	intact := seq.Filter(r.replica.Snapshots, func(s receive.Received) bool { return s.Problem == "" })
-	if len(intact) == 0 || r.threshold == 0 {
+	if len(intact) == 0 || r.rules.Threshold == 0 {
 		return nil, nil
 	}
 	newest := intact[len(intact)-1]
@@ -115,7 +115,7 @@ func (r review) compareFolder(ctx context.Context, folder convertedFolder, part 
 		return err
 	}
 	i := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == folder.Snapshot })
-	if i < 0 || part.MayOmitFilesOf(folder.asPartIn(entries[i].Snapshot)) || countAlarms(entries) >= model.MaxAlarms {
+	if i < 0 || part.MayOmitFilesOf(folder.asPartIn(entries[i].Snapshot)) {
 		return nil
 	}
 	if pin, _ := entries[i].Pin(model.PinGuard); pin.Alarm {
@@ -135,9 +135,10 @@ func (r review) compareFolder(ctx context.Context, folder convertedFolder, part 
 		return err
 	}
 	b := baseline{snapshot: folder.Snapshot, files: all.Added - changes.Added + changes.Deleted, lost: lost(changes)}
-	if !r.threshold.IsReached(b.lost, b.files) {
+	if !r.rules.isUnusual([]baseline{b}) {
 		return nil
 	}
-	alarm := alarmPins([]baseline{b}, r.Now())[0]
-	return r.addPin(entries[i].Snapshot, alarm.seenIn(entries[len(entries)-1].Snapshot))
+	entries[i].Pins = withoutGuardPin(entries[i].Pins) // the alarm replaces the pin of the conversion
+	c := r.compare(entries, entries[len(entries)-1].Snapshot)
+	return c.store(r.withoutAnswered(verdict{pins: alarmPins([]baseline{b}, r.Now())}, c))
 }

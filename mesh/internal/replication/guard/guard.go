@@ -1,8 +1,9 @@
-// Package guard keeps the history of a share when most of its files are deleted or encrypted.
+// Package guard keeps the history of a share when many of its files are deleted or encrypted.
 //
 // It compares each received snapshot with the previous one and with a few baselines from the last day,
-// which it keeps from retention. It relies only on the target's own disks and clock. A source applies the
-// same rules to its own snapshots, so that the alarm does not depend on a place being there.
+// which it keeps from retention. It counts the lost files, and samples them for evidence of encryption. It relies only on
+// the target's own disks and clock. A source applies the same rules to its own snapshots, so that the alarm does not depend
+// on a place being there.
 //
 // The guard compares snapshots, not streams. A comparison can be repeated after a crash and needs nothing from the source.
 // Retention runs only on the listing that Review returns.
@@ -122,16 +123,16 @@ func (svc *Service) reviewOne(ctx context.Context, pool *pools.Pool, id inventor
 	if err != nil || !found {
 		return receive.Replica{}, err
 	}
-	own, _, err := svc.Catalog.In(pool).GuardSetting(replica)
+	own, err := svc.Catalog.In(pool).Answers(replica)
 	if err != nil {
 		return receive.Replica{}, err
 	}
-	setting, err := svc.Inventory.GuardOf(id, own)
+	setting, err := svc.Inventory.GuardOf(id, own.Guard)
 	if err != nil {
 		return receive.Replica{}, err
 	}
 	replica, err = withForeignParent(ctx, pool, replica)
-	r := review{Deps: svc.Deps, pool: pool, replica: replica, threshold: setting.Threshold, rotating: setting.Rotating}
+	r := review{Deps: svc.Deps, pool: pool, replica: replica, rules: rules{setting, max(own.Routine, svc.Inventory.RoutineOf(id))}}
 	if err == nil {
 		err = r.run(ctx)
 	}

@@ -32,7 +32,7 @@ func IncidentOf(inv *inventory.Inventory, source certs.ID) (incident Incident) {
 				continue
 			}
 			isListed[t.Share] = true
-			if raised := a.Until.Add(-model.GuardPinDuration); incident.Raised.IsZero() || raised.Before(incident.Raised) {
+			if raised := a.Raised(); incident.Raised.IsZero() || raised.Before(incident.Raised) {
 				incident.Raised = raised
 			}
 		}

@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -17,10 +18,9 @@ import (
 // review examines the new snapshots of one replica.
 type review struct {
 	Deps
-	pool      *pools.Pool
-	replica   receive.Replica
-	threshold model.Threshold
-	rotating  bool // only the previous snapshot is a baseline
+	pool    *pools.Pool
+	replica receive.Replica
+	rules   rules
 }
 
 // run reviews the snapshots that follow the last one with a tally, oldest first.
@@ -84,7 +84,7 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 	if incremental {
 		t.Chain = before.Chain
 	}
-	if r.threshold == 0 {
+	if r.rules.Threshold == 0 {
 		return t, nil
 	}
 	t.Folders = slices.Concat(before.Folders, convertedBetween(previous, snap))
@@ -100,7 +100,7 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 	for _, b := range baselines {
 		t.Lost[b.snapshot] = b.lost
 	}
-	return t, r.pin(ctx, baselines, snap)
+	return t, r.pin(ctx, baselines, snap, t)
 }
 
 func lost(c btrfs.Changes) int64 { return c.Modified + c.Deleted }
@@ -116,7 +116,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 	damage := map[btrfs.UUID]model.Damage{}
 	for _, e := range entries {
 		damage[e.Local] = e.Damage
-		if pin, watched := e.Pin(model.PinBaseline); watched && !r.rotating {
+		if pin, watched := e.Pin(model.PinBaseline); watched && !r.rules.Rotating {
 			watchedSince[e.Local] = pin.CreatedAt
 		}
 	}
@@ -133,7 +133,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 		}
 		sum, known := t.Lost[b.snapshot]
 		b.files, b.lost = then.Files, sum
-		if !isPrevious && (!known || r.threshold.IsReached(sum, b.files)) {
+		if !isPrevious && (!known || r.rules.Threshold.IsReached(sum, b.files)) {
 			request := btrfs.CountRequest{Before: b.snapshot, After: snap.UUID, Incremental: then.Chain == t.Chain}
 			exact, err := r.pool.CountChanges(ctx, request)
 			if err != nil {
@@ -141,7 +141,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 			}
 			b.lost = lost(exact)
 		}
-		if !isPrevious && r.threshold.IsReached(b.lost, b.files) {
+		if !isPrevious && r.rules.Threshold.IsReached(b.lost, b.files) {
 			if b.grown, err = r.measureGrown(ctx, b, entries, snap, t); err != nil {
 				return nil, err
 			}
@@ -183,49 +183,50 @@ func (r review) lastWithoutLoss(watched btrfs.UUID, entries []catalog.Entry) (la
 	return last, then, nil
 }
 
-// pin stores the decision about baselines and ends the watch of those that reached the threshold.
-func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Received) error {
+// pin stores the decision about baselines. A mass change ends the watch of those that show it.
+func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Received, t tally) error {
 	pool := r.Catalog.In(r.pool)
 	entries, err := pool.ReplicaEntries(r.replica)
 	if err != nil {
 		return err
 	}
-	byLocal := map[btrfs.UUID]model.Snapshot{}
-	for _, e := range entries {
-		byLocal[e.Local] = e.Snapshot
+	position := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == snap.UUID })
+	if position < 0 {
+		return fmt.Errorf("list its records: %w", fs.ErrNotExist)
 	}
-	baselines = seq.Filter(baselines, func(b baseline) bool { return !byLocal[snap.UUID].MayOmitFilesOf(byLocal[b.snapshot]) })
+	entries = entries[:position+1]
+	c := r.compare(entries[:position], entries[position].Snapshot)
+	c.request = func(before btrfs.UUID) btrfs.CountRequest {
+		then, _ := readTally(r.pool, r.replica, c.entry(before).Received) // without it, the comparison only takes longer
+		isChained := then != nil && then.Chain == t.Chain
+		return btrfs.CountRequest{Before: before, After: snap.UUID, Incremental: isChained, Moved: c.snap.Provenance.Moved()}
+	}
+	baselines = seq.Filter(baselines, func(b baseline) bool {
+		i := slices.IndexFunc(c.earlier, func(e catalog.Entry) bool { return e.Local == b.snapshot })
+		return i >= 0 && !c.snap.MayOmitFilesOf(c.earlier[i].Snapshot)
+	})
 	if len(baselines) == 0 {
 		return nil
 	}
-	pins := decide(r.threshold, baselines, countAlarms(entries), r.Now())
-	if slices.ContainsFunc(pins, func(pin newPin) bool { return pin.Alarm }) {
-		position := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == snap.UUID })
-		recovered, err := r.isRecovery(ctx, entries[:position+1], pins)
-		if err != nil {
-			return err
-		}
-		converted, err := r.isConversion(ctx, entries[:position+1], baselines)
-		if err != nil {
-			return err
-		}
-		if recovered || converted {
-			pins = withoutAlarm(pins)
-		}
+	seen, err := c.sample(ctx, baselines)
+	if err != nil {
+		return err
 	}
-	for _, pin := range pins {
-		if pin.Kind == model.PinBaseline && r.rotating {
-			continue
-		}
-		if _, exists := byLocal[pin.Snapshot].Pin(pin.Kind); exists { // a review is repeated after a crash
-			continue
-		}
-		if err := r.addPin(byLocal[pin.Snapshot], pin.seenIn(byLocal[snap.UUID])); err != nil {
-			return err
-		}
+	v, err := c.judge(ctx, baselines, seen)
+	if err != nil {
+		return err
+	}
+	if !v.isMassChange() {
+		return r.watch(baselines)
+	}
+	if v, err = r.excuse(ctx, v, entries, baselines); err != nil {
+		return err
+	}
+	if err := c.store(r.withoutAnswered(v, c)); err != nil {
+		return err
 	}
 	for _, b := range baselines {
-		if b.since.IsZero() || !r.threshold.IsReached(b.lost, b.files) {
+		if b.since.IsZero() || !(v.isAttack || b.trips(r.rules.GuardSetting)) {
 			continue
 		}
 		if err := pool.RemovePin(b.snapshot, model.PinBaseline); err != nil {
@@ -235,20 +236,52 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	return nil
 }
 
-// addPin pins a snapshot of the replica, without an alarm that the owner has already acknowledged.
-func (r review) addPin(pinned model.Snapshot, pin model.Pin) error {
-	isOwnShare := r.replica.Source == r.Inventory.Me.String()
-	if isOwnShare && r.Inventory.IsAcknowledged(model.Alarm{PinnedAt: pinned.Point(), SeenAt: pin.SeenAt}) {
-		pin.Alarm = false // the disk or vault was away at the time
-	}
-	return r.Catalog.In(r.pool).AddPin(pinned.Local, pin)
+func (r review) compare(earlier []catalog.Entry, snap model.Snapshot) comparison {
+	return comparison{Deps: r.Deps, pool: r.pool, rules: r.rules, earlier: earlier, snap: snap}
 }
 
-func countAlarms(history []catalog.Entry) (count int) {
-	for _, e := range history {
-		if pin, _ := e.Pin(model.PinGuard); pin.Alarm {
-			count++
+// watch starts a new baseline if one is due.
+func (r review) watch(baselines []baseline) error {
+	if r.rules.Rotating {
+		return nil
+	}
+	for _, pin := range watchPins(baselines, r.Now()) {
+		if err := r.Catalog.In(r.pool).AddPin(pin.Snapshot, pin.Pin); err != nil {
+			return err
 		}
 	}
-	return count
+	return nil
+}
+
+// excuse returns v without its alarm if the last snapshot of entries is the result of a recovery or a conversion.
+func (r review) excuse(ctx context.Context, v verdict, entries []catalog.Entry, baselines []baseline) (verdict, error) {
+	if !slices.ContainsFunc(v.pins, newPin.isAlarm) {
+		return v, nil
+	}
+	recovered, err := r.isRecovery(ctx, entries, v.pins)
+	if err != nil {
+		return verdict{}, err
+	}
+	converted, err := r.isConversion(ctx, entries, baselines)
+	if err != nil {
+		return verdict{}, err
+	}
+	if recovered || (converted && !v.isAttack) {
+		v.pins = withoutAlarm(v.pins)
+	}
+	return v, nil
+}
+
+// withoutAnswered returns v without an alarm that the owner acknowledged while the disk or vault was away.
+func (r review) withoutAnswered(v verdict, c comparison) verdict {
+	i := slices.IndexFunc(v.pins, newPin.isAlarm)
+	if i < 0 || r.replica.Source != r.Inventory.Me.String() {
+		return v
+	}
+	pin := &v.pins[i]
+	if r.Inventory.IsAcknowledged(model.Alarm{PinnedAt: c.entry(pin.Snapshot).Point(), SeenAt: c.snap.Point(), Scrambled: pin.Scrambled}) {
+		pin.Pin = pin.seenIn(c.snap)
+		pin.Alarm = false
+	}
+	return v
 }

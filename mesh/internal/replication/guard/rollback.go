@@ -40,7 +40,7 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 		if err != nil {
 			return false, err
 		}
-		if !r.threshold.IsReached(differences.Restored+differences.Replaced, then.Files-moved) {
+		if !r.rules.Threshold.IsReached(differences.Restored+differences.Replaced, then.Files-moved) {
 			return true, nil
 		}
 	}
@@ -65,5 +65,7 @@ func declaresReturn(snap catalog.Entry, earlier []catalog.Entry) bool {
 func withoutAlarm(pins []newPin) []newPin {
 	newest := pins[len(pins)-1]
 	newest.Alarm = false
+	newest.Scrambled = 0
+	newest.Traces = model.Traces{}
 	return []newPin{newest}
 }

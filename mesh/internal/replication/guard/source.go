@@ -102,12 +102,14 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	if lost(changes) == 0 || review.Lost < model.MinLostFiles {
 		return review, nil
 	}
-	baselines := keptBaselines(earlier, review, snap.Taken)
-	tripped, err := svc.tripped(ctx, pool, baselines, snap)
-	if err != nil || len(tripped) == 0 {
+	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap.Snapshot, request: func(before btrfs.UUID) btrfs.CountRequest {
+		return btrfs.CountRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved()}
+	}}
+	v, err := svc.judgeSource(ctx, c, keptBaselines(earlier, review, snap.Taken))
+	if err != nil || !v.isMassChange() {
 		return review, err
 	}
-	return model.Review{Files: review.Files, Series: snap.Local}, svc.raise(pool, earlier, alarmPins(tripped, svc.Now()), snap)
+	return model.Review{Files: review.Files, Series: snap.Local}, c.store(v)
 }
 
 // keptBaselines chooses the baselines of a new snapshot among the earlier ones, because a source keeps none for that
@@ -133,57 +135,44 @@ func keptBaselines(earlier []catalog.Entry, review model.Review, now time.Time) 
 	return baselines
 }
 
-// tripped returns the baselines since which snap has lost enough for an alarm, with their exact losses.
-func (svc *Service) tripped(ctx context.Context, pool *pools.Pool, baselines []baseline, snap catalog.Entry) ([]baseline, error) {
-	setting, _ := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, snap.Share)
-	moved := snap.Provenance.Moved()
+// judgeSource completes the rules of c and the losses of the baselines, and returns the verdict.
+func (svc *Service) judgeSource(ctx context.Context, c comparison, baselines []baseline) (verdict, error) {
+	setting, _ := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, c.snap.Share)
 	for i, b := range baselines {
-		isExact := b.since.IsZero() && moved == nil
+		isExact := b.since.IsZero() && c.snap.Provenance.Moved() == nil
 		if isExact || !b.trips(setting) {
 			continue
 		}
-		exact, err := pool.CountChanges(ctx, btrfs.CountRequest{Before: b.snapshot, After: snap.Local, Moved: moved})
+		exact, err := c.pool.CountChanges(ctx, c.request(b.snapshot))
 		if err != nil {
-			return nil, err
+			return verdict{}, err
 		}
 		baselines[i].lost = lost(exact)
 	}
-	tripped := seq.Filter(baselines, func(b baseline) bool { return b.trips(setting) })
-	if len(tripped) == 0 {
-		return nil, nil
+	c.rules = rules{setting, svc.Inventory.RoutineOfShare(c.snap.Share)}
+	seen, err := c.sample(ctx, baselines)
+	if err != nil {
+		return verdict{}, err
+	}
+	v, err := c.judge(ctx, baselines, seen)
+	if err != nil || !v.isMassChange() {
+		return verdict{}, err
 	}
 	svc.Inventory.Expire() // the owner may just have made an exception
 	inv, err := svc.Inventory.Refresh(ctx, peers.SurveyTime)
 	if err != nil {
-		return nil, err
+		return verdict{}, err
 	}
-	current, leaveToPlaces := sourceSetting(inv, svc.Inventory.Me, snap.Share)
+	setting, leaveToPlaces := sourceSetting(inv, svc.Inventory.Me, c.snap.Share)
 	if leaveToPlaces {
-		return nil, nil
+		return verdict{}, nil
 	}
-	return seq.Filter(tripped, func(b baseline) bool { return b.trips(current) }), nil
+	c.rules = rules{setting, svc.Inventory.RoutineOfShare(c.snap.Share)}
+	return c.judge(ctx, baselines, seen)
 }
 
 // LeavesToPlaces reports whether ReviewSource raises no alarm for a subvolume, because a place of an earlier release judges it.
 func (svc *Service) LeavesToPlaces(share btrfs.UUID) bool {
 	_, leaveToPlaces := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, share)
 	return leaveToPlaces
-}
-
-// raise stores the pins of the mass change that snap shows, and adds them to earlier.
-func (svc *Service) raise(pool *pools.Pool, earlier []catalog.Entry, pins []newPin, snap catalog.Entry) error {
-	if countAlarms(earlier) >= model.MaxAlarms {
-		return nil
-	}
-	for _, pin := range pins {
-		e := &earlier[slices.IndexFunc(earlier, func(e catalog.Entry) bool { return e.Local == pin.Snapshot })]
-		if _, exists := e.Pin(model.PinGuard); exists { // a review is repeated after a crash
-			continue
-		}
-		if err := svc.Catalog.In(pool).AddPin(e.Local, pin.seenIn(snap.Snapshot)); err != nil {
-			return err
-		}
-		e.Pins = append(e.Pins, pin.Pin)
-	}
-	return nil
 }

@@ -50,6 +50,7 @@ func (svc *Service) snapshotCopy(c snapshots.Copy) control.SnapshotCopy {
 func pin(p model.Pin) control.Pin {
 	return control.Pin{
 		Kind: control.PinKind(p.Kind), Note: p.Note, CreatedAt: p.CreatedAt, Until: p.Until, Files: p.Files, Lost: p.Lost, Alarm: p.Alarm,
+		Routine: p.Routine,
 	}
 }
 

@@ -49,17 +49,18 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 	slices.Sort(cause.Shares)
 	cause.Shares = slices.Compact(cause.Shares)
 
-	main := mainWarnings(id, warnings)
+	latest, earlierShares := splitEarlier(warnings)
+	main := mainWarnings(id, latest)
 	first := main[0]
 	cause.Code = first.Code
 	cause.Subject = first.Subject
 	cause.Since = slices.MinFunc(main, func(a, b control.Condition) int { return a.Since.Compare(b.Since) }).Since
 	cause.Text = first.Text
 	cause.Hints = first.Hints
-	if len(main) > 1 {
+	if len(main) > 1 || len(earlierShares) > 0 {
 		cause.Subject = id.Subject
 	}
-	if withHints := seq.Filter(warnings, func(w control.Condition) bool { return !w.Scope.Effect }); len(withHints) > 1 {
+	if withHints := seq.Filter(latest, func(w control.Condition) bool { return !w.Scope.Effect }); len(withHints) > 1 {
 		cause.Hints = commonHints(withHints)
 	}
 	isRoot := first.Scope.Cause == control.CauseID{}
@@ -71,9 +72,29 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 	}
 	if len(cause.Shares) > 0 && (isRoot || len(main) > 1 || len(cause.Shares) > 1 || cause.Expected) {
 		summary := cmp.Or(first.Scope.Summary, strings.TrimSuffix(first.Text, "."))
-		cause.Text = summary + "; this affects " + btrfs.Some(sharetree.OfNames(cause.Shares).RootNames()) + "."
+		affected := seq.Filter(cause.Shares, func(share string) bool { return !slices.Contains(earlierShares, share) })
+		cause.Text = summary + "; this affects " + btrfs.Some(sharetree.OfNames(affected).RootNames()) + "."
+	}
+	if len(earlierShares) > 0 {
+		cause.Text += " A separate warning about " + btrfs.Some(sharetree.OfNames(earlierShares).RootNames()) + " is still open."
 	}
 	return cause
+}
+
+// splitEarlier returns the warnings of the latest incident, and the shares of the others.
+func splitEarlier(warnings []control.Condition) (latest []control.Condition, earlierShares []string) {
+	for _, w := range warnings {
+		if w.Scope.Earlier {
+			earlierShares = append(earlierShares, w.Scope.Shares...)
+		} else {
+			latest = append(latest, w)
+		}
+	}
+	if len(latest) == 0 { // a filter has left them out
+		return warnings, nil
+	}
+	slices.Sort(earlierShares)
+	return latest, slices.Compact(earlierShares)
 }
 
 // mainWarnings returns the warnings that describe a cause: those that are the cause itself, or else those that

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -14,6 +13,7 @@ import (
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/health"
+	"btrmesh/mesh/internal/facts/incident"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -25,9 +25,6 @@ const (
 	codeMassChange = "guard.mass_change"
 	codeAbandoned  = "snapshot.abandoned"
 )
-
-// ransomwarePrefix comes first, because a phone shows only the start of an alert.
-const ransomwarePrefix = "possible ransomware: "
 
 // alarmCodes maps the statuses that come from an alarm to the code of its condition.
 var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, health.NewerWork: codeAbandoned}
@@ -79,7 +76,13 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 	slices.Reverse(preferred) // local snapshots come first
 	outline := sharetree.Arrange(preferred, alarmPlace.locate)
 	own, _ := tree.Member(svc.Me)
+	changes := map[certs.ID]incident.Changes{}
 	for i := range places {
+		source := places[i].source
+		if changes[source] == nil {
+			changes[source] = incident.Of(tree.Inventory, source)
+		}
+		places[i].changes = changes[source]
 		places[i].node = outline.At(places[i].locate())
 		places[i].others = places
 		places[i].addIgnored = svc.addIgnoredHints(tree, places[i])
@@ -112,7 +115,7 @@ func (svc *Service) incidentConditions(inv *inventory.Inventory, places []alarmP
 				list[i].Hints = step.Append(append(list[i].Hints, at.acknowledge(a.Snapshot)))
 				list[i].Scope.OtherAlarms = append(list[i].Scope.OtherAlarms, *svc.describeAlarm(at, a))
 				if at.acknowledgeAll != "" && len(list[i].Scope.CommonHints) > 0 {
-					list[i].Scope.CommonHints = append(list[i].Scope.CommonHints, at.acknowledgeAll)
+					list[i].Scope.CommonHints = append(list[i].Scope.CommonHints, svc.acknowledgeLatest(at))
 				}
 			}
 		}
@@ -144,15 +147,19 @@ type alarmPlace struct {
 	giveUp          []step.Step  // that disk
 	others          []alarmPlace // all that have alarms
 	node            *sharetree.Node[alarmPlace]
-	key             string                          // begins the name of a restored snapshot
+	key             string           // begins the name of a restored snapshot
+	address         string           // selects the share or replica on this appliance
+	changes         incident.Changes // of its source
+	host            *sharetree.Share // the live share; nil if rollBack is empty
+	holderID        certs.ID
 	subvolumes      []btrfs.UUID                    // that its snapshots were taken of
 	restored        map[inventory.RestoredCopy]bool // all on this appliance
 	addIgnored      []string                        // see addIgnoredHints
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
 	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.
-	rollBack, rollBackAll, acknowledgeAll, routine string
-	acknowledgeNewer                               string // ends all alarms about newer work; empty if the holder may lack that command
+	rollBack, acknowledgeAll, routine string
+	acknowledgeNewer                  string // ends all alarms about newer work; empty if the holder may lack that command
 }
 
 func (at alarmPlace) locate() (pool, name string) {
@@ -177,78 +184,31 @@ func (svc *Service) alarmConditions(inv *inventory.Inventory, at alarmPlace, ala
 			subject += " " + a.Snapshot
 		}
 		seen[a.Kind] = true
-		var c control.Condition
-		switch a.Kind {
-		case model.MassChange:
-			c = massChangeCondition(at, subject, a)
-		case model.AbandonedBranch:
-			c = newerWorkCondition(inv, at, subject, a)
-		}
-		c.Scope = svc.alarmScope(inv, c.Code, at.source, at.share)
 		if a.Kind == model.MassChange {
-			c.Scope.Alarm = svc.describeAlarm(at, a)
+			list = append(list, svc.massChangeCondition(at, subject, a))
+			continue
 		}
-		if a.Kind == model.MassChange && at.acknowledgeAll != "" {
-			c.Scope.CommonHints = []string{cmp.Or(at.rollBackAll, at.restore(a.Snapshot)), at.acknowledgeAll}
-		}
-		if a.NeedsOwnDecision() {
-			c.Scope.CommonHints = []string{step.RollBackAlarm().String(), at.acknowledge(a.Snapshot)}
-		}
-		if a.Kind == model.AbandonedBranch && at.acknowledgeNewer != "" {
+		c := newerWorkCondition(inv, at, subject, a)
+		c.Scope = svc.alarmScope(inv, c.Code, at.source, at.share)
+		if at.acknowledgeNewer != "" {
 			c.Scope.CommonHints = at.withDisk(at.newerWorkHints())
-		}
-		if a.Reversed && at.acknowledgeAll != "" && !at.awaitsRollback() {
-			c.Scope.CommonHints = []string{at.acknowledgeAll}
-			c.Scope.Summary = "a mass change on " + c.Scope.Cause.Subject + " was rolled back, and awaits your acknowledgement"
 		}
 		list = append(list, c)
 	}
 	return list
 }
 
-// awaitsRollback reports whether acknowledgeAll would also end the alarm of a mass change that has not been rolled back.
-func (at alarmPlace) awaitsRollback() bool {
-	isPending := func(a model.Alarm) bool { return a.Kind == model.MassChange && !a.Reversed }
-	return slices.ContainsFunc(at.others, func(other alarmPlace) bool {
-		return other.source == at.source && other.holder == at.holder && slices.ContainsFunc(other.alarms, isPending)
-	})
-}
-
-func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
-	const nameLayout = "20060102T150405Z"
-	taken, _ := time.Parse(nameLayout, a.Snapshot) // zero if a member reports another name
-	return &control.Alarm{
-		Source: svc.Peers.NameOf(at.source), Pool: at.pool, Share: at.share, Holder: at.holder, Replica: at.replica,
-		Snapshot: a.Snapshot, TakenAt: taken, Files: a.Files, Lost: a.Lost, Reversed: a.Reversed,
-	}
-}
-
-func massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.Condition {
-	const text = "%d of %d files in %s were deleted or rewritten%s. The earlier snapshot %s is pinned on %s until you acknowledge this."
-	if a.Reversed {
-		return apiview.Condition(codeMassChange, subject, control.Degraded, []string{at.acknowledge(a.Snapshot)},
-			text, a.Lost, a.Files, at.name, ", and have since been rolled back", a.Snapshot, at.place)
-	}
-	hints := []string{at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine}
-	return apiview.Condition(codeMassChange, subject, control.Degraded, seq.Filter(hints, func(hint string) bool { return hint != "" }),
-		ransomwarePrefix+text, a.Lost, a.Files, at.name, "", a.Snapshot, at.place)
-}
-
 // alarmScope groups the alarms with one code about the shares of a source, in whichever place they were
 // raised.
 func (svc *Service) alarmScope(inv *inventory.Inventory, code string, source certs.ID, share string) control.Scope {
 	name := svc.Peers.NameOf(source)
-	scope := control.Scope{
-		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
-	}
 	if code == codeMassChange {
-		scope.Summary = ransomwarePrefix + "many files on " + name +
-			" were deleted or rewritten. Earlier snapshots are pinned until you acknowledge this"
-		scope.Urgent = true
-	} else {
-		scope.Summary = "shares of " + name + " lack " + lackedBy(inv, source) + ". It is kept until you acknowledge this"
+		return massChangeScope(incident.Of(inv, source), name, share)
 	}
-	return scope
+	return control.Scope{
+		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
+		Summary: "shares of " + name + " lack " + lackedBy(inv, source) + ". It is kept until you acknowledge this",
+	}
 }
 
 func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmPlace {
@@ -261,7 +221,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
-		key: string(c.ID.Key), subvolumes: append([]btrfs.UUID{c.Share}, c.EarlierShares...),
+		holderID: c.ID.Holder, key: string(c.ID.Key), subvolumes: append([]btrfs.UUID{c.Share}, c.EarlierShares...),
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
@@ -291,8 +251,16 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
 	}
 	if isBetweenNewReleases && writer.Kind.OfShare() {
-		at.rollBack, at.rollBackAll = svc.rollBackHints(tree.Host(c))
+		at.host = tree.Host(c)
+		at.rollBack = svc.rollBackHint(at.host)
 		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", address))
+	}
+	if c.ID.Holder == svc.Me || c.SeeksEvidence { // each release that seeks evidence has routines
+		at.routine = svc.routineHint(c.ID.Holder, c.ID.Source, at.share)
+	}
+	at.address = address
+	if c.ID.Source == svc.Me && writer.Kind.OfShare() {
+		at.address = writer.PoolName + ":" + writer.ShareName
 	}
 	return at
 }
@@ -308,7 +276,7 @@ func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPl
 	at := alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
 		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
-		key: t.ShareName, subvolumes: append([]btrfs.UUID{t.Share.Subvolume}, t.Former...),
+		holderID: svc.Me, key: t.ShareName, subvolumes: append([]btrfs.UUID{t.Share.Subvolume}, t.Former...),
 		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()), acknowledgeNewer: acknowledgeNewerWork(svc.Name()),
 		restore: func(snapshot string) string {
 			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
@@ -317,20 +285,11 @@ func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPl
 			return shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.Name, snapshot)
 		},
 	}
-	at.rollBack, at.rollBackAll = svc.rollBackHints(tree.ShareOf(t))
-	if t.Kind == lifecycle.Local {
-		at.routine = shell.Command("sudo btrmesh replica guard %s off  # if it always replaces its files", at.subject)
-	}
+	at.address = at.subject
+	at.host = tree.ShareOf(t)
+	at.rollBack = svc.rollBackHint(at.host)
+	at.routine = svc.routineHint(svc.Me, svc.Me, t.ShareName)
 	return at
-}
-
-// rollBackHints returns the commands that roll back one share and all shares. s is nil for a relay, which has none.
-func (svc *Service) rollBackHints(s *sharetree.Share) (one, all string) {
-	if s == nil {
-		return "", ""
-	}
-	ofShare, ofAll := svc.View.Adviser.BeforeAlarm(s)
-	return ofShare.String(), ofAll.String()
 }
 
 // restoredName returns a name for a restored snapshot that needs no enclosing share.

@@ -1,0 +1,210 @@
+package warning
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/shell"
+	"btrmesh/internal/text/step"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/facts/incident"
+	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/mesh/internal/text/apiview"
+)
+
+// ransomwarePrefix comes first, because a phone shows only the start of an alert.
+const ransomwarePrefix = "possible ransomware: "
+
+// massChangeScope groups the warnings about the mass changes of a source. Its summary describes the latest incident.
+func massChangeScope(all incident.Changes, source, share string) control.Scope {
+	latest := all.Latest()
+	scope := control.Scope{
+		Cause: control.CauseID{Code: codeMassChange, Subject: source}, Shares: []string{share}, Appliances: []string{source},
+		Incident: true, Urgent: true, Earlier: len(all.In(share)) > 0 && len(latest.In(share)) == 0,
+	}
+	switch {
+	case len(latest) > 0 && len(latest.Open()) == 0:
+		scope.Summary = "a mass change on " + source + " was rolled back, and awaits your acknowledgement"
+	case latest.HasEvidence():
+		scope.Summary = ransomwarePrefix + "files on " + source +
+			" were replaced by unreadable ones. Earlier snapshots are pinned until you acknowledge this"
+	default:
+		scope.Summary = "many files on " + source + " were deleted or rewritten. They can be restored until you acknowledge this"
+	}
+	for _, change := range all.In(share) {
+		if keys := eventKeys(change); len(keys) > 0 {
+			scope.Events = append(scope.Events, keys)
+		}
+	}
+	return scope
+}
+
+// MentionIncident describes the changes of one incident in a few words.
+func MentionIncident(changes incident.Changes) string {
+	var names []string
+	for _, share := range outermost(changes.Shares()) {
+		names = append(names, share.Name)
+	}
+	if changes.HasEvidence() {
+		return ransomwarePrefix + "files in " + btrfs.Some(names) + " were replaced by unreadable ones"
+	}
+	return "many files in " + btrfs.Some(names) + " were deleted or rewritten; they can be restored"
+}
+
+// eventKeys identifies a change by each of its alarms, because they end one by one. The first evidence makes it a new event.
+func eventKeys(c incident.Change) (keys []string) {
+	for _, a := range c.Alarms {
+		if a.SeenAt != (model.Point{}) && a.HasEvidence() == c.HasEvidence() {
+			keys = append(keys, fmt.Sprint(a.SeenAt.Share, a.SeenAt.Sequence, a.HasEvidence()))
+		}
+	}
+	return keys
+}
+
+// massChangeCondition describes an alarm, with the evidence that any place has found for the same change.
+func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.Condition {
+	const counted = "%d of %d files in %s were deleted or rewritten"
+	const pinned = "earlier snapshot %s is pinned on %s until you acknowledge this."
+	shown := svc.describeAlarm(at, a)
+	var c control.Condition
+	switch {
+	case a.Reversed:
+		c = apiview.Condition(codeMassChange, subject, control.Degraded, []string{at.acknowledge(a.Snapshot)},
+			counted+", and have since been rolled back. The "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
+	case shown.Scrambled > 0:
+		c = apiview.Condition(codeMassChange, subject, control.Degraded, given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
+			ransomwarePrefix+counted+", and at least %d are now unreadable. The "+pinned,
+			a.Lost, a.Files, at.name, min(shown.Scrambled, a.Lost), a.Snapshot, at.place)
+	default:
+		hints := given(at.diff(a), at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine)
+		c = apiview.Condition(codeMassChange, subject, control.Degraded, hints,
+			counted+". They can be restored: the "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
+	}
+	c.Scope = massChangeScope(at.changes, shown.Source, at.share)
+	c.Scope.Alarm = shown
+	c.Scope.CommonHints = svc.incidentHints(at, a)
+	if !a.Reversed {
+		c.Scope.Traces, c.Scope.Folder = svc.tracesOf(at, a)
+	}
+	return c
+}
+
+func given(hints ...string) []string {
+	return seq.Filter(hints, func(hint string) bool { return hint != "" })
+}
+
+// diff returns the command that shows what has changed since the snapshot of an alarm.
+func (at alarmPlace) diff(a model.Alarm) string {
+	return shell.Command("sudo btrmesh snapshot diff %s %s", at.address, a.Snapshot)
+}
+
+// sameChange returns the alarms of all places about the change that raised a.
+func (at alarmPlace) sameChange(a model.Alarm) []model.Alarm {
+	alarms := []model.Alarm{a}
+	for _, change := range at.changes.In(at.share) {
+		alarms = append(alarms, seq.Filter(change.Alarms, a.Overlaps)...)
+	}
+	return alarms
+}
+
+func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
+	const nameLayout = "20060102T150405Z"
+	taken, _ := time.Parse(nameLayout, a.Snapshot) // zero if a member reports another name
+	shown := &control.Alarm{
+		Source: svc.Peers.NameOf(at.source), Pool: at.pool, Share: at.share, Holder: at.holder, Replica: at.replica,
+		Snapshot: a.Snapshot, TakenAt: taken, Files: a.Files, Lost: a.Lost, Reversed: a.Reversed,
+		Earlier: len(at.changes.Latest().In(at.share)) == 0,
+	}
+	for _, other := range at.sameChange(a) {
+		shown.Scrambled = max(shown.Scrambled, other.Scrambled)
+	}
+	return shown
+}
+
+// incidentHints returns the hints for a cause with several warnings. They concern only the latest incident.
+func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) []string {
+	latest := at.changes.Latest()
+	switch {
+	case a.NeedsOwnDecision():
+		return given(at.rollBack, at.acknowledge(a.Snapshot))
+	case at.acknowledgeAll == "":
+		return nil
+	case len(latest.Open()) == 0:
+		return []string{svc.acknowledgeLatest(at)}
+	}
+	restore := cmp.Or(svc.rollBackHint(at.host, latest.Open().Shares()...), at.restore(a.Snapshot))
+	if latest.HasEvidence() {
+		return []string{restore, svc.acknowledgeLatest(at)}
+	}
+	return given(at.diff(a), restore, svc.acknowledgeLatest(at), at.routine)
+}
+
+// outermost leaves out the subvolumes that are inside another one of shares.
+func outermost(shares []incident.Share) (roots []incident.Share) {
+	for _, root := range sharetree.Arrange(shares, func(s incident.Share) (pool, name string) { return s.Pool, s.Name }).Roots() {
+		roots = append(roots, root.Items[0])
+	}
+	return roots
+}
+
+// rollBackHint returns the command that rolls back some shares on the appliance of host, or else host itself. host is nil for
+// a relay, which has no such command.
+func (svc *Service) rollBackHint(host *sharetree.Share, shares ...incident.Share) string {
+	if host == nil {
+		return ""
+	}
+	var addresses []string
+	for _, s := range outermost(shares) {
+		addresses = append(addresses, s.Address())
+	}
+	if len(addresses) == 0 {
+		addresses = []string{host.Address()}
+	}
+	return svc.View.Adviser.BeforeAlarm(host, addresses...).String()
+}
+
+// acknowledgeLatest returns the command that ends the alarms which the holder of at has about the latest incident.
+func (svc *Service) acknowledgeLatest(at alarmPlace) string {
+	latest := at.changes.Latest().Shares()
+	if slices.Equal(latest, at.changes.Shares()) {
+		return at.acknowledgeAll
+	}
+	command := "sudo btrmesh acknowledge"
+	for _, s := range outermost(latest) {
+		command += shell.Command(" %s", s.Name)
+	}
+	return svc.View.On(at.holderID, command+shell.Command(" --from %s", svc.Peers.NameOf(at.source)))
+}
+
+func (svc *Service) routineHint(holder, source certs.ID, share string) string {
+	return svc.View.On(holder, shell.Command("sudo btrmesh acknowledge %s --from %s --routine  # if this is normal for it",
+		share, svc.Peers.NameOf(source)))
+}
+
+// tracesOf returns where the change of an alarm happened, if this appliance has looked, and the command that rolls back only
+// that folder.
+func (svc *Service) tracesOf(at alarmPlace, a model.Alarm) (*control.Traces, control.FolderHint) {
+	known := seq.Filter(at.sameChange(a), func(other model.Alarm) bool { return other.Traces != model.Traces{} })
+	if len(known) == 0 {
+		return nil, control.FolderHint{}
+	}
+	best := slices.MaxFunc(known, func(x, y model.Alarm) int {
+		return cmp.Or(cmp.Compare(x.Scrambled, y.Scrambled), cmp.Compare(x.Lost, y.Lost))
+	})
+	traces := apiview.Traces(best.Traces, at.source == svc.Me)
+	isOnlyDamage := len(at.changes.Latest().In(at.share)) == 1 && best.Lost >= a.Lost
+	isLocalShare := at.source == svc.Me && at.host != nil && at.host.Appliance == svc.Me
+	if !traces.Confined || traces.Folder == "" || !isOnlyDamage || !isLocalShare {
+		return traces, control.FolderHint{}
+	}
+	return traces, control.FolderHint{
+		Hint:     step.RollBack(at.host.Address()+"/"+best.Traces.Folder, best.Snapshot).Remark("only the folder").String(),
+		Precedes: []string{at.rollBack, svc.rollBackHint(at.host, at.changes.Latest().Open().Shares()...)},
+	}
+}
