@@ -45,7 +45,9 @@ func (d *disk) file(name, content string) File {
 	return File{ID: uint64(len(d.heads) - 1), Folder: strings.TrimSuffix(folder, "/"), Name: base, Size: int64(len(content))}
 }
 
-func (d *disk) rewrite(name, old, now string) { d.Rewritten(d.file(name, old), d.file(name, now), int64(len(now))) }
+func (d *disk) rewrite(name, old, now string) {
+	d.Rewritten(d.file(name, old), d.file(name, now), int64(len(now)))
+}
 
 func (d *disk) attack(folder string, count int) {
 	for i := range count {

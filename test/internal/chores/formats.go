@@ -29,7 +29,9 @@ var (
 	htmlFormat = format{".html", func(w io.Writer, r *rand.Rand) error {
 		return write(w, "<!DOCTYPE html>\n<html><title>Notes</title><p>"+prose(r, 5000)+"</p></html>\n")
 	}}
-	jpegFormat = format{".jpg", func(w io.Writer, r *rand.Rand) error { return jpeg.Encode(w, picture(r, 128), &jpeg.Options{Quality: 90}) }}
+	jpegFormat = format{".jpg", func(w io.Writer, r *rand.Rand) error {
+		return jpeg.Encode(w, picture(r, 128), &jpeg.Options{Quality: 90})
+	}}
 	pngFormat  = format{".png", func(w io.Writer, r *rand.Rand) error { return png.Encode(w, picture(r, 56)) }}
 	gifFormat  = format{".gif", func(w io.Writer, r *rand.Rand) error { return gif.Encode(w, picture(r, 100), nil) }}
 	pdfFormat  = format{".pdf", writePDF}

@@ -75,7 +75,9 @@ const (
 var thumbnailFormat = format{".jpg", func(w io.Writer, r *rand.Rand) error { return jpeg.Encode(w, picture(r, 96), nil) }}
 
 // segmentName and segment imitate PostgreSQL's write-ahead log, because its server runs only under a user of its own.
-func segmentName(dir string, number int) string { return filepath.Join(dir, fmt.Sprintf("00000001%016X", number)) }
+func segmentName(dir string, number int) string {
+	return filepath.Join(dir, fmt.Sprintf("00000001%016X", number))
+}
 
 // segment returns one page: an XLogLongPageHeaderData, and the rest of a record that began in the previous segment.
 func segment(number int, record []byte) []byte {
