@@ -64,7 +64,8 @@ func TestGuard_FloodKeepsEarliestPin(t *testing.T) {
 			time.Sleep(5 * time.Second)
 		}
 		wantGuarded(b, a, 100)
-		b.WantKeptBy("docs@nas-a", "nas-b: base, last"+strings.Repeat(" | nas-b: pinned", 4))
+		// The first four, the first beyond those, and the latest.
+		b.WantKeptBy("docs@nas-a", "nas-b: base, last"+strings.Repeat(" | nas-b: pinned", 6))
 	})
 }
 
@@ -211,14 +212,18 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 			a.Write("photos/raw", meshtest.NumberedFiles(0, 50, content))
 			a.Cluster.Advance(6 * time.Minute)
 		}
-		wantHints := []string{"sudo btrmesh rollback --before-alarm", "on nas-b: sudo btrmesh acknowledge --from nas-a"}
+		wantHints := []string{
+			"sudo btrmesh snapshot diff tank:photos 20000101T000500Z", "sudo btrmesh rollback tank:photos --before-alarm",
+			"on nas-b: sudo btrmesh acknowledge --from nas-a",
+			"on nas-b: sudo btrmesh acknowledge photos --from nas-a --routine  # if this is normal for it",
+		}
 		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints) {
 			a.T.Errorf("the hints are %q, want %q", hints, wantHints)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		time.Sleep(time.Minute)
-		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints[1:]) {
-			a.T.Errorf("the hints after the rollback are %q, want %q", hints, wantHints[1:])
+		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints[2:3]) {
+			a.T.Errorf("the hints after the rollback are %q, want %q", hints, wantHints[2:3])
 		}
 
 		done, err := a.Acknowledge(a.Ctx(), control.Acknowledge{})
@@ -277,8 +282,10 @@ func TestAcknowledge_OneHintEndsTheAlarmsAtTheEndOfARelay(t *testing.T) {
 			return causes[i].Hints
 		}
 		for _, share := range shares {
-			if got := hints(); !strings.Contains(got[0], "replica restore") || slices.Index(got, acknowledgeAll) != len(got)-1 {
-				t.Errorf("before the rollback of %s the hints are %q, want restores and then %q", share, got, acknowledgeAll)
+			got := slices.DeleteFunc(hints(), func(hint string) bool { return strings.Contains(hint, "--routine") })
+			beginsWell := strings.Contains(got[0], "snapshot diff") && strings.Contains(got[1], "replica restore")
+			if !beginsWell || slices.Index(got, acknowledgeAll) != len(got)-1 {
+				t.Errorf("before the rollback of %s the hints are %q, want the changes, restores and then %q", share, got, acknowledgeAll)
 			}
 			a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{share}, BeforeAlarm: true}))
 			time.Sleep(3 * time.Minute)
@@ -405,8 +412,8 @@ func TestAcknowledge_IsNotTheFirstHintWhileAShareAwaitsItsRollback(t *testing.T)
 
 		causes := b.Overview().Causes
 		i := slices.IndexFunc(causes, func(c control.Cause) bool { return c.Code == "guard.mass_change" })
-		if i < 0 || !strings.Contains(causes[i].Hints[0], "rollback") {
-			t.Fatalf("the causes are %+v, want a mass change whose first hint is a rollback", causes)
+		if i < 0 || !strings.Contains(causes[i].Hints[0], "diff photos") || !strings.Contains(causes[i].Hints[1], "rollback tank:photos ") {
+			t.Fatalf("the causes are %+v, want a mass change whose first hints show and roll back photos", causes)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		a.WantExactly("photos", meshtest.NumberedFiles(0, 50, "good"))

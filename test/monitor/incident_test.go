@@ -48,7 +48,7 @@ func TestIncident_DiskIsUnplugged(t *testing.T) {
 				a.Write("photos", meshtest.NumberedFiles(0, 20, "encrypted"))
 				trySync(a)
 				wantAlarms(a, 1)
-				a.Browse().WantText("/", "Many files in photos were rewritten or deleted")
+				a.Browse().WantText("/", "20 files in photos were deleted or rewritten")
 				time.Sleep(2 * time.Minute)
 				if !a.Alerted("guard.mass_change") {
 					a.T.Error("no alert was sent")
@@ -114,10 +114,10 @@ func TestIncident_LocalOnly(t *testing.T) {
 
 func TestIncident_FloodKeepsEarliestPinsOnSource(t *testing.T) {
 	withOutage(t, "1", func(a, _ *meshtest.Member) {
-		for i := range 6 {
+		for i := range 9 {
 			a.Rewrite(0, 100, fmt.Sprint("encrypted ", i))
 		}
-		wantAlarms(a, 4)
+		wantAlarms(a, 6) // the first four, the first beyond those, and the latest
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		a.WantFile("docs", "thesis", "new work")
 	})

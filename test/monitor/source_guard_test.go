@@ -35,8 +35,8 @@ func TestSourceGuard_CanBeSetForAShare(t *testing.T) {
 		set(control.SetGuard{Replica: "dumps", Guard: "off", Dry: control.Dry{DryRun: true}})
 		dump()
 		wantAlarms(a, 1)
-		if len(a.HintsWith("replica guard tank:dumps off")) == 0 {
-			a.T.Error("no hint turns the guard off")
+		if len(a.HintsWith("acknowledge dumps --from nas-a --routine")) == 0 {
+			a.T.Error("no hint declares the change routine")
 		}
 		set(control.SetGuard{Replica: "tank:dumps", Guard: "off"})
 		wantAlarms(a, 0)

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -74,6 +75,31 @@ func TestDecide_IntactSnapshotFollowsADamagedBaseline(t *testing.T) {
 		previous := baseline{files: 100, damage: model.Damage{Suspected: damage}}
 		if pins := watchPins([]baseline{damaged, previous}, now); len(pins) != want {
 			t.Errorf("after %+v, the pins are %+v, want %d", previous, pins, want)
+		}
+	}
+}
+
+func TestDisplaced_BoundsTheAlarmsAndKeepsEachFirst(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 200 {
+		var open, firsts []newPin
+		hasEvidence := false
+		for i := range 60 {
+			pin := newPin{Snapshot: btrfs.UUID{byte(i)}, Pin: model.Pin{Files: 100, Lost: 1 + random.Int64N(100)}}
+			if random.IntN(10) == 0 {
+				pin.Scrambled = 20
+			}
+			if i <= model.MaxAlarms || (pin.Scrambled > 0 && !hasEvidence) {
+				firsts = append(firsts, pin)
+				hasEvidence = hasEvidence || (i >= model.MaxAlarms && pin.Scrambled > 0)
+			}
+			open = append(open, pin)
+			ended := displaced(open)
+			open = slices.DeleteFunc(open, func(p newPin) bool { return slices.Contains(ended, p) })
+			lacksFirst := slices.ContainsFunc(firsts, func(p newPin) bool { return !slices.Contains(open, p) })
+			if len(open) > 11 || lacksFirst || open[len(open)-1] != pin {
+				t.Fatalf("after %d alarms, the open ones are %+v", i+1, open)
+			}
 		}
 	}
 }

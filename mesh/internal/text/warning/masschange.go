@@ -142,7 +142,27 @@ func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) []string {
 	if latest.HasEvidence() {
 		return []string{restore, svc.acknowledgeLatest(at)}
 	}
-	return given(at.diff(a), restore, svc.acknowledgeLatest(at), at.routine)
+	hints := []string{at.diffOfLargest(a), restore, svc.acknowledgeLatest(at)}
+	if at.node.Parent() == nil { // the answer for a share covers its parts
+		hints = append(hints, at.routine)
+	}
+	return given(hints...)
+}
+
+// diffOfLargest is like diff for the largest change of the latest incident. fallback is an alarm of at.
+func (at alarmPlace) diffOfLargest(fallback model.Alarm) string {
+	latest := at.changes.Latest().Open()
+	hint, largest := at.diff(fallback), int64(-1)
+	for _, other := range at.others {
+		for _, a := range other.alarms {
+			hasAlarm := func(c incident.Change) bool { return c.Name == other.share && slices.Contains(c.Alarms, a) }
+			if a.Lost > largest && other.source == at.source && slices.ContainsFunc(latest, hasAlarm) {
+				hint = other.diff(a)
+				largest = a.Lost
+			}
+		}
+	}
+	return hint
 }
 
 // outermost leaves out the subvolumes that are inside another one of shares.
