@@ -65,7 +65,7 @@ func (d *drill) failBackAfterRansomware() {
 			good[s] = without(s.files, without(s.files, d.liveFiles(s)))
 		}
 	}
-	d.encryptFiles()
+	d.encryptFiles(d.protectedFiles())
 	d.snapshotShares()
 	d.switchOn(d.source)
 	if !d.failBack("--all") {

@@ -30,7 +30,8 @@ func (d *drill) wipeBetweenTools() {
 	d.rollBackAlarmed(share)
 }
 
-// attackNewPart encrypts a converted folder while no policy gives the new part a task.
+// attackNewPart overwrites a converted folder while no policy gives the new part a task. The files stay readable, so only
+// their number reveals the attack.
 func (d *drill) attackNewPart() {
 	const (
 		share = "clients"
@@ -57,9 +58,11 @@ func (d *drill) attackNewPart() {
 	d.rollBackAlarmed(share)
 }
 
-// rollBackAlarmed follows docs/ransomware.md for one share.
+// rollBackAlarmed follows docs/ransomware.md for one share, whose alarm has no evidence.
 func (d *drill) rollBackAlarmed(share string) {
-	if d.do(d.live, "rollback", share, "--before-alarm") {
+	warning := d.awaitNeutralAlarm(share)
+	d.lookAtChanges(warning)
+	if d.pasteRollback(warning) {
 		d.acknowledgeAlarms()
 	}
 }

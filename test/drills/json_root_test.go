@@ -50,6 +50,12 @@ type (
 		Text    string   `json:"text"`
 		Shares  []string `json:"shares"`
 		Hints   []string `json:"hints"`
+		Alarms  []alarm  `json:"alarms"`
+	}
+	alarm struct {
+		Share     string `json:"share"`
+		Scrambled int    `json:"scrambled"`
+		Earlier   bool   `json:"earlier"`
 	}
 	policy struct {
 		Name string `json:"policy"`

@@ -91,6 +91,7 @@ const (
 	wipedBetweenTools trouble = "wiped-between-tools"
 	newPartAttacked   trouble = "new-part-attacked"
 	setUpRepeated     trouble = "set-up-repeated"
+	falseAlarmFirst   trouble = "false-alarm-first"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -108,7 +109,7 @@ var (
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 		historyShort,
-		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated,
+		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst,
 	}
 )
 
@@ -270,5 +271,6 @@ var (
 		{vaultDisk, plain, lostWhileCopying},
 		{vaultDisk, plain, setUpRepeated},
 		{rockstor, converted, standInDeleted},
+		{quickStart, plain, falseAlarmFirst},
 	}
 )

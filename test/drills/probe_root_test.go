@@ -102,6 +102,9 @@ func (d *drill) preview(a advice, on *appliance, args []string) ([]touchedShare,
 	if err != nil {
 		return nil, err
 	}
+	if a.is("snapshot acknowledge") {
+		touched = on.withSharesOfTasks(touched)
+	}
 	d.note("audit: %s (exit %d) touches %v", hint{on.name, args}, r.exit, touched)
 	if a.rank == alternative && r.exit != exitUsage && strings.Contains(r.stderr, `"hints"`) {
 		return touched, nil

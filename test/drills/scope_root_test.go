@@ -54,6 +54,17 @@ func sharesIn(value any) []touchedShare {
 	return shares
 }
 
+// withSharesOfTasks resolves the answer of a snapshot command, which repeats the name of a task if it was given one.
+func (a *appliance) withSharesOfTasks(touched []touchedShare) []touchedShare {
+	resolved := slices.Clone(touched)
+	for _, t := range a.status().Tasks {
+		if i := slices.Index(touched, touchedShare{Share: t.Name}); i >= 0 {
+			resolved[i].Share = t.Share
+		}
+	}
+	return resolved
+}
+
 // onlyChangesSettings reports whether a value is the history of a share that gets new settings, and loses no snapshot.
 func onlyChangesSettings(value map[string]any) bool {
 	places, _ := value["places"].([]any)

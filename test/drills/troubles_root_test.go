@@ -3,6 +3,8 @@
 package drills
 
 import (
+	"crypto/sha256"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,6 +62,7 @@ var troubleScripts = map[trouble]func(*drill){
 	wipedBetweenTools: (*drill).wipeBetweenTools,
 	newPartAttacked:   (*drill).attackNewPart,
 	setUpRepeated:     (*drill).repeatSetUp,
+	falseAlarmFirst:   (*drill).sufferAttackAfterChore,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.
@@ -96,18 +99,23 @@ func (d *drill) loseFolder() {
 
 // sufferRansomware encrypts the protected subvolumes, and follows docs/ransomware.md.
 func (d *drill) sufferRansomware() {
-	d.encryptFiles()
+	d.encryptFiles(d.protectedFiles())
 	d.sync()
 	d.awaitAlarms(d.subvolumes, d.places...)
+	warning := d.awaitAccusation(d.shares()...)
 	d.work()
-	if d.do(d.live, "rollback", "--before-alarm") {
+	if d.pasteRollback(warning) {
 		d.acknowledgeAlarms()
 	}
 }
 
-func (d *drill) encryptFiles() {
-	for _, path := range d.protectedFiles() {
-		d.must(os.WriteFile(path+".locked", []byte(contentOf(path)), 0o644))
+// encryptFiles replaces each file by random bytes under a new name.
+func (d *drill) encryptFiles(paths []string) {
+	for _, path := range paths {
+		noise := make([]byte, len(contentOf(path)))
+		_, err := rand.NewChaCha8(sha256.Sum256([]byte(filepath.Base(path)))).Read(noise)
+		d.must(err)
+		d.must(os.WriteFile(path+".locked", noise, 0o644))
 		d.must(os.Remove(path))
 	}
 	d.writeOffLosses()
