@@ -80,6 +80,8 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"acknowledge-snapshot": (*Server).acknowledgeSnapshot,
 	"acknowledge-newer":    (*Server).acknowledgeNewerWork,
 	"acknowledge-all":      (*Server).acknowledgeAll,
+	"routine":              (*Server).declareRoutine,
+	"end-routine":          (*Server).endRoutine,
 	"guard":                (*Server).setGuard,
 
 	"add-policy":    (*Server).addPolicy,

@@ -37,7 +37,7 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 		if last.Error != nil {
 			return outcome{}, last.Error
 		}
-		result := outcome{Notice: "Everything was copied", Hints: slices.Concat(last.Warnings, last.Next)}
+		result := outcome{Notice: "Everything was copied", Hints: slices.Concat(last.Warnings, last.Next), IsWarning: len(last.Warnings) > 0}
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
 		if len(last.Disabled) > len(last.Returned) || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"

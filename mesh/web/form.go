@@ -46,10 +46,20 @@ type outcome struct {
 	Files   []string // sentences that name files, shown as they are
 	Details []string // may be sentences of the daemon
 	Hints   []string // what may follow
+	// IsWarning means that the work is done, but Hints has a warning.
+	IsWarning bool
 	// Invitation is a line for another appliance. It contains a secret, so a job must not return one.
 	Invitation string
 	next       string // page to show; empty for the one that offered the action
 	leadsOn    bool   // next is a further step, which the set-up must not skip
+}
+
+// Tone returns the colour of the result.
+func (o outcome) Tone() tone {
+	if o.IsWarning {
+		return warn
+	}
+	return good
 }
 
 func done(format string, args ...any) outcome { return outcome{Notice: fmt.Sprintf(format, args...)} }

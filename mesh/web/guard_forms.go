@@ -25,44 +25,65 @@ func (s *Server) setGuard(r *http.Request) (*form, error) {
 	}, nil
 }
 
+// acknowledgementOf returns the source and the shares that a link names. The parameter "only" has one share per line.
+func acknowledgementOf(r *http.Request) control.Acknowledge {
+	shares, _ := lines("", param(r, "only")) // it accepts all text
+	return control.Acknowledge{Shares: shares, From: param(r, "from")}
+}
+
+// acknowledgeOn returns the hint that ends the warnings of a target about some local shares. No shares mean all.
+func (s *Server) acknowledgeOn(holder string, shares []string) string {
+	return shell.Command("on %s: ", holder) + acknowledgeHint(s.API.Name(), shares)
+}
+
 func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
-	req := control.Acknowledge{From: param(r, "from")}
+	req := acknowledgementOf(r)
 	return &form{
 		Title: "End the warning on " + s.API.Name() + "?", Button: "End the warning",
 		Intro: []string{"Do this if you made the mass change yourself, or have rolled it back."},
 		explain: func(ctx context.Context) (*consequences, error) {
-			would, err := s.API.Acknowledge(ctx, control.Acknowledge{From: req.From, Dry: dryRun})
+			would, err := s.API.Acknowledge(ctx, control.Acknowledge{Shares: req.Shares, From: req.From, Dry: dryRun})
 			if err != nil {
 				return nil, err
 			}
-			return s.acknowledgementPlan(would)
+			return s.acknowledgementPlan(would, req.Shares)
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
 			result := done("Ended the warning about %s.", s.plain(someNames(sharecount.WithoutParts(ended.Shares, ended.Parts))))
 			result.Details = remainingWarnings(ended)
 			result.Hints = ended.Undecided
+			if len(req.Shares) > 0 { // the overview offers only to end all warnings there
+				for _, holder := range ended.Elsewhere {
+					result.Hints = append(result.Hints, s.acknowledgeOn(holder, req.Shares))
+				}
+			}
 			return result, err
 		},
 	}, nil
 }
 
-func (s *Server) acknowledgementPlan(would control.Acknowledged) (*consequences, error) {
+func (s *Server) acknowledgementPlan(would control.Acknowledged, named []string) (*consequences, error) {
 	shares := would.Shares
 	if len(shares) == 0 {
 		refusal := control.Usage("there is no such warning that %s can end.", s.API.Name())
 		for _, holder := range would.Elsewhere {
-			refusal = refusal.Hint(shell.Command("on %s: sudo btrmesh acknowledge --from %s", holder, s.API.Name()))
+			refusal = refusal.Hint(s.acknowledgeOn(holder, named))
 		}
 		return nil, refusal
 	}
 	return &consequences{
-		Changes: []string{s.API.Name() + " stops warning about " + strings.Join(sharecount.WithoutParts(shares, would.Parts), ", ") + "."},
-		Kept: append([]string{"The restore points from before the change stay pinned for at least a week."},
-			remainingWarnings(would)...),
+		Changes:  []string{s.endedWarnings(would)},
+		Kept:     append([]string{keptAfterAcknowledgement}, remainingWarnings(would)...),
 		Undo:     "The warning does not return, but you can still roll a share back from its page.",
 		identity: shares,
 	}, nil
+}
+
+const keptAfterAcknowledgement = "The restore points from before the change stay pinned for at least a week."
+
+func (s *Server) endedWarnings(would control.Acknowledged) string {
+	return s.API.Name() + " stops warning about " + strings.Join(sharecount.WithoutParts(would.Shares, would.Parts), ", ") + "."
 }
 
 func remainingWarnings(a control.Acknowledged) (list []string) {

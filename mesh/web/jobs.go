@@ -61,13 +61,15 @@ func (j *job) Tone() tone {
 	case result.Error != nil:
 		return bad
 	default:
-		return good
+		return result.Tone()
 	}
 }
 
 // isPlainSuccess reports whether the job has ended and needs no further attention.
 func (j *job) isPlainSuccess() bool {
-	return j.Tone() == good && j.Operation().Warning == "" && j.Operation().Next == nil
+	result := j.Result()
+	isSuccess := result != nil && !result.Interrupted && result.Error == nil
+	return isSuccess && j.Operation().Warning == "" && j.Operation().Next == nil
 }
 
 // follow records the progress of an operation and returns its error.

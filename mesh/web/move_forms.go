@@ -83,7 +83,7 @@ var rollbackTexts = map[string]struct{ title, intro, button, job, notice string 
 	},
 	stateBeforeAlarm: {
 		title:  "Roll back to before the mass change?",
-		intro:  "First disconnect the computer that did it, or it can happen again. You can undo the rollback.",
+		intro:  "If you did not make the change, first disconnect the computer that did. You can undo the rollback.",
 		button: "Roll back", job: "Rolling back", notice: "The rollback is complete.",
 	},
 	stateUndo: {
@@ -121,9 +121,14 @@ func (s *Server) rollBack(r *http.Request) (*form, error) {
 	missing.Advanced = true
 	f.Fields = append(f.Fields, missing, noLimitField(&req.NoLimit))
 	selection := selectionOf(r.Form)
-	if len(selection.chosen) == 0 && len(selection.offered) == 0 && !req.BeforeAlarm {
+	if len(selection.chosen) == 0 && len(selection.offered) == 0 {
 		var err error
-		if selection.offered, err = s.replicatedShares(r.Context()); err != nil {
+		if req.BeforeAlarm {
+			selection.chosen, err = s.sharesOfLatestIncident(r.Context())
+		} else {
+			selection.offered, err = s.replicatedShares(r.Context())
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -134,6 +139,25 @@ func (s *Server) rollBack(r *http.Request) (*form, error) {
 		return s.API.Rollback(ctx, asked, send)
 	}
 	return s.shareForm(f, move{title: texts.job, notice: texts.notice, isRollback: true, isUndo: req.Undo}, selection, work), nil
+}
+
+// sharesOfLatestIncident returns the local shares that the latest incident has hit, as POOL:SHARE. A rollback without names would
+// also take those with an older alarm.
+func (s *Server) sharesOfLatestIncident(ctx context.Context) ([]string, error) {
+	st, err := s.API.Status(ctx, control.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	var shares []string
+	for _, c := range st.Causes {
+		for _, a := range c.Alarms {
+			if a.Source == st.Node.Appliance && a.Pool != "" && !a.Earlier {
+				shares = append(shares, a.Pool+":"+a.Share)
+			}
+		}
+	}
+	slices.Sort(shares)
+	return slices.Compact(shares), nil
 }
 
 // replicatedShares returns the local shares that have an enabled task, as POOL:SHARE.

@@ -42,7 +42,8 @@ func (v verdict) Icon() string {
 }
 
 func (s *Server) overview(r *http.Request) (any, error) {
-	st, err := s.API.Status(r.Context(), control.StatusRequest{})
+	// The cards may name files, because every user who is logged in can browse them.
+	st, err := s.API.Status(control.WithAccess(r.Context(), control.Change), control.StatusRequest{})
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +71,7 @@ func (l locale) overviewOf(st control.Status, vaults []control.Vault) overview {
 	for _, c := range st.Causes {
 		isPartOfSetUp := o.IsNew && c.Code == codeNoChannel
 		if !c.Expected && !isPartOfSetUp { // the verdict describes first copies
-			cards = append(cards, l.causeCardOf(c, st))
+			cards = append(cards, l.cardsOf(c, st)...)
 		}
 	}
 	slices.SortStableFunc(cards, func(a, b causeCard) int { return seq.TrueFirst(a.Tone != idle, b.Tone != idle) })

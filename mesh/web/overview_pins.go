@@ -79,6 +79,14 @@ func pinStateOf(a control.Alarm, history []control.Snapshot) pinState {
 	return state
 }
 
+// ShownAdvice omits the promise that the files can be restored if their restore point is damaged.
+func (c causeCard) ShownAdvice() string {
+	if m := c.MassChange; m != nil && m.pins == pinsDamaged && !m.HasEvidence {
+		return ""
+	}
+	return c.Advice
+}
+
 // Assurance says whether the owner still has the files.
 func (m *massChange) Assurance() standing {
 	switch m.pins {

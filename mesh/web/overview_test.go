@@ -74,9 +74,38 @@ func TestOverview_RemediesLeadToTheirAppliance(t *testing.T) {
 		"on nas-b: sudo btrmesh acknowledge --from nas-a",
 		"on nas-c: sudo btrmesh acknowledge --from nas-a",
 	}}}
-	wantInOrder(t, renderOverview(t, st), "Many files in docs were", "1,500", "pinned on nas-b", "/files/changes?from=S",
+	wantInOrder(t, renderOverview(t, st), "1,500 files in docs were", "1,500", "pinned on nas-b", "/files/changes?from=S",
 		`href="/?do=rollback&amp;state=alarm"`, `href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`,
 		"The web UI of nas-c cannot be opened from here", "sudo btrmesh acknowledge")
+}
+
+func TestMassChange_CountsTheLatestChangeOfAShare(t *testing.T) {
+	now := time.Date(2026, 12, 17, 14, 0, 0, 0, time.UTC)
+	old := control.Alarm{Source: "nas-a", Pool: "tank", Share: "docs", Holder: "nas-a", Snapshot: "OLD", Files: 900, Lost: 800}
+	old.TakenAt = now.AddDate(0, -2, 0)
+	for want, scrambled := range map[string]int64{"60 files in docs were deleted": 0, "Possible ransomware": 20} {
+		latest := old
+		latest.Snapshot = "NEW"
+		latest.TakenAt = now
+		latest.Lost = 60
+		latest.Scrambled = scrambled
+		st := statusOf(1, 1)
+		st.Causes = []control.Cause{{Level: control.Degraded, Alarms: []control.Alarm{old, latest}}}
+		wantInOrder(t, renderOverview(t, st), want, "from=NEW", "<b>60</b>", "The earliest is from today at 14:00")
+	}
+}
+
+func TestMassChange_EarlierAttackStaysUrgent(t *testing.T) {
+	st := statusOf(1, 1)
+	st.Causes = []control.Cause{{Level: control.Degraded, Alarms: []control.Alarm{
+		{Source: "nas-a", Pool: "tank", Share: "docs", Holder: "nas-a", Files: 90, Lost: 80, Scrambled: 20, Earlier: true},
+		{Source: "nas-a", Pool: "tank", Share: "scans", Holder: "nas-a", Files: 40, Lost: 40},
+	}}}
+	got := renderOverview(t, st)
+	wantInOrder(t, got, "cause warn", "40 files in scans", "cause bad", "Another open warning: Possible ransomware: files in docs")
+	if strings.Contains(got, "do=routine&amp;from=nas-a&amp;only=docs") {
+		t.Error("the page offers to call an attack normal")
+	}
 }
 
 func TestMassChange_PromisesOnlyIntactRestorePoints(t *testing.T) {
@@ -98,6 +127,10 @@ func TestMassChange_PromisesOnlyIntactRestorePoints(t *testing.T) {
 		})
 		if got := m.Assurance(); got.Tone != c.want || strings.Contains(got.Word, "music") {
 			t.Errorf("%s: got %v, want the tone %s", name, got, c.want)
+		}
+		card := causeCard{Advice: "They can be restored.", MassChange: &m}
+		if got := card.ShownAdvice(); (got == "") != (c.want == bad) {
+			t.Errorf("%s: the advice is %q", name, got)
 		}
 	}
 }

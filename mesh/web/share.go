@@ -26,6 +26,8 @@ type sharePage struct {
 	Places   []sharePlace
 	Space    spaceCard
 	Folders  *foldersCard
+
+	RoutineLimit int64 // see routineLimit
 }
 
 // shareContent is the part of the page for which other appliances are asked.
@@ -60,6 +62,9 @@ func (s *Server) share(r *http.Request) (any, error) {
 	shown.Places = withRemoteLinks(shown.Places, appliances)
 	shown.Space = s.spaceOf(r.Context(), family, shown.Places)
 	shown.Folders = s.foldersOf(of, shown.Places, param(r, sizesParam))
+	if of.isGuarded() {
+		shown.RoutineLimit = s.shownRoutineLimit(r, of.Address)
+	}
 	return shown, nil
 }
 

@@ -99,6 +99,8 @@ func (l locale) describePin(place string, pin control.Pin) string {
 	switch {
 	case pin.Note != "":
 		return text + ": " + pin.Note
+	case pin.Routine:
+		return text + " because of a routine change"
 	case pin.Kind == control.PinGuard:
 		return text + " because of a mass change"
 	case pin.Kind == control.PinUndo:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 )
@@ -20,16 +21,22 @@ func (s *Server) snapshotField(snapshots []control.Snapshot, to *string) *field 
 	l := s.locale()
 	for i, snap := range snapshots {
 		label := capital(l.whenAmong(len(snapshots), i, func(i int) time.Time { return snapshots[i].TakenAt }))
-		if slices.ContainsFunc(snap.Copies, hasGuardPin) {
+		switch pins := guardPins(snap); {
+		case slices.ContainsFunc(pins, func(pin control.Pin) bool { return !pin.Routine }):
 			label += " (before a mass change)"
+		case len(pins) > 0:
+			label += " (before a routine change)"
 		}
 		f.Options = append(f.Options, option{snap.Name, label})
 	}
 	return f
 }
 
-func hasGuardPin(c control.SnapshotCopy) bool {
-	return slices.ContainsFunc(c.Pins, func(pin control.Pin) bool { return pin.Kind == control.PinGuard })
+func guardPins(snap control.Snapshot) (pins []control.Pin) {
+	for _, c := range snap.Copies {
+		pins = append(pins, seq.Filter(c.Pins, func(pin control.Pin) bool { return pin.Kind == control.PinGuard })...)
+	}
+	return pins
 }
 
 // describeSnapshot names the snapshot of a request by its local time.

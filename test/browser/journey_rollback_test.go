@@ -56,7 +56,7 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	a.write(t, "music/new.ogg", "a good change")
 	page.press("Sync all now")
 	page.waitForText("3 of 4 shares are at risk")
-	page.waitForText("Many files in 3 shares were rewritten or deleted")
+	page.waitForText("80 files in 3 shares were deleted or rewritten")
 	page.waitForText("You still have your files as they were")
 	page.checkLayout("overview-incident")
 	page.click("See what changed")

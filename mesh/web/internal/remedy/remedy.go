@@ -50,6 +50,9 @@ func Of(hint string) Remedy {
 	if comment == step.NewVaultComment {
 		to = newVault
 	}
+	if to.label == Routine { // the label says the same
+		comment = ""
+	}
 	r.Label = to.label
 	r.Path = to.path(c)
 	r.Subject = cmp.Or(c.lookUp("1"), c.lookUp("from"))
@@ -68,7 +71,7 @@ type command struct {
 
 // switches are the flags of hints that take no value.
 var switches = strings.Fields("all before-alarm cancel check deep disabled dry-run failed forget full help late local-only lost " +
-	"overwrite read-data release resume skip-damaged allow-missing take-over test undo wait newer-work yes")
+	"overwrite read-data release resume routine skip-damaged allow-missing take-over test undo wait newer-work yes")
 
 // templates shows, by command, where hints have a word that stands for the user's choice. The same word in any other
 // position is a name.
@@ -151,9 +154,17 @@ func find(words []string) (command, route, bool) {
 		if lacksOperand := strings.Contains(r.url, "{1}") && c.lookUp("1") == ""; r.label == "" || lacksOperand {
 			return command{}, route{}, false
 		}
+		if strings.Contains(r.url, "{*}") && slices.ContainsFunc(c.operands, isAlteredInList) {
+			return command{}, route{}, false
+		}
 		return c, r, true
 	}
 	return command{}, route{}, false
+}
+
+// isAlteredInList reports whether a form, which reads one name per line, would take name for another.
+func isAlteredInList(name string) bool {
+	return strings.Contains(name, "\n") || strings.TrimSpace(name) != name
 }
 
 // lookUp returns the value of a variable of a route.

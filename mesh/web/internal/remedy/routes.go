@@ -9,8 +9,13 @@ type route struct {
 	url string
 }
 
-// Acknowledge is the label of the links that end an alarm.
-const Acknowledge = "This was me…"
+// Labels of the remedies for a mass change.
+const (
+	Changes     = "See what changed"
+	RollBackTo  = "Roll back to it…"
+	Acknowledge = "This was me…"
+	Routine     = "This is normal for this share…"
+)
 
 // Labels of the remedies that a page shows only once.
 const (
@@ -49,11 +54,12 @@ var routes = []route{
 	{"protect", "Protect…", "/?do=protect&share={*}"},
 
 	{"acknowledge --newer-work", "Give it up…", "/?do=acknowledge-newer&from={from}"},
-	{"acknowledge", Acknowledge, "/?do=acknowledge-all&from={from}"},
+	{"acknowledge --routine", Routine, "/?do=routine&from={from}&only={*}"},
+	{"acknowledge", Acknowledge, "/?do=acknowledge-all&from={from}&only={*}"},
 	{"rollback --before-alarm", "Roll back…", "/?do=rollback&state=alarm&shares={*}"},
 	{"rollback --undo", "Undo rollback…", "/?do=rollback&state=undo&shares={*}"},
 	{"rollback --resume", "Finish the rollback…", "/?do=rollback&state=resume&shares={*}"},
-	{"rollback --to", "Roll back to it…", "/?do=rollback&state=time&to={to}&shares={*}"},
+	{"rollback --to", RollBackTo, "/?do=rollback&state=time&to={to}&shares={*}"},
 	{"handover --for-good", "Leave for good…", "/?do=leave-shares&to={to}&shares={*}"},
 	{"handover", "Hand over…", "/?do=handover-shares&to={to}&shares={*}"},
 	{"failover --undo", "Undo failover…", "/?do=undo-failover&from={from}&shares={*}"},
@@ -164,6 +170,7 @@ var routes = []route{
 	{"snapshot acknowledge", Acknowledge, "/?do=acknowledge-snapshot&share={1}&snapshot={2}"},
 	{"snapshot delete --before", "Delete old restore points…", "/?do=delete-older&share={1}&before={before}"},
 	{"snapshot delete", "Delete the restore point…", "/?do=delete-snapshot&share={1}&snapshot={2}"},
+	{"snapshot diff", Changes, "/files/changes?share={1}&from={2}"},
 	{"snapshot list", "See the restore points", "/snapshots?share={1}"},
 	{"snapshot pin", "Pin…", "/?do=pin&share={1}&snapshot={2}&for={for}&note={note}"},
 	{"snapshot unpin", "Unpin…", "/?do=unpin&share={1}&snapshot={2}"},

@@ -1,0 +1,156 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+// routineTimeout limits the time for which a page waits to learn of a routine.
+const routineTimeout = 2 * time.Second
+
+// routineLimit returns the largest loss that raises no alarm in a share or replica because the owner has called it normal,
+// or zero. The status of a share has this too, but it asks all appliances and measures the share.
+func (s *Server) routineLimit(ctx context.Context, address string) (int64, error) {
+	would, err := s.API.SetGuard(ctx, control.SetGuard{Replica: address, Guard: "100%", Dry: dryRun})
+	return would.RoutineFiles, err
+}
+
+// shownRoutineLimit is like routineLimit, for a page that is useful without it. Live updates leave that part of the page alone.
+func (s *Server) shownRoutineLimit(r *http.Request, address string) int64 {
+	if isLiveUpdate(r) {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), routineTimeout)
+	defer cancel()
+	limit, err := s.routineLimit(ctx, address)
+	if err != nil {
+		s.Log.Debug("routine not read", "share", address, "err", err)
+	}
+	return limit
+}
+
+func (s *Server) declareRoutine(r *http.Request) (*form, error) {
+	req := acknowledgementOf(r)
+	req.Routine = true
+	if len(req.Shares) == 0 {
+		return nil, control.Usage("this link names no share.")
+	}
+	which := strings.Join(req.Shares, ", ")
+	return &form{
+		Title: "Are such changes normal for " + which + "?", Button: "Treat them as normal",
+		Intro: []string{"Do this if you often empty or rewrite much of the share, as with a folder for scans or a database."},
+		explain: func(ctx context.Context) (*consequences, error) {
+			trial := req
+			trial.Dry = dryRun
+			would, err := s.API.Acknowledge(ctx, trial)
+			if err != nil {
+				return nil, err
+			}
+			return s.routinePlan(would), nil
+		},
+		submit: func(ctx context.Context) (outcome, error) {
+			made, err := s.API.Acknowledge(ctx, req)
+			result := done("%s now treats such changes in %s as normal.", s.API.Name(), which)
+			for _, routine := range made.Routines {
+				result.Files = append(result.Files, say.Routine(routine))
+				for _, hint := range routine.Next {
+					result.Hints = append(result.Hints, "each target decides for itself, "+hint)
+				}
+			}
+			return result, err
+		},
+	}, nil
+}
+
+func (s *Server) routinePlan(would control.Acknowledged) *consequences {
+	plan := &consequences{Undo: "Choose Warn again on the page of the share."}
+	if len(would.Shares) > 0 {
+		plan.Changes = []string{s.endedWarnings(would)}
+		plan.Kept = []string{keptAfterAcknowledgement}
+	}
+	plan.Kept = append(plan.Kept, "From now on, the restore point from before the latest such change is pinned for a week.")
+	for _, routine := range would.Routines {
+		plan.Changes = append(plan.Changes, say.Routine(routine))
+	}
+	if slices.ContainsFunc(would.Routines, func(r control.Routine) bool { return len(r.Next) > 0 }) {
+		plan.Kept = append(plan.Kept, "Each target keeps warning until you give it the same answer. The next page leads there.")
+	}
+	plan.identity = plan.Changes
+	return plan
+}
+
+func (s *Server) endRoutine(r *http.Request) (*form, error) {
+	of, err := s.routineOwner(r.Context(), param(r, "replica"))
+	if err != nil {
+		return nil, err
+	}
+	req := control.SetGuard{Replica: of.Address, Guard: control.GuardDefault}
+	return &form{
+		Title: "Warn again about mass changes in " + of.Share + "?", Button: "Warn again",
+		explain: func(ctx context.Context) (*consequences, error) {
+			would, err := s.API.SetGuard(ctx, control.SetGuard{Replica: req.Replica, Guard: req.Guard, Dry: dryRun})
+			if err != nil {
+				return nil, err
+			}
+			if !would.EndedRoutine {
+				return nil, control.Usage("%s treats no mass change in %s as normal.", s.API.Name(), of.Share)
+			}
+			changes := []string{s.API.Name() + " warns about every mass change in " + of.Share + " again."}
+			if setting := of.guardSetting(); setting != "" {
+				changes = append(changes, "Its mass-change guard, which is now set to "+setting+", returns to the default.")
+			}
+			return &consequences{
+				Changes: changes, Kept: []string{"All restore points and pins.", "The answers that you gave on other appliances."},
+				Undo: "At the next warning, choose “This is normal for this share”.", identity: changes,
+			}, nil
+		},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.SetGuard(ctx, req)
+			return done("%s warns about every mass change in %s again.", s.API.Name(), of.Share), err
+		},
+	}, nil
+}
+
+// routineOwner returns the outermost share with a routine around the named one, or else that one. Its answer covers its parts.
+func (s *Server) routineOwner(ctx context.Context, name string) (subject, error) {
+	all, err := s.subjects(ctx)
+	if err != nil {
+		return subject{}, err
+	}
+	owner, err := s.chooseSubject(all, name)
+	if err != nil {
+		return subject{}, err
+	}
+	for {
+		i := slices.IndexFunc(all, func(other subject) bool { return other.Address == owner.Outer })
+		if i < 0 || !all[i].isGuarded() {
+			return owner, nil
+		}
+		limit, err := s.routineLimit(ctx, all[i].Address)
+		if err != nil || limit == 0 {
+			return owner, err
+		}
+		owner = all[i]
+	}
+}
+
+func (of subject) isGuarded() bool { return of.Replica != nil || len(of.currentTasks()) > 0 }
+
+// guardSetting returns the subject's own setting of the mass-change guard, or "".
+func (of subject) guardSetting() string {
+	if of.Replica != nil {
+		return of.Replica.Guard
+	}
+	for _, t := range of.Tasks {
+		if t.Guard != "" {
+			return t.Guard
+		}
+	}
+	return ""
+}
