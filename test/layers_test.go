@@ -182,7 +182,8 @@ var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/test
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = slices.Concat(
 	inFolder("support", "event", "operation", "contact", "clock"),
-	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "loss", "incident", "health", "advice", "placement"),
+	inFolder("facts", "lifecycle", "shares", "catalog", "coverage", "inventory", "sharetree", "loss", "incident", "health", "advice",
+		"placement"),
 	inFolder("facts", "effective"),
 	inFolder("facts", "ignored"),
 	inFolder("facts", "traffic", "progress"),

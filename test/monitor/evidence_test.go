@@ -120,6 +120,26 @@ func TestEvidence_FindsAnAttackOnOneFolderOfALargeShare(t *testing.T) {
 }
 
 //test:full
+func TestEvidence_TheRollbackOfItsFolderRaisesNoFurtherAlarm(t *testing.T) {
+	withHomes(t, func(a, b *meshtest.Member) {
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		a.WantSynced()
+		save(a, "scans", encrypted("inbox", 0, 30))
+		time.Sleep(time.Minute)
+		a.RollBack("scans/inbox", massChangeOn(a).Alarms[0].Snapshot)
+		acknowledge(a, "scans")
+		acknowledge(b, "scans@nas-a")
+		a.WantSynced()
+		time.Sleep(time.Minute)
+		wantNoAlarm(a, b)
+
+		save(a, "scans", encrypted("inbox", 0, 30))
+		wantAlarms(a, 1)
+	})
+}
+
+//test:full
 func TestEvidence_AChoreGetsNeutralWords(t *testing.T) {
 	withHomes(t, func(a, b *meshtest.Member) {
 		synced := save(a, "scans", letters("inbox", 0, 12, "second"))

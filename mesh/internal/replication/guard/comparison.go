@@ -16,7 +16,7 @@ type comparison struct {
 	pool    *pools.Pool
 	rules   rules
 	earlier []catalog.Entry // oldest first; store keeps their pins current
-	snap    model.Snapshot
+	snap    catalog.Entry
 
 	request func(before btrfs.UUID) btrfs.CountRequest // compares an earlier snapshot with snap
 }
@@ -36,8 +36,11 @@ func (c comparison) judge(ctx context.Context, baselines []baseline, seen sample
 		return verdict{}, nil
 	}
 	v := verdict{pins: decide(c.rules, baselines, seen, c.Now()), isAttack: seen.isEvidence}
+	if !seen.isEvidence {
+		return c.excuseFolderReturn(ctx, v)
+	}
 	attack, isOpen := c.openAttack()
-	if !seen.isEvidence || !isOpen {
+	if !isOpen {
 		return v, nil
 	}
 	changes, err := c.pool.CountChanges(ctx, c.request(attack.Snapshot))
@@ -84,7 +87,7 @@ func (c comparison) store(v verdict) error {
 		if (exists && !existing.Routine) || (isCompanion && isBeyondLimit) {
 			continue
 		}
-		if err := c.put(pin.Snapshot, pin.seenIn(c.snap)); err != nil {
+		if err := c.put(pin.Snapshot, pin.seenIn(c.snap.Snapshot)); err != nil {
 			return err
 		}
 	}

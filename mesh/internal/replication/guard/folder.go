@@ -139,6 +139,6 @@ func (r review) compareFolder(ctx context.Context, folder convertedFolder, part 
 		return nil
 	}
 	entries[i].Pins = withoutGuardPin(entries[i].Pins) // the alarm replaces the pin of the conversion
-	c := r.compare(entries, entries[len(entries)-1].Snapshot)
+	c := r.compare(entries, entries[len(entries)-1])
 	return c.store(r.withoutAnswered(verdict{pins: alarmPins([]baseline{b}, r.Now())}, c))
 }

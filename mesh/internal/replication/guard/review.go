@@ -195,7 +195,7 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		return fmt.Errorf("list its records: %w", fs.ErrNotExist)
 	}
 	entries = entries[:position+1]
-	c := r.compare(entries[:position], entries[position].Snapshot)
+	c := r.compare(entries[:position], entries[position])
 	c.request = func(before btrfs.UUID) btrfs.CountRequest {
 		then, _ := readTally(r.pool, r.replica, c.entry(before).Received) // without it, the comparison only takes longer
 		isChained := then != nil && then.Chain == t.Chain
@@ -236,7 +236,7 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	return nil
 }
 
-func (r review) compare(earlier []catalog.Entry, snap model.Snapshot) comparison {
+func (r review) compare(earlier []catalog.Entry, snap catalog.Entry) comparison {
 	return comparison{Deps: r.Deps, pool: r.pool, rules: r.rules, earlier: earlier, snap: snap}
 }
 
@@ -280,7 +280,7 @@ func (r review) withoutAnswered(v verdict, c comparison) verdict {
 	}
 	pin := &v.pins[i]
 	if r.Inventory.IsAcknowledged(model.Alarm{PinnedAt: c.entry(pin.Snapshot).Point(), SeenAt: c.snap.Point(), Scrambled: pin.Scrambled}) {
-		pin.Pin = pin.seenIn(c.snap)
+		pin.Pin = pin.seenIn(c.snap.Snapshot)
 		pin.Alarm = false
 	}
 	return v

@@ -1,7 +1,9 @@
 package guard
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -45,6 +47,32 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 		}
 	}
 	return false, nil
+}
+
+// excuseFolderReturn returns v without its alarm if the change has only brought back the folder of an earlier alarm. The
+// rollback of a folder is not declared in its snapshots.
+func (c comparison) excuseFolderReturn(ctx context.Context, v verdict) (verdict, error) {
+	i := slices.IndexFunc(v.pins, newPin.isAlarm)
+	if i < 0 || !v.pins[i].Traces.IsConfined || len(seq.Filter(c.earlier, hasGuardPin)) >= maxGuardPins {
+		return v, nil
+	}
+	hadFolder := func(earlier newPin) bool {
+		folder := btrfs.Directories{Paths: []string{earlier.Traces.Folder}}
+		return earlier.Traces.IsConfined && folder.Contains(v.pins[i].Traces.Folder) && earlier.Snapshot != v.pins[i].Snapshot
+	}
+	present := btrfs.Share{Name: c.snap.Name, ID: cmp.Or(c.snap.Received.ID, c.snap.Source.ID), UUID: c.snap.Local}
+	for _, earlier := range c.pinsWhere(hadFolder) {
+		differences, err := c.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: present, To: earlier.Snapshot, Folder: earlier.Traces.Folder})
+		if err != nil {
+			return verdict{}, fmt.Errorf("compare a folder with its pinned state: %w", err)
+		}
+		if differences.Restored+differences.Replaced == 0 {
+			v.pins = withoutAlarm(v.pins)
+			v.pins[0].SeenAt = c.snap.Point() // it counts as acknowledged, for the places that cannot tell
+			return v, nil
+		}
+	}
+	return v, nil
 }
 
 func hasGuardPin(e catalog.Entry) bool {

@@ -102,14 +102,20 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	if lost(changes) == 0 || review.Lost < model.MinLostFiles {
 		return review, nil
 	}
-	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap.Snapshot, request: func(before btrfs.UUID) btrfs.CountRequest {
+	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.CountRequest {
 		return btrfs.CountRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved()}
 	}}
 	v, err := svc.judgeSource(ctx, c, keptBaselines(earlier, review, snap.Taken))
 	if err != nil || !v.isMassChange() {
 		return review, err
 	}
-	return model.Review{Files: review.Files, Series: snap.Local}, c.store(v)
+	if err := c.store(v); err != nil {
+		return model.Review{}, err
+	}
+	if _, err := svc.Inventory.Ask(ctx, svc.Inventory.Me); err != nil { // the local places would raise an alarm of their own
+		svc.Log.Warn("inventory not updated", "err", err)
+	}
+	return model.Review{Files: review.Files, Series: snap.Local}, nil
 }
 
 // keptBaselines chooses the baselines of a new snapshot among the earlier ones, because a source keeps none for that
