@@ -31,6 +31,7 @@ func attack(r *lab.Reader) btrfstest.Tree {
 	r.T.Helper()
 	share := filepath.Join(r.A.Pool.Path(), "photos")
 	lab.FillDocuments(r.T, share, "")
+	r.A.InPool(`for document in photos/doc*; do seq 2000 | dd of="$document" conv=notrunc status=none; done`) // makes them readable
 	r.A.Must("sync")
 	before := lab.DigestOf(r.T, share)
 	lab.FillDocuments(r.T, share, ".locked")
@@ -59,6 +60,26 @@ func TestGuide_Ransomware(t *testing.T) {
 	}
 	wantUnharmed(r, r.A, before)
 	wantHealthy(r, r.A, "second")
+}
+
+//test:full
+func TestGuide_RoutineChange(t *testing.T) {
+	t.Parallel()
+	r := lab.NewReader(t)
+	fileScans := func() {
+		r.A.InPool(`for i in $(seq 40); do seq 2000 >scans/$i; done`)
+		r.A.Must("sync")
+		r.A.InPool(`rm scans/*`)
+		r.A.Must("sync")
+	}
+	r.A.InPool(`btrfs subvolume create scans`)
+	fileScans()
+	r.B.AwaitWarning("guard.mass_change")
+	r.Follow(ransomwarePage, "If it was you")
+	r.B.Must("acknowledge", "scans", "--from", "nas-a", "--routine")
+	fileScans()
+	r.A.Must("status", "--check")
+	r.B.Must("status", "--check")
 }
 
 //test:full

@@ -1,25 +1,27 @@
 package demo
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/mesh/control"
 )
 
 // attack damages and renames every file of the share, and waits until both targets have raised the alarm.
 func (d *demo) attack(ctx context.Context) {
 	source := d.appliances[0]
-	for i := range model.MinLostFiles { // the guard ignores the loss of fewer
+	const letters = 20 // enough evidence for the guard, whatever else the share has
+	for i := range letters {
 		name := filepath.Join(source.share(), fmt.Sprintf("letter-%d.txt", i))
-		d.check(os.WriteFile(name, []byte("Written before the attack.\n"), 0o644))
+		d.check(os.WriteFile(name, bytes.Repeat([]byte("Written before the attack.\n"), 200), 0o644))
 	}
 	d.command(ctx, source, "sync")
 	d.healthy = d.digest(ctx, "share   "+shareName+" on "+source.name, source.share(), "")
@@ -50,7 +52,8 @@ func encrypt(name string) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(rand.Text())
+	const encryptedBytes = 4096
+	_, err = io.CopyN(f, rand.Reader, encryptedBytes)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
@@ -79,7 +82,7 @@ func (a *appliance) awaitAlarm(ctx context.Context) error {
 // rollBack reverses the attack, checks the share and its copies, and ends the alarms.
 func (d *demo) rollBack(ctx context.Context) {
 	source, targets := d.appliances[0], d.appliances[1:]
-	d.command(ctx, source, "rollback --before-alarm --yes")
+	d.command(ctx, source, "rollback "+shareName+" --before-alarm --yes")
 	d.digest(ctx, "share   "+shareName+" on "+source.name, source.share(), d.healthy)
 	d.update(ctx)
 	d.compare(ctx, source, targets...)
