@@ -197,11 +197,8 @@ func routineHints(card causeCard) (hints []string) {
 
 // acknowledgeHint returns the command that ends the warnings about some shares of a source. No shares mean all.
 func acknowledgeHint(source string, shares []string) string {
-	hint := "sudo btrmesh acknowledge"
-	for _, share := range shares {
-		hint += shell.Command(" %s", share)
-	}
-	return hint + shell.Command(" --from %s", source)
+	command := strings.TrimSpace("sudo btrmesh acknowledge " + shell.Words(shares))
+	return command + shell.Command(" --from %s", source)
 }
 
 func alarmedShares(alarms []control.Alarm) (names []string) {

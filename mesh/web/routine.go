@@ -15,7 +15,8 @@ import (
 const routineTimeout = 2 * time.Second
 
 // routineLimit returns the largest loss that raises no alarm in a share or replica because the owner has called it normal,
-// or zero. The status of a share has this too, but it asks all appliances and measures the share.
+// or zero. The preview of any percentage reports it. So does the status of a share, but that asks all appliances and measures
+// the share.
 func (s *Server) routineLimit(ctx context.Context, address string) (int64, error) {
 	would, err := s.API.SetGuard(ctx, control.SetGuard{Replica: address, Guard: "100%", Dry: dryRun})
 	return would.RoutineFiles, err

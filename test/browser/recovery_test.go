@@ -34,7 +34,7 @@ func (l lab) massChange() {
 	page.open(replicaPage)
 	page.waitForText("were deleted or rewritten")
 	page.click("Overview")
-	page.waitForText("20 files in photos on nas-a were deleted or rewritten")
+	page.waitForText("21 files in photos on nas-a were deleted or rewritten") // the album and the note
 	page.checkLayout("mass-change")
 	page.click("See what changed")
 	page.focus("#files", "Download album/19")
