@@ -14,7 +14,9 @@ func TestOf(t *testing.T) {
 		"on nas-b: sudo btrmesh acknowledge scans --from nas-a --routine  # if this is normal for it": {
 			On: "nas-b", Label: Routine, Subject: "scans", Path: "/?do=routine&from=nas-a&only=scans",
 		},
-		"sudo btrmesh snapshot diff tank:scans S":       {Label: Changes, Subject: "tank:scans", Path: "/files/changes?share=tank%3Ascans&from=S"},
+		"sudo btrmesh snapshot diff tank:scans S": {
+			Label: Changes, Subject: "tank:scans", Path: "/files/changes?share=tank%3Ascans&from=S",
+		},
 		"sudo btrmesh rollback 'tank:docs/ada ' --to S": {}, // the form would take the folder ada
 		"to undo it: sudo btrmesh rollback 'my docs' ./-x --undo": {
 			Text: "to undo it", Label: "Undo rollback…", Subject: "my docs", Path: "/?do=rollback&state=undo&shares=my+docs%0A-x",
