@@ -130,6 +130,9 @@ func runTaskShow(s *session) error {
 		if t.Guard != "" {
 			lines = append(lines, detail("guard", t.Guard))
 		}
+		if t.RoutineFiles > 0 {
+			lines = append(lines, detail("routine", say.Routine(control.Routine{Share: t.Share, Files: t.RoutineFiles})))
+		}
 		if t.Policy != "" {
 			lines = append(lines, detail("policy", t.Policy))
 		}

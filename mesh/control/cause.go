@@ -34,12 +34,14 @@ type Alarm struct {
 	TakenAt  time.Time `json:"taken_at,omitzero"`
 	Files    int64     `json:"files"`              // in that snapshot
 	Lost     int64     `json:"lost"`               // of those, deleted or rewritten
-	Reversed bool      `json:"reversed,omitempty"` // the share has since been rolled back
+	Reversed bool      `json:"reversed,omitempty"` // the share, or the only damaged folder, has since been rolled back
 
 	// Scrambled counts the sampled files that were replaced by unreadable ones. It is zero unless they are evidence of an attack.
 	Scrambled int64   `json:"scrambled,omitempty"`
 	Earlier   bool    `json:"earlier,omitempty"` // the share is not part of the latest incident
 	Traces    *Traces `json:"traces,omitempty"`  // only for those who may see the files, and only if this appliance has looked at them
+
+	PartOf string `json:"-"` // the outermost share around it that has an alarm too
 }
 
 // Traces says where a mass change happened. Its paths are relative to the share, and escaped as by EscapePath.

@@ -31,8 +31,9 @@ type Replica struct {
 
 	Relayed bool `json:"relayed,omitempty"` // its source forwards a replica
 
-	MassChange MassChange `json:"mass_change,omitzero"` // the earliest that is not acknowledged
-	Guard      string     `json:"guard,omitempty"`      // as in SetGuard; empty if its grant decides
+	MassChange   MassChange `json:"mass_change,omitzero"`    // the earliest that is not acknowledged
+	Guard        string     `json:"guard,omitempty"`         // as in SetGuard; empty if its grant decides
+	RoutineFiles int64      `json:"routine_files,omitempty"` // as in Routine.Files
 
 	// Unlike names, these identifiers are never changed or reused.
 	SourceID  certs.ID   `json:"source_id,omitzero"`

@@ -65,6 +65,7 @@ type Task struct {
 	LocalOnly      bool       `json:"local_only,omitempty"`      // it has no target and makes no copy
 	Relay          bool       `json:"relay,omitempty"`           // it forwards a replica
 	Guard          string     `json:"guard,omitempty"`           // of its share, as in SetGuard; empty if its places decide
+	RoutineFiles   int64      `json:"routine_files,omitempty"`   // of its share, as in Routine.Files
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
 

@@ -187,7 +187,7 @@ func routineHints(card causeCard) (hints []string) {
 		return nil
 	}
 	for _, share := range card.MassChange.Worst {
-		encloses := func(other lostFiles) bool { return strings.HasPrefix(share.Share, other.Share+"/") }
+		encloses := func(other lostFiles) bool { return other.Share == share.PartOf }
 		if !slices.ContainsFunc(card.MassChange.Worst, encloses) { // the answer for a share covers its parts
 			hints = append(hints, acknowledgeHint(share.Source, []string{share.Share})+" --routine")
 		}

@@ -44,8 +44,6 @@ type shownReplica struct {
 	Timeline   pointList
 	History    runHistory
 	Operations []control.Operation
-
-	RoutineLimit int64 // see routineLimit
 }
 
 func (s *Server) replica(r *http.Request) (any, error) {
@@ -57,7 +55,7 @@ func (s *Server) replica(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := shownReplica{Replica: replica, History: history, RoutineLimit: s.shownRoutineLimit(r, replica.Address)}
+	shown := shownReplica{Replica: replica, History: history}
 	shown.Operations = seq.Filter(s.API.Operations(), func(o control.Operation) bool { return o.Subject == replica.Address })
 	shown.Timeline, err = s.timelineOf(r, subject{Address: replica.Address, Replica: &replica})
 	return shown, err

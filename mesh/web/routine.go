@@ -5,33 +5,18 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
 
-// routineTimeout limits the time for which a page waits to learn of a routine.
-const routineTimeout = 2 * time.Second
-
-// routineLimit returns the largest loss that raises no alarm in a share or replica because the owner has called it normal,
-// or zero. The preview of any percentage reports it. So does the status of a share, but that asks all appliances and measures
-// the share.
-func (s *Server) routineLimit(ctx context.Context, address string) (int64, error) {
-	would, err := s.API.SetGuard(ctx, control.SetGuard{Replica: address, Guard: "100%", Dry: dryRun})
-	return would.RoutineFiles, err
-}
-
-// shownRoutineLimit is like routineLimit, for a page that is useful without it. Live updates leave that part of the page alone.
-func (s *Server) shownRoutineLimit(r *http.Request, address string) int64 {
-	if isLiveUpdate(r) {
-		return 0
+// routineLimit returns the largest loss that raises no alarm because the owner has called it normal, or zero.
+func (of subject) routineLimit() (limit int64) {
+	if of.Replica != nil {
+		return of.Replica.RoutineFiles
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), routineTimeout)
-	defer cancel()
-	limit, err := s.routineLimit(ctx, address)
-	if err != nil {
-		s.Log.Debug("routine not read", "share", address, "err", err)
+	for _, t := range of.currentTasks() {
+		limit = max(limit, t.RoutineFiles)
 	}
 	return limit
 }
@@ -130,18 +115,12 @@ func (s *Server) routineOwner(ctx context.Context, name string) (subject, error)
 	}
 	for {
 		i := slices.IndexFunc(all, func(other subject) bool { return other.Address == owner.Outer })
-		if i < 0 || !all[i].isGuarded() {
+		if i < 0 || all[i].routineLimit() == 0 {
 			return owner, nil
-		}
-		limit, err := s.routineLimit(ctx, all[i].Address)
-		if err != nil || limit == 0 {
-			return owner, err
 		}
 		owner = all[i]
 	}
 }
-
-func (of subject) isGuarded() bool { return of.Replica != nil || len(of.currentTasks()) > 0 }
 
 // guardSetting returns the subject's own setting of the mass-change guard, or "".
 func (of subject) guardSetting() string {

@@ -62,9 +62,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 	shown.Places = withRemoteLinks(shown.Places, appliances)
 	shown.Space = s.spaceOf(r.Context(), family, shown.Places)
 	shown.Folders = s.foldersOf(of, shown.Places, param(r, sizesParam))
-	if of.isGuarded() {
-		shown.RoutineLimit = s.shownRoutineLimit(r, of.Address)
-	}
+	shown.RoutineLimit = of.routineLimit()
 	return shown, nil
 }
 

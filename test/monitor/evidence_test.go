@@ -112,7 +112,11 @@ func TestEvidence_FindsAnAttackOnOneFolderOfALargeShare(t *testing.T) {
 		}
 		a.RollBack("homes/pc", massChangeOn(a).Alarms[0].Snapshot)
 		a.WantFile("homes", "pc/letter-7.txt", letters("pc", 7, 8, "first")["pc/letter-7.txt"])
-		a.WantSynced()
+		save(a, "homes", letters("laptop", 0, 3, "second"))
+		time.Sleep(time.Minute)
+		if cause := massChangeOn(a); !strings.Contains(cause.Text, "rolled back") || strings.Contains(cause.Hints[0], "rollback") {
+			t.Errorf("after the rollback of the folder, the cause is %q with the hints %q", cause.Text, cause.Hints)
+		}
 		acknowledge(b, "homes@nas-a")
 		a.WantSynced()
 		a.WantCondition("guard.mass_change", false)
@@ -128,6 +132,7 @@ func TestEvidence_TheRollbackOfItsFolderRaisesNoFurtherAlarm(t *testing.T) {
 		save(a, "scans", encrypted("inbox", 0, 30))
 		time.Sleep(time.Minute)
 		a.RollBack("scans/inbox", massChangeOn(a).Alarms[0].Snapshot)
+		a.Write("scans", map[string]string{"diary": "a client keeps writing"})
 		acknowledge(a, "scans")
 		acknowledge(b, "scans@nas-a")
 		a.WantSynced()
@@ -136,6 +141,23 @@ func TestEvidence_TheRollbackOfItsFolderRaisesNoFurtherAlarm(t *testing.T) {
 
 		save(a, "scans", encrypted("inbox", 0, 30))
 		wantAlarms(a, 1)
+	})
+}
+
+//test:full
+func TestEvidence_AReturnedFolderExcusesNoOtherLoss(t *testing.T) {
+	withHomes(t, func(a, b *meshtest.Member) {
+		save(a, "scans", letters("filed", 0, 30, "first"))
+		for name := range letters("inbox", 0, 30, "first") {
+			a.Check(a.Fake.RemoveFile("scans", name))
+		}
+		a.WantSynced()
+		save(a, "scans", letters("inbox", 0, 30, "first"))
+		acknowledge(b, "scans@nas-a")
+		save(a, "scans", letters("filed", 0, 30, "lost"))
+		time.Sleep(time.Minute)
+		wantAlarms(a, 1)
+		wantAlarms(b, 1)
 	})
 }
 

@@ -215,7 +215,7 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 		wantHints := []string{
 			"sudo btrmesh snapshot diff tank:photos 20000101T000500Z", "sudo btrmesh rollback tank:photos --before-alarm",
 			"on nas-b: sudo btrmesh acknowledge --from nas-a",
-			"on nas-b: sudo btrmesh acknowledge photos --from nas-a --routine  # if this is normal for it",
+			"sudo btrmesh acknowledge photos --from nas-a --routine  # if this is normal for it",
 		}
 		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints) {
 			a.T.Errorf("the hints are %q, want %q", hints, wantHints)

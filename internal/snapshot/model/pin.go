@@ -34,7 +34,8 @@ type Pin struct {
 	// Scrambled counts the sampled files that became unreadable. It is zero unless they are evidence of an attack.
 	Scrambled int64  `json:"scrambled,omitempty"`
 	Traces    Traces `json:"traces,omitzero"`
-	Routine   bool   `json:"routine,omitempty"` // the owner had called such changes normal, so there was no alarm
+	Routine   bool   `json:"routine,omitempty"`  // the owner had called such changes normal, so there was no alarm
+	Returned  bool   `json:"returned,omitempty"` // the folder of Traces has got all of its files back
 
 	Extra      bool `json:"extra,omitempty"`       // of a PinUndo: the snapshot was taken only for it
 	UniqueWork bool `json:"unique_work,omitempty"` // of a saved state: the takeover that replaced it lacked some of its work
@@ -90,6 +91,13 @@ type Alarm struct {
 
 	// Reversed means that the share has since been rolled back to the snapshot or further, in place or by a swap.
 	Reversed bool `json:"reversed,omitempty"`
+	Returned bool `json:"returned,omitempty"` // as in Pin; the rest of the share has continued
+}
+
+// IsUndone reports whether the lost files are back. others are the alarms about the same change, since not every place can
+// tell that a folder has returned.
+func (a Alarm) IsUndone(others []Alarm) bool {
+	return a.Reversed || slices.ContainsFunc(others, func(other Alarm) bool { return other.Returned && IsNearlyAll(other.Lost, a.Lost) })
 }
 
 // HasEvidence reports whether readable files were found replaced by unreadable ones.
@@ -114,7 +122,7 @@ func Alarms(history []Snapshot) []Alarm {
 			alarms = append(alarms, Alarm{
 				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until, Earlier: earlier, EarlierLost: earlierLost,
 				PinnedAt: s.Point(), SeenAt: pin.SeenAt, Later: laterStart(pin, history[i+1:]), Scrambled: pin.Scrambled, Traces: pin.Traces,
-				Reversed: isReversedInPlace(s, later) || isReversedBySwap(s, later),
+				Reversed: isReversedInPlace(s, later) || isReversedBySwap(s, later), Returned: pin.Returned,
 			})
 		}
 		if s.Abandoned {

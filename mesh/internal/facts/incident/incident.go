@@ -29,9 +29,9 @@ type Change struct {
 // HasEvidence reports whether any guard has found unreadable files.
 func (c Change) HasEvidence() bool { return slices.ContainsFunc(c.Alarms, model.Alarm.HasEvidence) }
 
-// IsReversed reports whether every guard has seen the rollback of c.
-func (c Change) IsReversed() bool {
-	return !slices.ContainsFunc(c.Alarms, func(a model.Alarm) bool { return !a.Reversed })
+// IsUndone reports whether the files of all its alarms are back.
+func (c Change) IsUndone() bool {
+	return !slices.ContainsFunc(c.Alarms, func(a model.Alarm) bool { return !a.IsUndone(c.Alarms) })
 }
 
 // Raised returns the time of the first alarm. A disk that was away raises its own much later.
@@ -94,7 +94,8 @@ func joinAttacks(changes []Change) (joined []Change) {
 	for _, c := range changes {
 		if len(joined) > 0 {
 			last := &joined[len(joined)-1]
-			isGoingOn := last.HasEvidence() && !last.Alarms[0].Reversed && c.Raised().Sub(last.Raised()).Abs() <= model.IncidentGap
+			isGoingOn := last.HasEvidence() && !last.Alarms[0].IsUndone(last.Alarms) &&
+				c.Raised().Sub(last.Raised()).Abs() <= model.IncidentGap
 			if isGoingOn {
 				last.Alarms = append(last.Alarms, c.Alarms...)
 				continue
@@ -124,7 +125,7 @@ func (all Changes) HasEvidence() bool { return slices.ContainsFunc(all, Change.H
 
 // Open returns the changes that have not been rolled back.
 func (all Changes) Open() Changes {
-	return seq.Filter(all, func(c Change) bool { return !c.IsReversed() })
+	return seq.Filter(all, func(c Change) bool { return !c.IsUndone() })
 }
 
 // In returns the changes in the subvolumes with a name.

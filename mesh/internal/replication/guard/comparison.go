@@ -23,21 +23,21 @@ type comparison struct {
 
 // verdict is the result of a comparison. The zero value stands for an ordinary change.
 type verdict struct {
-	pins      []newPin
-	continued *newPin // the updated alarm of an attack that is still going on
-	isAttack  bool    // there is evidence
+	pins     []newPin
+	updated  []newPin // earlier pins whose change has continued, or has been undone
+	isAttack bool     // there is evidence
 }
 
-func (v verdict) isMassChange() bool { return len(v.pins) > 0 || v.continued != nil }
+func (v verdict) isMassChange() bool { return len(v.pins) > 0 || len(v.updated) > 0 }
 
 // judge decides about the change since some baselines, which are ordered oldest first and end with the previous snapshot.
 func (c comparison) judge(ctx context.Context, baselines []baseline, seen sample) (verdict, error) {
-	if c.rules.Off {
+	if c.rules.Off || len(baselines) == 0 {
 		return verdict{}, nil
 	}
 	v := verdict{pins: decide(c.rules, baselines, seen, c.Now()), isAttack: seen.isEvidence}
 	if !seen.isEvidence {
-		return c.excuseFolderReturn(ctx, v)
+		return c.noticeFolderReturn(ctx, v, baselines[len(baselines)-1])
 	}
 	attack, isOpen := c.openAttack()
 	if !isOpen {
@@ -49,7 +49,7 @@ func (c comparison) judge(ctx context.Context, baselines []baseline, seen sample
 	}
 	attack.Lost = max(attack.Lost, lost(changes))
 	attack.Traces = seen.widen(attack.Traces)
-	v.continued = &attack
+	v.updated = []newPin{attack}
 	if !c.rules.isUnusual(baselines) { // each run during an attack finds evidence
 		v.pins = nil
 	}
@@ -62,7 +62,7 @@ func (c comparison) openAttack() (_ newPin, found bool) {
 		pin, _ := e.Pin(model.PinGuard)
 		isRecent := c.Now().Sub(pin.CreatedAt).Abs() <= model.IncidentGap
 		isSameState := e.Share == c.snap.Share && e.Provenance.Rollback == c.snap.Provenance.Rollback
-		if pin.Alarm && pin.Scrambled > 0 && isRecent && isSameState {
+		if pin.Alarm && pin.Scrambled > 0 && isRecent && isSameState && !pin.Returned {
 			return newPin{e.Local, pin}, true
 		}
 	}
@@ -75,8 +75,8 @@ func (c comparison) store(v verdict) error {
 		return nil
 	}
 	defer c.Inventory.Expire() // so that the command that caused this run can mention the alarm
-	if v.continued != nil {
-		if err := c.put(v.continued.Snapshot, v.continued.Pin); err != nil {
+	for _, pin := range v.updated {
+		if err := c.put(pin.Snapshot, pin.Pin); err != nil {
 			return err
 		}
 	}

@@ -49,30 +49,47 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 	return false, nil
 }
 
-// excuseFolderReturn returns v without its alarm if the change has only brought back the folder of an earlier alarm. The
-// rollback of a folder is not declared in its snapshots.
-func (c comparison) excuseFolderReturn(ctx context.Context, v verdict) (verdict, error) {
-	i := slices.IndexFunc(v.pins, newPin.isAlarm)
-	if i < 0 || !v.pins[i].Traces.IsConfined || len(seq.Filter(c.earlier, hasGuardPin)) >= maxGuardPins {
-		return v, nil
+// noticeFolderReturn corrects v if the change since previous has brought back the folder of an earlier alarm. Snapshots do not
+// declare the rollback of a folder.
+func (c comparison) noticeFolderReturn(ctx context.Context, v verdict, previous baseline) (verdict, error) {
+	alarm := slices.IndexFunc(v.pins, newPin.isAlarm)
+	mayHaveReturned := func(earlier newPin) bool {
+		hasFolder := earlier.Traces.IsConfined && earlier.Traces.Folder != "" && !earlier.Returned && !earlier.Routine
+		isWorthComparing := alarm >= 0 || (earlier.Alarm && earlier.Scrambled > 0)
+		return hasFolder && isWorthComparing && previous.lost >= model.MinLostFiles && earlier.Snapshot != previous.snapshot
 	}
-	hadFolder := func(earlier newPin) bool {
-		folder := btrfs.Directories{Paths: []string{earlier.Traces.Folder}}
-		return earlier.Traces.IsConfined && folder.Contains(v.pins[i].Traces.Folder) && earlier.Snapshot != v.pins[i].Snapshot
-	}
-	present := btrfs.Share{Name: c.snap.Name, ID: cmp.Or(c.snap.Received.ID, c.snap.Source.ID), UUID: c.snap.Local}
-	for _, earlier := range c.pinsWhere(hadFolder) {
-		differences, err := c.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: present, To: earlier.Snapshot, Folder: earlier.Traces.Folder})
+	for _, earlier := range c.pinsWhere(mayHaveReturned) {
+		remaining, err := c.planFolderReturn(ctx, c.snap, earlier)
 		if err != nil {
-			return verdict{}, fmt.Errorf("compare a folder with its pinned state: %w", err)
+			return verdict{}, err
 		}
-		if differences.Restored+differences.Replaced == 0 {
+		if remaining.Restored+remaining.Replaced > 0 {
+			continue
+		}
+		made, err := c.planFolderReturn(ctx, *c.entry(previous.snapshot), earlier)
+		if err != nil {
+			return verdict{}, err
+		}
+		earlier.Returned = true
+		v.updated = []newPin{earlier}
+		explainsLoss := alarm >= 0 && !c.rules.Threshold.IsReached(v.pins[alarm].Lost-made.Replaced-made.Removed, v.pins[alarm].Files)
+		if explainsLoss && len(seq.Filter(c.earlier, hasGuardPin)) < maxGuardPins {
 			v.pins = withoutAlarm(v.pins)
 			v.pins[0].SeenAt = c.snap.Point() // it counts as acknowledged, for the places that cannot tell
-			return v, nil
 		}
+		break
 	}
 	return v, nil
+}
+
+// planFolderReturn counts the changes that would return the folder of a pin from the state from to its pinned state.
+func (c comparison) planFolderReturn(ctx context.Context, from catalog.Entry, to newPin) (btrfs.Reversion, error) {
+	state := btrfs.Share{Name: from.Name, ID: cmp.Or(from.Received.ID, from.Source.ID), UUID: from.Local}
+	differences, err := c.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: state, To: to.Snapshot, Folder: to.Traces.Folder})
+	if err != nil {
+		return btrfs.Reversion{}, fmt.Errorf("compare a folder with its pinned state: %w", err)
+	}
+	return differences, nil
 }
 
 func hasGuardPin(e catalog.Entry) bool {

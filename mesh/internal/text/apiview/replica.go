@@ -32,6 +32,10 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget, EstimatedBytes: r.Usage(),
 		LastReceivedAt: newest.Received, VerifiedAt: r.Record.VerifiedAt, RestoredAt: r.Record.RestoredAt,
 		MassChange: control.MassChange(r.MassChange), Relayed: writer.Kind == lifecycle.Relay,
+		RoutineFiles: r.Routine.Limit(),
+	}
+	if r.ID.Source == svc.Me {
+		shown.RoutineFiles = writer.Routine.Limit()
 	}
 	if r.Guard != (model.GuardSetting{}) {
 		shown.Guard = Guard(r.Guard)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
@@ -102,6 +103,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	if record.Guard != (state.ShareGuard{}) {
 		shown.Guard = Guard(shares.Guard(record))
 	}
+	shown.RoutineFiles = model.Routine(record.Routine).Limit()
 	shown.StandIn = !t.LocalOnly && record.Home == t.Target
 	if lifecycle.PhaseOf(t).InHandover() {
 		shown.HandedOverAt = record.Handover.Began

@@ -128,7 +128,15 @@ func (svc *Service) incidentConditions(inv *inventory.Inventory, places []alarmP
 // acceptedNote says that a holder still has the alarms that this appliance has accepted.
 func (svc *Service) acceptedNote(tree *sharetree.Tree, c inventory.Copy) control.Condition {
 	at := svc.replicaAlarms(tree, c)
-	note := apiview.Condition("guard.accepted", at.subject, control.Note, []string{cmp.Or(at.acknowledgeAll, at.acknowledge(c.Accepted[0].Snapshot))},
+	writer, _ := tree.Writer(c.Route())
+	hint := cmp.Or(at.acknowledgeAll, at.acknowledge(c.Accepted[0].Snapshot))
+	switch {
+	case len(incident.Of(tree.Inventory, c.ID.Source)) > 0: // it must not end another incident
+		hint = at.acknowledge(c.Accepted[0].Snapshot)
+	case c.SeeksEvidence && writer.Routine > c.Routine: // each release that seeks evidence has routines
+		hint = svc.routineHint(c.ID.Holder, c.ID.Source, at.share)
+	}
+	note := apiview.Condition("guard.accepted", at.subject, control.Note, []string{hint},
 		"%s keeps its own warning about the mass change in %s until you end it there.", at.holder, at.share)
 	note.Scope = noteScope(note.Code, at.share, "other appliances keep their own warnings about a mass change until you end them there")
 	return note
@@ -253,10 +261,9 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	if isBetweenNewReleases && writer.Kind.OfShare() {
 		at.host = tree.Host(c)
 		at.rollBack = svc.rollBackHint(at.host)
-		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", address))
 	}
-	if c.ID.Holder == svc.Me || c.SeeksEvidence { // each release that seeks evidence has routines
-		at.routine = svc.routineHint(c.ID.Holder, c.ID.Source, at.share)
+	if c.ID.Holder == svc.Me || writer.Kind.OfShare() { // the answer on a source leads to its targets
+		at.routine = svc.routineHint(svc.Me, c.ID.Source, at.share)
 	}
 	at.address = address
 	if c.ID.Source == svc.Me && writer.Kind.OfShare() {

@@ -74,7 +74,7 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 	shown := svc.describeAlarm(at, a)
 	var c control.Condition
 	switch {
-	case a.Reversed:
+	case shown.Reversed:
 		c = apiview.Condition(codeMassChange, subject, control.Degraded, []string{at.acknowledge(a.Snapshot)},
 			counted+", and have since been rolled back. The "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
 	case shown.Scrambled > 0:
@@ -89,7 +89,7 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 	c.Scope = massChangeScope(at.changes, shown.Source, at.share)
 	c.Scope.Alarm = shown
 	c.Scope.CommonHints = svc.incidentHints(at, a)
-	if !a.Reversed {
+	if !shown.Reversed {
 		c.Scope.Traces, c.Scope.Folder = svc.tracesOf(at, a)
 	}
 	return c
@@ -118,8 +118,8 @@ func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
 	taken, _ := time.Parse(nameLayout, a.Snapshot) // zero if a member reports another name
 	shown := &control.Alarm{
 		Source: svc.Peers.NameOf(at.source), Pool: at.pool, Share: at.share, Holder: at.holder, Replica: at.replica,
-		Snapshot: a.Snapshot, TakenAt: taken, Files: a.Files, Lost: a.Lost, Reversed: a.Reversed,
-		Earlier: len(at.changes.Latest().In(at.share)) == 0,
+		Snapshot: a.Snapshot, TakenAt: taken, Files: a.Files, Lost: a.Lost, Reversed: a.IsUndone(at.sameChange(a)),
+		Earlier: len(at.changes.Latest().In(at.share)) == 0, PartOf: at.node.PartOf(),
 	}
 	for _, other := range at.sameChange(a) {
 		shown.Scrambled = max(shown.Scrambled, other.Scrambled)
