@@ -253,6 +253,9 @@ func TestAttack_InOneFolderIsRolledBackAlone(t *testing.T) {
 	lab.WantDigest(t, "the rollback", other, newWork)
 
 	g.Must("sync")
+	if status := g.Must("status"); strings.Contains(status, "btrmesh rollback") {
+		t.Errorf("the status still offers a rollback:\n%s", status)
+	}
 	g.paste("acknowledge")
 	g.Must("sync")
 	g.wantHealth()
