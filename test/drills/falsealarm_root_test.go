@@ -44,7 +44,7 @@ func (d *drill) sufferAttackAfterChore() {
 	d.pasteAcknowledgements(attacked.name())
 
 	clear(d.pasted) // the chore is an incident of its own
-	d.lookAtChanges(d.awaitNeutralAlarm(innocent.name()))
+	d.lookAtChanges(d.awaitNeutralAlarm(innocent.name()), "file-")
 	d.pasteAcknowledgements(innocent.name())
 
 	clear(d.pasted) // a place that was away raises its own alarms

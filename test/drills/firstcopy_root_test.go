@@ -27,7 +27,7 @@ func (d *drill) wipeBetweenTools() {
 	d.sync()
 	d.awaitAlarms([]*subvolume{wiped}, d.places...)
 	d.system("btrfs", "subvolume", "delete", sent, received)
-	d.rollBackAlarmed(share)
+	d.rollBackAlarmed(share, "file-")
 }
 
 // attackNewPart overwrites a converted folder while no policy gives the new part a task. The files stay readable, so only
@@ -55,13 +55,13 @@ func (d *drill) attackNewPart() {
 	})
 	d.sync()
 	d.awaitAlarms([]*subvolume{d.subvolume(share)}, d.places...)
-	d.rollBackAlarmed(share)
+	d.rollBackAlarmed(share, "invoices/") // `snapshot diff` lists a converted folder as one change
 }
 
 // rollBackAlarmed follows docs/ransomware.md for one share, whose alarm has no evidence.
-func (d *drill) rollBackAlarmed(share string) {
+func (d *drill) rollBackAlarmed(share, lost string) {
 	warning := d.awaitNeutralAlarm(share)
-	d.lookAtChanges(warning)
+	d.lookAtChanges(warning, lost)
 	if d.pasteRollback(warning) {
 		d.acknowledgeAlarms()
 	}

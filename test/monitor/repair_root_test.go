@@ -41,14 +41,18 @@ func TestGuard_HintsRestoreTheShareAfterAnAttack(t *testing.T) {
 	f.Commit(`for i in {1..9}; do echo x >tmp; mv tmp docs/$i; done`)
 	f.Commit(`for i in {10..18}; do echo x >docs/$i.enc; rm docs/$i; done`)
 	for _, a := range []*lab.Appliance{f.A, f.B} {
-		args := pasteLast(a, a.AwaitWarning("guard.mass_change").Hints[0])
+		hints := a.AwaitWarning("guard.mass_change").Hints
+		if out := a.Must(pasteLast(a, hints[0])...); !strings.Contains(out, "docs/10.enc") {
+			t.Errorf("the first hint on %s does not show the changes: %s", a.Name, out)
+		}
+		args := pasteLast(a, hints[1])
 		lab.MustRun(t, "bash", "-ec", `test $(grep -rl good "$0" | wc -l) = 40`, filepath.Join(a.Pool.Path(), args[len(args)-1]))
 		out := a.Must("file", "restore", "photos/docs/1", "--to", filepath.Join(a.Pool.Path(), "one"), "--json")
 		if !strings.Contains(out, "use --at 2") {
 			t.Errorf("%s restores the ruined version without a warning: %s", a.Name, out)
 		}
 	}
-	pasteLast(f.B, f.A.AwaitWarning("guard.mass_change").Hints[2])
+	pasteLast(f.B, f.A.AwaitWarning("guard.mass_change").Hints[3])
 	if change := lab.Items[control.Replica](f.B, "replica", "list")[0].MassChange; change.Snapshot != "" {
 		t.Errorf("the alarm remains: %+v", change)
 	}
