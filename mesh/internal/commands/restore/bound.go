@@ -85,12 +85,17 @@ func (b Bound) tightens(loose Bound) bool {
 	if !IsNamedBefore(loose.Snapshot, b.Snapshot) || (loose.OfFormerHost && pinned.Share != loose.PinnedAt.Share) {
 		return false
 	}
+	// Evidence dates an attack. A count cannot, because it includes the work before.
+	datesAttack := b.HasEvidence() && (b.IsLocal() || !isFirstCopy)
+	if b.HasEvidence() != loose.HasEvidence() {
+		return datesAttack && b.Overlaps(loose.Alarm)
+	}
 	// A place whose first copy dates from the middle of an attack has seen less of it.
-	if isFirstCopy && b.Lost < loose.Lost {
+	if isFirstCopy && b.Lost < loose.Lost && !datesAttack {
 		return false
 	}
 	// So has a source whose retention deleted the snapshot from before a slow start.
-	if b.IsLocal() && !model.IsNearlyAll(b.Lost, loose.Lost) {
+	if b.IsLocal() && !datesAttack && !model.IsNearlyAll(b.Lost, loose.Lost) {
 		return false
 	}
 	next, isKnown := loose.Next()

@@ -56,17 +56,23 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 	if len(root.Items) > 0 {
 		subvolumes = slices.Insert(subvolumes, 0, root)
 	}
-	var found shareAlarms
-	for _, node := range subvolumes {
-		name := node.Name
-		tasks := slices.Clone(node.Items)
-		live, exists := in.shares[name]
-		slices.SortStableFunc(tasks, func(a, b inventory.Task) int {
-			return seq.TrueFirst(a.Share.Subvolume == live.UUID, b.Share.Subvolume == live.UUID)
-		})
-		bounds, err := in.boundsOf(ctx, r.Inventory.Current(), tasks)
-		if err != nil {
+	allBounds := make([][]restore.Bound, len(subvolumes))
+	for i, node := range subvolumes {
+		var err error
+		if allBounds[i], err = in.boundsOf(ctx, r.Inventory.Current(), in.liveFirst(node)); err != nil {
 			return shareAlarms{}, err
+		}
+	}
+	attack, wasAttacked := lastAttack(slices.Concat(allBounds...))
+	var found shareAlarms
+	for n, node := range subvolumes {
+		name := node.Name
+		tasks := in.liveFirst(node)
+		live, exists := in.shares[name]
+		bounds := allBounds[n]
+		if chores := choresBefore(attack, bounds); wasAttacked && len(chores) > 0 {
+			bounds = seq.Filter(bounds, func(b restore.Bound) bool { return !slices.Contains(chores, b.Snapshot) })
+			r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.EarlierAlarm, Share: name, Snapshot: chores[0]})
 		}
 		if len(bounds) == 0 {
 			continue
@@ -81,8 +87,8 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 		isNested := node != root
 		var notices []restore.Notice
 		if len(open) == 0 {
-			open, notices, err = in.changeSinceReversal(ctx, live.Share, r.Now())
-			if err != nil {
+			var err error
+			if open, notices, err = in.changeSinceReversal(ctx, live.Share, r.Now()); err != nil {
 				return shareAlarms{}, err
 			}
 		}
@@ -107,6 +113,16 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 		}
 	}
 	return found, nil
+}
+
+// liveFirst returns the tasks of a name, beginning with those of the subvolume that has it now.
+func (in rollbackPool) liveFirst(node *sharetree.Node[inventory.Task]) []inventory.Task {
+	live := in.shares[node.Name]
+	tasks := slices.Clone(node.Items)
+	slices.SortStableFunc(tasks, func(a, b inventory.Task) int {
+		return seq.TrueFirst(a.Share.Subvolume == live.UUID, b.Share.Subvolume == live.UUID)
+	})
+	return tasks
 }
 
 // BeforeAlarm selects the snapshot of a share that precedes the last incident in it or in a subvolume inside it.

@@ -31,8 +31,10 @@ func (in rollbackPool) boundsOf(ctx context.Context, inv *inventory.Inventory, t
 			bounds[i].History = in.finder.Records(in.finder.Shelves[n])
 		}
 	}
-	bounds = restore.Tightest(bounds)
+	all := bounds
+	bounds = restore.Tightest(all)
 	for i, b := range bounds {
+		bounds[i] = withEarlierStart(b, all)
 		later, err := in.lastWithoutLoss(ctx, own, b.Snapshot)
 		if err != nil {
 			return nil, err
@@ -41,6 +43,19 @@ func (in rollbackPool) boundsOf(ctx context.Context, inv *inventory.Inventory, t
 		bounds[i].Snapshot = later
 	}
 	return bounds, nil
+}
+
+// withEarlierStart returns an attack with the older snapshot that another place has pinned for it. The files that changed in
+// between may be work, or a start that was too slow to leave evidence.
+func withEarlierStart(b restore.Bound, all []restore.Bound) restore.Bound {
+	for _, loose := range all {
+		isEarlier := b.Overlaps(loose.Alarm) && restore.IsNamedBefore(loose.Snapshot, b.Snapshot)
+		if b.HasEvidence() && isEarlier && loose.Lost-b.Lost > b.EarlierLost {
+			b.Earlier = loose.Snapshot
+			b.EarlierLost = loose.Lost - b.Lost
+		}
+	}
+	return b
 }
 
 // lastWithoutLoss returns the name of the last local snapshot that has only added files to the one called pinned.

@@ -29,6 +29,49 @@ func lastIncident(alarms []restore.Bound) (first, earlier string) {
 	return first, ""
 }
 
+// lastAttack returns the first alarm with evidence in the latest series of alarms.
+func lastAttack(alarms []restore.Bound) (attack restore.Bound, found bool) {
+	if len(alarms) == 0 {
+		return restore.Bound{}, false
+	}
+	first, _ := lastIncident(alarms)
+	attacks := seq.Filter(alarms, func(b restore.Bound) bool { return b.HasEvidence() && !restore.IsNamedBefore(b.Snapshot, first) })
+	if len(attacks) == 0 {
+		return restore.Bound{}, false
+	}
+	return slices.MinFunc(attacks, func(a, b restore.Bound) int { return seenAt(a).Compare(seenAt(b)) }), true
+}
+
+// choresBefore names the snapshots of those alarms of one subvolume that have no evidence, and whose changes were seen before
+// an attack on its share.
+func choresBefore(attack restore.Bound, alarms []restore.Bound) (snapshots []string) {
+	precedes := func(b restore.Bound) bool {
+		if b.SeenAt.Share == attack.PinnedAt.Share && b.SeenAt.Sequence != 0 {
+			return attack.PinnedAt.Reaches(b.SeenAt)
+		}
+		return seenAt(b).Before(seenAt(attack))
+	}
+	chores := seq.Filter(alarms, func(b restore.Bound) bool { return !b.HasEvidence() && precedes(b) })
+	for _, b := range alarms {
+		isSameChange := func(chore restore.Bound) bool { return chore.Snapshot == b.Snapshot || chore.Overlaps(b.Alarm) }
+		if !b.HasEvidence() && slices.ContainsFunc(chores, isSameChange) { // a disk that was away sees it later
+			snapshots = append(snapshots, b.Snapshot)
+		}
+	}
+	return snapshots
+}
+
+// seenAt returns the time of the snapshot that raised an alarm or, if that is gone, of the alarm. The parts of a share are
+// snapshotted at the same time.
+func seenAt(b restore.Bound) time.Time {
+	for _, s := range b.History {
+		if taken, err := time.Parse(restore.SnapshotLayout, s.Name); err == nil && s.Point() == b.SeenAt {
+			return taken
+		}
+	}
+	return b.Raised()
+}
+
 // laterCandidate names a snapshot after root that may precede the attack too: one that a guard has pinned for that
 // reason, or one that comes before all that the guards have seen. It returns "" if there is none.
 func laterCandidate(root model.Snapshot, history []model.Snapshot, bounds []restore.Bound) (name string) {

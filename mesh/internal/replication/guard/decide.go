@@ -69,14 +69,35 @@ func decide(r rules, baselines []baseline, seen sample, now time.Time) []newPin 
 	tripped := seq.Filter(baselines, func(b baseline) bool { return b.trips(r.GuardSetting) })
 	isUnusual := r.isUnusual(baselines)
 	switch {
-	case isUnusual || seen.isEvidence:
-		return seen.describe(alarmPins(seq.Filter(baselines, func(b baseline) bool {
-			return (isUnusual && b.trips(r.GuardSetting)) || (seen.isEvidence && b.snapshot == seen.since.snapshot)
-		}), now))
+	case seen.isEvidence && isUnusual:
+		return seen.describe(attackPins(baselines, seen.since, tripped, now))
+	case seen.isEvidence:
+		return seen.describe(attackPins(baselines, seen.since, nil, now))
+	case isUnusual:
+		return seen.describe(alarmPins(tripped, now))
 	case len(tripped) > 0:
 		return []newPin{routinePin(tripped, now)}
 	}
 	return nil
+}
+
+// attackPins raises the alarm on start, the last baseline before files became unreadable. Losses before that are probably work.
+// As in alarmPins, it also pins the oldest and the newest of tripped.
+func attackPins(baselines []baseline, start baseline, tripped []baseline, now time.Time) (pins []newPin) {
+	for _, b := range baselines {
+		isStart := b.snapshot == start.snapshot
+		isEdge := len(tripped) > 0 && (b.snapshot == tripped[0].snapshot || b.snapshot == tripped[len(tripped)-1].snapshot)
+		if isStart || isEdge {
+			pins = append(pins, guardPin(b.latest(), b.latest().snapshot == start.latest().snapshot, now))
+		}
+	}
+	return slices.CompactFunc(pins, func(a, b newPin) bool { return a.Snapshot == b.Snapshot })
+}
+
+func guardPin(b baseline, isAlarm bool, now time.Time) newPin {
+	return newPin{Snapshot: b.snapshot, Pin: model.Pin{
+		Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files, Alarm: isAlarm,
+	}}
 }
 
 // isUnusual reports whether the number of lost files alone calls for an alarm.
@@ -136,10 +157,7 @@ func alarmPins(tripped []baseline, now time.Time) []newPin {
 	}
 	var pins []newPin
 	for _, b := range []baseline{tripped[0].latest(), best, tripped[len(tripped)-1].latest()} {
-		pins = append(pins, newPin{Snapshot: b.snapshot, Pin: model.Pin{
-			Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files,
-			Alarm: b.snapshot == best.snapshot,
-		}})
+		pins = append(pins, guardPin(b, b.snapshot == best.snapshot, now))
 	}
 	return slices.CompactFunc(pins, func(a, b newPin) bool { return a.Snapshot == b.Snapshot })
 }

@@ -226,7 +226,8 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		return err
 	}
 	for _, b := range baselines {
-		if b.since.IsZero() || !(v.isAttack || b.trips(r.rules.GuardSetting)) {
+		isSpent := v.isAttack || len(v.updated) > 0 || b.trips(r.rules.GuardSetting)
+		if b.since.IsZero() || !isSpent {
 			continue
 		}
 		if err := pool.RemovePin(b.snapshot, model.PinBaseline); err != nil {

@@ -55,7 +55,7 @@ func (c comparison) noticeFolderReturn(ctx context.Context, v verdict, previous 
 	alarm := slices.IndexFunc(v.pins, newPin.isAlarm)
 	mayHaveReturned := func(earlier newPin) bool {
 		hasFolder := earlier.Traces.IsConfined && earlier.Traces.Folder != "" && !earlier.Returned && !earlier.Routine
-		isWorthComparing := alarm >= 0 || (earlier.Alarm && earlier.Scrambled > 0)
+		isWorthComparing := alarm >= 0 || earlier.Scrambled > 0
 		return hasFolder && isWorthComparing && previous.lost >= model.MinLostFiles && earlier.Snapshot != previous.snapshot
 	}
 	for _, earlier := range c.pinsWhere(mayHaveReturned) {

@@ -19,16 +19,19 @@ type sample struct {
 	isEvidence bool
 }
 
-// sample looks at the changes since the previous snapshot. If those are inconclusive, it spends the rest of its budget on the
-// changes since an older baseline, in which a slow attack adds up.
+// sample looks at the changes since the previous snapshot. It spends the rest of its budget on older baselines: to find the
+// start of an attack, or because a slow attack adds up there.
 func (c comparison) sample(ctx context.Context, baselines []baseline) (sample, error) {
 	if c.rules.Off || len(baselines) == 0 {
 		return sample{}, nil
 	}
 	previous := baselines[len(baselines)-1]
 	recent, err := c.sampleSince(ctx, previous, scramble.MaxBytes)
-	if err != nil || recent.isEvidence {
-		return recent, err
+	if err != nil {
+		return sample{}, err
+	}
+	if recent.isEvidence {
+		return c.traceBack(ctx, recent, baselines)
 	}
 	oldest := slices.IndexFunc(baselines, func(b baseline) bool { return b.trips(c.rules.GuardSetting) })
 	if recent.Scrambled > 0 {
@@ -38,6 +41,26 @@ func (c comparison) sample(ctx context.Context, baselines []baseline) (sample, e
 		return recent, nil
 	}
 	return c.sampleSince(ctx, baselines[oldest], scramble.MaxBytes-recent.BytesRead)
+}
+
+// traceBack extends the evidence about the latest change to earlier baselines, as long as files became unreadable between them.
+func (c comparison) traceBack(ctx context.Context, seen sample, baselines []baseline) (sample, error) {
+	for _, b := range slices.Backward(baselines[:len(baselines)-1]) {
+		between := c.request(b.snapshot)
+		between.After = seen.since.snapshot
+		found, err := c.pool.SampleChanges(ctx, between, scramble.MaxBytes-seen.BytesRead)
+		if err != nil {
+			return sample{}, fmt.Errorf("sample the earlier changes: %w", err)
+		}
+		if found.Scrambled == 0 {
+			break
+		}
+		seen.since = b
+		seen.BytesRead += found.BytesRead
+		seen.Folder = commonFolder(seen.Folder, found.Folder)
+		seen.IsConfined = seen.IsConfined && found.IsConfined
+	}
+	return seen, nil
 }
 
 func (c comparison) sampleSince(ctx context.Context, b baseline, maxBytes int64) (sample, error) {
@@ -82,12 +105,17 @@ func (s sample) traces() model.Traces {
 // widen returns the traces of an attack that has continued with s.
 func (s sample) widen(before model.Traces) model.Traces {
 	now := s.traces()
-	old, further := strings.Split(before.Folder, "/"), strings.Split(now.Folder, "/")
-	common := 0
-	for common < min(len(old), len(further)) && old[common] == further[common] {
-		common++
-	}
-	before.Folder = strings.Join(old[:common], "/")
+	before.Folder = commonFolder(before.Folder, now.Folder)
 	before.IsConfined = before.IsConfined && now.IsConfined
 	return before
+}
+
+// commonFolder returns the innermost folder that contains two others. The top is "".
+func commonFolder(a, b string) string {
+	first, second := strings.Split(a, "/"), strings.Split(b, "/")
+	common := 0
+	for common < min(len(first), len(second)) && first[common] == second[common] {
+		common++
+	}
+	return strings.Join(first[:common], "/")
 }
