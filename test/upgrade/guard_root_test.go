@@ -200,7 +200,10 @@ func TestGuard_SourceFindsAttackThatOlderTargetMisses(t *testing.T) {
 	awaitAlarms(o.target, 1)
 	good := lab.DigestOf(t, o.path)
 	o.attack()
-	awaitCause(o.source, accusation, func(c control.Cause) bool { return isAccusation(c) && isRaisedBy(o.target)(c) })
+	both := awaitCause(o.source, accusation, func(c control.Cause) bool { return isAccusation(c) && isRaisedBy(o.target)(c) })
+	if strings.Contains(both.Text+strings.Join(both.Hints, " "), "inbox") {
+		t.Errorf("the accusation points to the folder of the chore: %s %q", both.Text, both.Hints)
+	}
 	if got := countPins(o.target, hasAlarm); got != 1 {
 		t.Fatalf("the target has %d alarms, want only that of the chore", got)
 	}

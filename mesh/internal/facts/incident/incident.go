@@ -133,6 +133,13 @@ func (all Changes) In(name string) Changes {
 	return seq.Filter(all, func(c Change) bool { return c.Name == name })
 }
 
+// Includes reports whether an alarm of the subvolume with a name covers any of the changes.
+func (all Changes) Includes(name string, a model.Alarm) bool {
+	return slices.ContainsFunc(all.In(name), func(c Change) bool {
+		return slices.ContainsFunc(c.Alarms, func(own model.Alarm) bool { return own.Snapshot == a.Snapshot || own.Overlaps(a) })
+	})
+}
+
 // Shares returns each changed subvolume once, sorted.
 func (all Changes) Shares() (shares []Share) {
 	for _, c := range all {

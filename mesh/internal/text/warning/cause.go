@@ -34,7 +34,6 @@ func Group(conditions []control.Condition) []control.Cause {
 func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 	cause := control.Cause{ID: id, Warnings: warnings, Level: warnings[0].Level, CanWait: true, Expected: true}
 	for _, w := range warnings {
-		cause.Shares = append(cause.Shares, w.Scope.Shares...)
 		cause.CanWait = cause.CanWait && (w.CanWait || w.Level == control.Note && cause.Level != control.Note)
 		cause.Expected = cause.Expected && w.Scope.Expected
 		cause.Urgent = cause.Urgent || w.Scope.Urgent
@@ -46,8 +45,7 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 			cause.Alarms = append(cause.Alarms, w.Scope.OtherAlarms...)
 		}
 	}
-	slices.Sort(cause.Shares)
-	cause.Shares = slices.Compact(cause.Shares)
+	cause.Shares = sharesOf(warnings)
 
 	latest, earlierShares := splitEarlier(warnings)
 	main := mainWarnings(id, latest)
@@ -72,7 +70,7 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 	}
 	if len(cause.Shares) > 0 && (isRoot || len(main) > 1 || len(cause.Shares) > 1 || cause.Expected) {
 		summary := cmp.Or(first.Scope.Summary, strings.TrimSuffix(first.Text, "."))
-		affected := seq.Filter(cause.Shares, func(share string) bool { return !slices.Contains(earlierShares, share) })
+		affected := sharesOf(latest)
 		cause.Text = summary + "; this affects " + btrfs.Some(sharetree.OfNames(affected).RootNames()) + "."
 	}
 	if len(earlierShares) > 0 {
@@ -83,18 +81,20 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 
 // splitEarlier returns the warnings of the latest incident, and the shares of the others.
 func splitEarlier(warnings []control.Condition) (latest []control.Condition, earlierShares []string) {
-	for _, w := range warnings {
-		if w.Scope.Earlier {
-			earlierShares = append(earlierShares, w.Scope.Shares...)
-		} else {
-			latest = append(latest, w)
-		}
-	}
+	latest = seq.Filter(warnings, func(w control.Condition) bool { return !w.Scope.Earlier })
 	if len(latest) == 0 { // a filter has left them out
 		return warnings, nil
 	}
-	slices.Sort(earlierShares)
-	return latest, slices.Compact(earlierShares)
+	return latest, sharesOf(seq.Filter(warnings, func(w control.Condition) bool { return w.Scope.Earlier }))
+}
+
+// sharesOf returns each share that the warnings affect once, sorted.
+func sharesOf(warnings []control.Condition) (shares []string) {
+	for _, w := range warnings {
+		shares = append(shares, w.Scope.Shares...)
+	}
+	slices.Sort(shares)
+	return slices.Compact(shares)
 }
 
 // mainWarnings returns the warnings that describe a cause: those that are the cause itself, or else those that

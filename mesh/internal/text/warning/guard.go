@@ -164,7 +164,7 @@ type alarmPlace struct {
 	restored        map[inventory.RestoredCopy]bool // all on this appliance
 	addIgnored      []string                        // see addIgnoredHints
 	// These return the commands for a snapshot.
-	restore, acknowledge func(snapshot string) string
+	diff, restore, acknowledge func(snapshot string) string
 	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.
 	rollBack, acknowledgeAll, routine string
 	acknowledgeNewer                  string // ends all alarms about newer work; empty if the holder may lack that command
@@ -265,9 +265,11 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	if c.ID.Holder == svc.Me || writer.Kind.OfShare() { // the answer on a source leads to its targets
 		at.routine = svc.routineHint(svc.Me, c.ID.Source, at.share)
 	}
-	at.address = address
-	if c.ID.Source == svc.Me && writer.Kind.OfShare() {
-		at.address = writer.PoolName + ":" + writer.ShareName
+	at.diff = func(snapshot string) string {
+		if c.ID.Source == svc.Me && writer.Kind.OfShare() {
+			return diffHint(writer.PoolName+":"+writer.ShareName, snapshot)
+		}
+		return svc.View.On(c.ID.Holder, diffHint(address, snapshot))
 	}
 	return at
 }
@@ -292,11 +294,15 @@ func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPl
 			return shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.Name, snapshot)
 		},
 	}
-	at.address = at.subject
+	at.diff = func(snapshot string) string { return diffHint(at.subject, snapshot) }
 	at.host = tree.ShareOf(t)
 	at.rollBack = svc.rollBackHint(at.host)
 	at.routine = svc.routineHint(svc.Me, svc.Me, t.ShareName)
 	return at
+}
+
+func diffHint(address, snapshot string) string {
+	return shell.Command("sudo btrmesh snapshot diff %s %s", address, snapshot)
 }
 
 // restoredName returns a name for a restored snapshot that needs no enclosing share.

@@ -35,7 +35,7 @@ func massChangeScope(all incident.Changes, source, share string) control.Scope {
 		scope.Summary = ransomwarePrefix + "files on " + source +
 			" were replaced by unreadable ones. Earlier snapshots are pinned until you acknowledge this"
 	default:
-		scope.Summary = "many files on " + source + " were deleted or rewritten. They can be restored until you acknowledge this"
+		scope.Summary = "many files on " + source + " were deleted or rewritten. They can be restored from pinned snapshots"
 	}
 	for _, change := range all.In(share) {
 		if keys := eventKeys(change); len(keys) > 0 {
@@ -47,10 +47,7 @@ func massChangeScope(all incident.Changes, source, share string) control.Scope {
 
 // MentionIncident describes the changes of one incident in a few words.
 func MentionIncident(changes incident.Changes) string {
-	var names []string
-	for _, share := range outermost(changes.Shares()) {
-		names = append(names, share.Name)
-	}
+	names := outermost(changes.Shares())
 	if changes.HasEvidence() {
 		return ransomwarePrefix + "files in " + btrfs.Some(names) + " were replaced by unreadable ones"
 	}
@@ -82,11 +79,12 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 			ransomwarePrefix+counted+", and at least %d are now unreadable. The "+pinned,
 			a.Lost, a.Files, at.name, min(shown.Scrambled, a.Lost), a.Snapshot, at.place)
 	default:
-		hints := given(at.diff(a), at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine)
+		hints := given(at.diff(a.Snapshot), at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine)
 		c = apiview.Condition(codeMassChange, subject, control.Degraded, hints,
 			counted+". They can be restored: the "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
 	}
 	c.Scope = massChangeScope(at.changes, shown.Source, at.share)
+	c.Scope.Earlier = !at.changes.Latest().Includes(at.share, a)
 	c.Scope.Alarm = shown
 	c.Scope.CommonHints = svc.incidentHints(at, a)
 	if !shown.Reversed {
@@ -97,11 +95,6 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 
 func given(hints ...string) []string {
 	return seq.Filter(hints, func(hint string) bool { return hint != "" })
-}
-
-// diff returns the command that shows what has changed since the snapshot of an alarm.
-func (at alarmPlace) diff(a model.Alarm) string {
-	return shell.Command("sudo btrmesh snapshot diff %s %s", at.address, a.Snapshot)
 }
 
 // sameChange returns the alarms of all places about the change that raised a.
@@ -138,7 +131,7 @@ func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) []string {
 	case len(latest.Open()) == 0:
 		return []string{svc.acknowledgeLatest(at)}
 	}
-	restore := cmp.Or(svc.rollBackHint(at.host, latest.Open().Shares()...), at.restore(a.Snapshot))
+	restore := cmp.Or(svc.rollBackLatest(at), at.restore(a.Snapshot))
 	if latest.HasEvidence() {
 		return []string{restore, svc.acknowledgeLatest(at)}
 	}
@@ -152,12 +145,12 @@ func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) []string {
 // diffOfLargest is like diff for the largest change of the latest incident. fallback is an alarm of at.
 func (at alarmPlace) diffOfLargest(fallback model.Alarm) string {
 	latest := at.changes.Latest().Open()
-	hint, largest := at.diff(fallback), int64(-1)
+	hint, largest := at.diff(fallback.Snapshot), int64(-1)
 	for _, other := range at.others {
 		for _, a := range other.alarms {
 			hasAlarm := func(c incident.Change) bool { return c.Name == other.share && slices.Contains(c.Alarms, a) }
 			if a.Lost > largest && other.source == at.source && slices.ContainsFunc(latest, hasAlarm) {
-				hint = other.diff(a)
+				hint = other.diff(a.Snapshot)
 				largest = a.Lost
 			}
 		}
@@ -165,28 +158,37 @@ func (at alarmPlace) diffOfLargest(fallback model.Alarm) string {
 	return hint
 }
 
-// outermost leaves out the subvolumes that are inside another one of shares.
-func outermost(shares []incident.Share) (roots []incident.Share) {
-	for _, root := range sharetree.Arrange(shares, func(s incident.Share) (pool, name string) { return s.Pool, s.Name }).Roots() {
-		roots = append(roots, root.Items[0])
-	}
-	return roots
+// outermost names those of the subvolumes that are not inside another one.
+func outermost(shares []incident.Share) []string {
+	return sharetree.Arrange(shares, func(s incident.Share) (pool, name string) { return s.Pool, s.Name }).RootNames()
 }
 
-// rollBackHint returns the command that rolls back some shares on the appliance of host, or else host itself. host is nil for
-// a relay, which has no such command.
-func (svc *Service) rollBackHint(host *sharetree.Share, shares ...incident.Share) string {
+// rollBackHint returns the command that rolls back a share. host is nil for a relay, which has no such command.
+func (svc *Service) rollBackHint(host *sharetree.Share) string {
 	if host == nil {
 		return ""
 	}
+	return svc.View.Adviser.BeforeAlarm(host, host.Address()).String()
+}
+
+// rollBackLatest is like rollBackHint for all shares of the latest incident that are live on the same appliance as that of at.
+func (svc *Service) rollBackLatest(at alarmPlace) string {
+	if at.host == nil {
+		return ""
+	}
+	open := at.changes.Latest().Open()
 	var addresses []string
-	for _, s := range outermost(shares) {
-		addresses = append(addresses, s.Address())
+	for _, other := range at.others {
+		isBeside := other.source == at.source && other.host != nil && other.host.Appliance == at.host.Appliance
+		if isBeside && len(open.In(other.share)) > 0 {
+			addresses = append(addresses, other.host.Address())
+		}
 	}
 	if len(addresses) == 0 {
-		addresses = []string{host.Address()}
+		return at.rollBack
 	}
-	return svc.View.Adviser.BeforeAlarm(host, addresses...).String()
+	slices.Sort(addresses)
+	return svc.View.Adviser.BeforeAlarm(at.host, sharetree.OfNames(slices.Compact(addresses)).RootNames()...).String()
 }
 
 // acknowledgeLatest returns the command that ends the alarms which the holder of at has about the latest incident.
@@ -195,11 +197,8 @@ func (svc *Service) acknowledgeLatest(at alarmPlace) string {
 	if slices.Equal(latest, at.changes.Shares()) {
 		return at.acknowledgeAll
 	}
-	command := "sudo btrmesh acknowledge"
-	for _, s := range outermost(latest) {
-		command += shell.Command(" %s", s.Name)
-	}
-	return svc.View.On(at.holderID, command+shell.Command(" --from %s", svc.Peers.NameOf(at.source)))
+	from := shell.Command(" --from %s", svc.Peers.NameOf(at.source))
+	return svc.View.On(at.holderID, "sudo btrmesh acknowledge "+shell.Words(outermost(latest))+from)
 }
 
 func (svc *Service) routineHint(holder, source certs.ID, share string) string {
@@ -218,13 +217,13 @@ func (svc *Service) tracesOf(at alarmPlace, a model.Alarm) (*control.Traces, con
 		return cmp.Or(cmp.Compare(x.Scrambled, y.Scrambled), cmp.Compare(x.Lost, y.Lost))
 	})
 	traces := apiview.Traces(best.Traces, at.source == svc.Me)
-	isOnlyDamage := len(at.changes.Latest().In(at.share)) == 1 && best.Lost >= a.Lost
+	isOnlyDamage := len(at.changes.Latest().In(at.share)) == 1 && (best.HasEvidence() || best.Lost >= a.Lost)
 	isLocalShare := at.source == svc.Me && at.host != nil && at.host.Appliance == svc.Me
 	if !traces.Confined || traces.Folder == "" || !isOnlyDamage || !isLocalShare {
 		return traces, control.FolderHint{}
 	}
 	return traces, control.FolderHint{
 		Hint:     step.RollBack(at.host.Address()+"/"+best.Traces.Folder, best.Snapshot).Remark("only the folder").String(),
-		Precedes: []string{at.rollBack, svc.rollBackHint(at.host, at.changes.Latest().Open().Shares()...)},
+		Precedes: []string{at.rollBack, svc.rollBackLatest(at)},
 	}
 }
