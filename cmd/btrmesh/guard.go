@@ -70,7 +70,7 @@ func runReplicaGuard(s *session) error {
 			lines = append(lines, "  This applies to the share's local snapshots. Any copies keep their own settings.")
 		}
 		if c.EndedRoutine {
-			lines = append(lines, "  Its mass changes no longer count as routine.")
+			lines = append(lines, "  Its mass changes no longer count as routine, in any place of this appliance.")
 		}
 		if c.RoutineFiles > 0 {
 			lines = append(lines, "  "+say.Routine(control.Routine{Share: c.Replica, Files: c.RoutineFiles}))

@@ -235,10 +235,21 @@ func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share 
 		from = peer.ID
 	}
 	return func(source certs.ID, share string) bool {
-		named := sharetree.InPool(req.Shares, func(name string) string { return strings.TrimSuffix(name, "@"+a.Peers.NameOf(source)) })
+		named := sharetree.InPool(req.Shares, func(name string) string { return a.bareShareName(name, source) })
 		isNamed := named.At(share).IsCovered()
 		return (from.IsZero() || from == source) && (len(req.Shares) == 0 || isNamed)
 	}, nil
+}
+
+// bareShareName returns the name in SHARE@SOURCE or, for this appliance's own shares, in POOL:SHARE.
+func (a *API) bareShareName(given string, source certs.ID) string {
+	name := strings.TrimSuffix(strings.TrimSuffix(given, "/"), "@"+a.Peers.NameOf(source))
+	if pool, share, hasPool := strings.Cut(name, ":"); hasPool && source == a.Me {
+		if _, isPool := a.Engine.Pools.Named(pool); isPool {
+			return share
+		}
+	}
+	return name
 }
 
 // alarmedSubjects returns the local replicas and shares whose snapshots have an alarm of a kind.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/facts/incident"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -73,7 +75,8 @@ func (a *API) declareRoutines(ctx context.Context, inv *inventory.Inventory, req
 			return nil, err
 		}
 		if len(keepers) == 0 {
-			return nil, control.Errorf(control.CodeShareNotFound, "%s neither protects nor holds a share %q.", a.Name(), name).
+			return nil, control.Errorf(control.CodeShareNotFound, "%s neither protects nor holds a share %q%s.",
+				a.Name(), name, say.Prefixed(" of ", req.From)).
 				Hint("btrmesh status")
 		}
 		before := len(declared)
@@ -207,20 +210,24 @@ func (a *API) routineOf(s snapshots.Subject) model.Routine {
 	return a.svc.Inventory.RoutineOfShare(s.Tasks[0].ShareUUID)
 }
 
-// shownRoutine returns the answer that this appliance has for a share of a source, or nil.
-func (a *API) shownRoutine(source, pool, share string) *control.Routine {
+// shownRoutine returns the outermost answer that this appliance has for a share of a source or for one of its parts, or nil.
+func (a *API) shownRoutine(source, pool, share string) (shown *control.Routine) {
+	named := sharetree.OfNames([]string{share})
+	consider := func(name, address string, routine model.Routine) {
+		if routine > 0 && named.At(name).IsCovered() && (shown == nil || len(name) < len(shown.Share)) {
+			shown = &control.Routine{Share: name, Files: routine.Limit(), Undo: undoRoutine(address)}
+		}
+	}
 	inv := a.svc.Inventory.Current()
 	for _, t := range inv.TasksOf(a.Me) {
-		if source == a.Name() && t.PoolName == pool && t.ShareName == share && t.Routine > 0 {
-			return &control.Routine{Share: share, Files: t.Routine.Limit(), Undo: undoRoutine(pool + ":" + share)}
+		if source == a.Name() && t.PoolName == pool {
+			consider(t.ShareName, pool+":"+t.ShareName, t.Routine)
 		}
 	}
 	for _, c := range a.svc.Inventory.ReportOf(a.Me).Copies {
-		writer, isReported := inv.Writer(c.Route())
-		isOfShare := writer.ShareName == share || (!isReported && string(c.ID.Key) == share)
-		if c.Routine > 0 && isOfShare && a.Peers.NameOf(c.ID.Source) == source {
-			return &control.Routine{Share: share, Files: c.Routine.Limit(), Undo: undoRoutine(c.Address)}
+		if writer, _ := inv.Writer(c.Route()); a.Peers.NameOf(c.ID.Source) == source {
+			consider(cmp.Or(writer.ShareName, string(c.ID.Key)), c.Address, c.Routine)
 		}
 	}
-	return nil
+	return shown
 }
