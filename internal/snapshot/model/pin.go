@@ -103,6 +103,11 @@ func (a Alarm) IsUndone(others []Alarm) bool {
 // HasEvidence reports whether readable files were found replaced by unreadable ones.
 func (a Alarm) HasEvidence() bool { return a.Scrambled > 0 }
 
+// IsSudden reports whether the whole change lies between two consecutive snapshots of the share.
+func (a Alarm) IsSudden() bool {
+	return a.SeenAt == Point{Share: a.PinnedAt.Share, Sequence: a.PinnedAt.Sequence + 1}
+}
+
 // Raised returns the time of the alarm about a mass change.
 func (a Alarm) Raised() time.Time { return a.Until.Add(-GuardPinDuration) }
 

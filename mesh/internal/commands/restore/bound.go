@@ -12,7 +12,7 @@ import (
 // MassChanges returns the mass-change alarms of the share of a local task, wherever they were raised.
 func MassChanges(inv *inventory.Inventory, t inventory.Task) []Bound {
 	var bounds []Bound
-	for _, alarm := range t.Alarms {
+	for _, alarm := range t.ShareAlarms() {
 		bounds = append(bounds, Bound{Alarm: alarm})
 	}
 	copies := slices.Clone(inv.CopiesOf(t.Share.Subvolume))
@@ -85,10 +85,13 @@ func (b Bound) tightens(loose Bound) bool {
 	if !IsNamedBefore(loose.Snapshot, b.Snapshot) || (loose.OfFormerHost && pinned.Share != loose.PinnedAt.Share) {
 		return false
 	}
-	// Evidence dates an attack. A count cannot, because it includes the work before.
-	datesAttack := b.HasEvidence() && (b.IsLocal() || !isFirstCopy)
-	if b.HasEvidence() != loose.HasEvidence() {
-		return datesAttack && b.Overlaps(loose.Alarm)
+	// Evidence dates an attack. A count cannot, because it includes the work before. A source keeps too few snapshots to date a slow one.
+	datesAttack := b.HasEvidence() && (b.IsSudden() || (!b.IsLocal() && !isFirstCopy))
+	switch {
+	case loose.HasEvidence() && !b.HasEvidence():
+		return false
+	case datesAttack && !loose.HasEvidence():
+		return b.Overlaps(loose.Alarm)
 	}
 	// A place whose first copy dates from the middle of an attack has seen less of it.
 	if isFirstCopy && b.Lost < loose.Lost && !datesAttack {

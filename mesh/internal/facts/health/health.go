@@ -133,7 +133,7 @@ func (c Copy) IsCurrent() bool { return c.IsWhole() && c.Lateness == OK && !c.Of
 func (p Protection) HasAlarm(kind model.AlarmKind) bool {
 	isOfKind := func(a model.Alarm) bool { return a.Kind == kind }
 	inCopy := slices.ContainsFunc(p.Copies, func(c Copy) bool { return slices.ContainsFunc(c.Alarms, isOfKind) })
-	onSource := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return slices.ContainsFunc(t.Alarms, isOfKind) })
+	onSource := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return slices.ContainsFunc(t.ShareAlarms(), isOfKind) })
 	return inCopy || onSource
 }
 

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // A source and its places each raise an alarm about the same mass change. The owner need not tell the source twice.
@@ -35,6 +36,25 @@ func (inv *Inventory) withSettled(t Task, all []Task) Task {
 	}
 	return t
 }
+
+// inheritedBy returns the value of t.Inherited. The base of an archived task can be the last snapshot before an attack.
+func (inv *Inventory) inheritedBy(t Task, all []Task) (alarms []model.Alarm) {
+	for _, other := range all {
+		if len(other.Alarms) == 0 || other.Phase != task.Archived || other.Share != t.Share {
+			continue
+		}
+		for _, a := range inv.withSettled(other, all).Alarms {
+			isSame := func(known model.Alarm) bool { return known.Snapshot == a.Snapshot }
+			if a.Kind == model.MassChange && !slices.ContainsFunc(slices.Concat(t.Alarms, alarms), isSame) {
+				alarms = append(alarms, a)
+			}
+		}
+	}
+	return alarms
+}
+
+// ShareAlarms returns the alarms of the local snapshots that concern the share of t.
+func (t Task) ShareAlarms() []model.Alarm { return slices.Concat(t.Inherited, t.Alarms) }
 
 // settles reports whether the owner has acknowledged in c the change for which its source raised an alarm.
 func (c Copy) settles(a model.Alarm, writer Task) bool {
@@ -66,6 +86,15 @@ func (t Task) hasReplaced(earlier, later btrfs.UUID) bool {
 // raised an alarm about one of its shares.
 func (svc *Service) IsAcknowledged(a model.Alarm) bool {
 	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Acknowledged, a.Repeats) })
+}
+
+// HasSlowAttackIn reports whether this appliance has found evidence of an attack on one of its shares after the snapshot
+// at one point and up to that at another, and the attack had begun in an earlier run.
+func (svc *Service) HasSlowAttackIn(after, upTo model.Point) bool {
+	isWithin := func(a model.Alarm) bool {
+		return a.HasEvidence() && !a.IsSudden() && upTo.Reaches(a.SeenAt) && !after.Reaches(a.SeenAt)
+	}
+	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Alarms, isWithin) })
 }
 
 // GuardOf returns the setting by which the guard judges a local replica, given the replica's own.

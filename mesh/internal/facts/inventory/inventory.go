@@ -75,6 +75,7 @@ func Of(members ...Member) *Inventory {
 				t.Share.Subvolume = valueOf(inv.routed[t.Route()]).Share
 			}
 			t = inv.withSettled(t, m.Tasks)
+			t.Inherited = inv.inheritedBy(t, m.Tasks)
 			inv.tasks = append(inv.tasks, t)
 			if _, replaced := inv.writers[t.Route()]; !replaced || t.Phase != task.Archived {
 				inv.writers[t.Route()] = &inv.tasks[len(inv.tasks)-1]

@@ -100,6 +100,7 @@ type Task struct {
 	LatestChore int64         `json:"-"` // see model.LatestChore; known only on the source
 
 	Settled      []model.Alarm `json:"-"` // alarms that no longer count, because the owner has acknowledged them in a place
+	Inherited    []model.Alarm `json:"-"` // mass changes in its share whose snapshots only archived tasks hold
 	Acknowledged []model.Alarm `json:"-"` // alarms that the owner has ended on the source; known only there
 	UniqueWork   []string      `json:"-"` // the snapshots that are pinned for it; see model.Pin.UniqueWork
 

@@ -212,9 +212,19 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if err != nil {
 		return err
 	}
+	isSlowAttack := r.isSlowAttackOnSource(c)
+	if seen.isEvidence || isSlowAttack {
+		if baselines, err = r.measureExactly(ctx, c, baselines, t); err != nil {
+			return err
+		}
+		seen = seen.among(baselines)
+	}
 	v, err := c.judge(ctx, baselines, seen)
 	if err != nil {
 		return err
+	}
+	if isSlowAttack && !v.isMassChange() {
+		v = verdict{pins: alarmPins(baselines, r.Now()), isAttack: true}
 	}
 	if !v.isMassChange() {
 		return r.watch(baselines)
@@ -235,6 +245,32 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		}
 	}
 	return nil
+}
+
+// isSlowAttackOnSource reports whether a vault has just received an attack whose start its source may no longer have. The vault
+// cannot find the evidence itself, but its baselines reach further back.
+func (r review) isSlowAttackOnSource(c comparison) bool {
+	previous := c.earlier[len(c.earlier)-1]
+	return model.IsVault(r.pool.Name) && !r.rules.Off && r.Inventory.HasSlowAttackIn(previous.Point(), c.snap.Point())
+}
+
+// measureExactly does for all baselines what measure does only for those that reach the threshold.
+func (r review) measureExactly(ctx context.Context, c comparison, baselines []baseline, t tally) ([]baseline, error) {
+	baselines = slices.Clone(baselines)
+	for i, b := range baselines[:len(baselines)-1] {
+		if r.rules.Threshold.IsReached(b.lost, b.files) {
+			continue
+		}
+		exact, err := r.pool.CountChanges(ctx, c.request(b.snapshot))
+		if err != nil {
+			return nil, err
+		}
+		baselines[i].lost = lost(exact)
+		if baselines[i].grown, err = r.measureGrown(ctx, b, c.earlier, c.snap.Received, t); err != nil {
+			return nil, err
+		}
+	}
+	return baselines, nil
 }
 
 func (r review) compare(earlier []catalog.Entry, snap catalog.Entry) comparison {

@@ -78,6 +78,14 @@ func (c comparison) sampleSince(ctx context.Context, b baseline, maxBytes int64)
 	return sample{Finding: found, since: b, isEvidence: isEvidence}, nil
 }
 
+// among returns s with its baseline as it is in a list that has been measured again.
+func (s sample) among(baselines []baseline) sample {
+	if i := slices.IndexFunc(baselines, func(b baseline) bool { return b.snapshot == s.since.snapshot }); i >= 0 {
+		s.since = baselines[i]
+	}
+	return s
+}
+
 // describe adds s to the one of pins that has the alarm.
 func (s sample) describe(pins []newPin) []newPin {
 	alarm := &pins[slices.IndexFunc(pins, newPin.isAlarm)]
