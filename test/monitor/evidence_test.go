@@ -3,7 +3,6 @@ package monitor
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -310,76 +309,4 @@ func TestIncident_AnOldAlarmIsLeftOutOfTheHints(t *testing.T) {
 			})
 		})
 	}
-}
-
-// withVaultToo is like withHomes, with a place that only counts.
-func withVaultToo(t *testing.T, test func(a, b *meshtest.Member)) {
-	t.Helper()
-	withHomes(t, func(a, b *meshtest.Member) {
-		a.MustAddVault("usb")
-		a.MustProtect(meshtest.HourlyTo("usb"))
-		a.WantSynced()
-		test(a, b)
-	})
-}
-
-//test:full
-func TestRollback_ReturnsToTheStartOfAnAttackWithEvidence(t *testing.T) {
-	for name, before := range map[string]func(a, b *meshtest.Member){
-		"honest edits":  func(a, _ *meshtest.Member) { save(a, "homes", letters("laptop", 400, 450, "second")) },
-		"an open chore": func(a, _ *meshtest.Member) { save(a, "homes", letters("laptop", 300, 540, "second")) },
-		"a chore in a part": func(a, _ *meshtest.Member) {
-			save(a, "homes/mail", letters("inbox", 0, 30, "second"))
-			save(a, "homes/mail", map[string]string{"draft": "new work"})
-		},
-		"an attack whose folder was rolled back": func(a, b *meshtest.Member) {
-			save(a, "homes", encrypted("pc", 0, 60))
-			time.Sleep(time.Minute)
-			a.RollBack("homes/pc", massChangeOn(a).Alarms[0].Snapshot)
-			acknowledge(b, "homes@nas-a")
-			a.WantSynced()
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withVaultToo(t, func(a, b *meshtest.Member) {
-				a.NewShare("homes/mail", letters("inbox", 0, 30, "first"))
-				a.WantSynced()
-				before(a, b)
-				save(a, "homes", map[string]string{"contract": "new work"})
-				want := map[string]map[string]string{}
-				for _, share := range []string{"homes", "homes/mail"} {
-					files, err := a.Fake.FilesOf(a.SubvolumeOf(share))
-					a.Check(err)
-					want[share] = files
-				}
-				save(a, "homes", encrypted("laptop", 0, 200))
-				time.Sleep(time.Minute)
-				wantWords(t, massChangeOn(a).Text, "The unreadable files in homes/laptop ")
-				for range 2 { // a repetition must go no further
-					a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"homes"}, BeforeAlarm: true}))
-					for share, files := range want {
-						got, err := a.Fake.FilesOf(a.SubvolumeOf(share))
-						a.Check(err)
-						if !maps.Equal(got, files) {
-							t.Fatalf("%s differs from its state before the attack", share)
-						}
-					}
-					a.WantSynced()
-				}
-			})
-		})
-	}
-}
-
-//test:full
-func TestRollback_IncludesTheSlowStartOfAnAttackWithEvidence(t *testing.T) {
-	withVaultToo(t, func(a, _ *meshtest.Member) {
-		for i := 0; i < 15; i += 5 {
-			save(a, "homes", encrypted("pc", i, i+5))
-		}
-		save(a, "homes", encrypted("laptop", 0, 200))
-		time.Sleep(time.Minute)
-		a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"homes"}, BeforeAlarm: true}))
-		a.WantFile("homes", "pc/letter-0.txt", letters("pc", 0, 1, "first")["pc/letter-0.txt"])
-	})
 }

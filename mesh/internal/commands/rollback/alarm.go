@@ -72,7 +72,9 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 		bounds := allBounds[n]
 		if chores := choresBefore(attack, bounds); wasAttacked && len(chores) > 0 {
 			bounds = seq.Filter(bounds, func(b restore.Bound) bool { return !slices.Contains(chores, b.Snapshot) })
-			r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.EarlierAlarm, Share: name, Snapshot: chores[0]})
+			if node == root || len(r.req.Shares) > 0 { // otherwise the part has its own turn
+				r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.EarlierAlarm, Share: name, Snapshot: chores[0]})
+			}
 		}
 		if len(bounds) == 0 {
 			continue

@@ -69,6 +69,10 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 	const counted = "%d of %d files in %s were deleted or rewritten"
 	const pinned = "earlier snapshot %s is pinned on %s until you acknowledge this."
 	shown := svc.describeAlarm(at, a)
+	isEarlier := !at.changes.Latest().Includes(at.share, a)
+	if isEarlier && at.changes.Latest().In(at.share).HasEvidence() {
+		at.rollBack = "" // it would return to the start of the attack
+	}
 	var c control.Condition
 	switch {
 	case shown.Reversed:
@@ -84,7 +88,7 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 			counted+". They can be restored: the "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
 	}
 	c.Scope = massChangeScope(at.changes, shown.Source, at.share)
-	c.Scope.Earlier = !at.changes.Latest().Includes(at.share, a)
+	c.Scope.Earlier = isEarlier
 	c.Scope.Alarm = shown
 	c.Scope.CommonHints = svc.incidentHints(at, a)
 	if !shown.Reversed {
@@ -217,7 +221,9 @@ func (svc *Service) tracesOf(at alarmPlace, a model.Alarm) (*control.Traces, con
 		return cmp.Or(cmp.Compare(x.Scrambled, y.Scrambled), cmp.Compare(x.Lost, y.Lost))
 	})
 	traces := apiview.Traces(best.Traces, at.source == svc.Me)
-	isOnlyDamage := len(at.changes.Latest().In(at.share)) == 1 && (best.HasEvidence() || best.Lost >= a.Lost)
+	latest := at.changes.Latest()
+	isOnlyChange := len(latest.In(at.share)) == 1 && latest.Includes(at.share, a)
+	isOnlyDamage := isOnlyChange && (best.HasEvidence() || best.Lost >= a.Lost) && !mayHaveBegunBefore(best, at.sameChange(a))
 	isLocalShare := at.source == svc.Me && at.host != nil && at.host.Appliance == svc.Me
 	if !traces.Confined || traces.Folder == "" || !isOnlyDamage || !isLocalShare {
 		return traces, control.FolderHint{}
@@ -226,4 +232,12 @@ func (svc *Service) tracesOf(at alarmPlace, a model.Alarm) (*control.Traces, con
 		Hint:     step.RollBack(at.host.Address()+"/"+best.Traces.Folder, best.Snapshot).Remark("only the folder").String(),
 		Precedes: []string{at.rollBack, svc.rollBackLatest(at)},
 	}
+}
+
+// mayHaveBegunBefore reports whether the alarm of another place shows that an attack may have begun before the snapshot of a.
+func mayHaveBegunBefore(a model.Alarm, others []model.Alarm) bool {
+	return a.HasEvidence() && slices.ContainsFunc(others, func(other model.Alarm) bool {
+		isOlder := a.PinnedAt.Reaches(other.PinnedAt) && a.PinnedAt != other.PinnedAt
+		return isOlder && other.Lost > a.Lost && (other.HasEvidence() || !a.IsSudden())
+	})
 }
