@@ -156,7 +156,6 @@ type alarmPlace struct {
 	others          []alarmPlace // all that have alarms
 	node            *sharetree.Node[alarmPlace]
 	key             string           // begins the name of a restored snapshot
-	address         string           // selects the share or replica on this appliance
 	changes         incident.Changes // of its source
 	host            *sharetree.Share // the live share; nil if rollBack is empty
 	holderID        certs.ID
