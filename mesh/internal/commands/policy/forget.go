@@ -194,7 +194,7 @@ func (svc *Service) ForgottenPools() []string {
 		svc.Log.Error("tasks and grants not read", "err", err)
 		return nil
 	}
-	return seq.Filter(me.ForgottenPools, func(pool string) bool { return len(u.SharesIn(pool)) == 0 && !u.SendsTo(svc.Me, pool) })
+	return seq.Filter(me.ForgottenPools, func(pool string) bool { return !u.SendsFrom(pool) && !u.SendsTo(svc.Me, pool) })
 }
 
 // GranteeOf names the appliances that a grant admits.

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -32,15 +33,20 @@ func ReadUsage(tx *state.Tx) (Usage, error) {
 	return u, errors.Join(meErr, peersErr, tasksErr, replicasErr, grantsErr)
 }
 
-// SharesIn returns the names of the shares that tasks send from a pool.
+// SharesIn returns the names of the shares that tasks send from a pool. A relayed replica is none.
 func (u Usage) SharesIn(pool string) (names []string) {
 	for _, t := range u.Tasks {
-		if t.PoolName == pool {
+		if t.PoolName == pool && lifecycle.KindOf(t) != lifecycle.Relay {
 			names = append(names, t.Share)
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// SendsFrom reports whether a task sends a share or a replica from a pool.
+func (u Usage) SendsFrom(pool string) bool {
+	return slices.ContainsFunc(u.Tasks, func(t state.Task) bool { return t.PoolName == pool })
 }
 
 // SendsTo reports whether a task or a grant has a pool of this appliance, me, as its target.
