@@ -37,6 +37,7 @@ func (d *drill) returnToImage(paths ...string) {
 			d.must(os.RemoveAll(path))
 			d.must(os.Rename(path+".copy", path))
 		}
+		time.Sleep(time.Second) // no real image returns so fast that it repeats the name of a lost snapshot
 	})
 	d.writeOffLosses()
 	d.bringBack()

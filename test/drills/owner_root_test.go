@@ -5,9 +5,11 @@ package drills
 import (
 	"slices"
 	"strings"
+
+	"btrmesh/internal/support/seq"
 )
 
-// maxHints is the number of hints that the owner pastes on each appliance.
+// maxHints is the number of hints that the owner pastes on each appliance, besides those that list the changes behind an alarm.
 const maxHints = 3
 
 // try types a command and remembers its output.
@@ -66,7 +68,8 @@ func (d *drill) pasteFirst(from *appliance, lines []string) (result, bool) {
 		if a == nil || h.givesUp() || slices.Contains(d.pasted[a], h.String()) {
 			continue
 		}
-		if len(d.pasted[a]) == maxHints {
+		isRemedy := func(pasted string) bool { return !strings.Contains(pasted, " snapshot diff ") }
+		if len(seq.Filter(d.pasted[a], isRemedy)) == maxHints {
 			break
 		}
 		d.pasted[a] = append(d.pasted[a], h.String())

@@ -99,6 +99,9 @@ func (d *drill) checkScope(h hint, touched []touchedShare, concerned []string) e
 	if h.is("sync") { // it does only what the schedule would do
 		return nil
 	}
+	if slices.Contains(h.args, "--dry-run") { // it only asks
+		return nil
+	}
 	for _, t := range touched {
 		if h.isRecovery() && d.isHealthyBystander(t) {
 			return fmt.Errorf("the hint %s touches %s:%s, which has no trouble", h, t.Pool, t.Share)

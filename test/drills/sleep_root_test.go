@@ -10,6 +10,7 @@ func (d *drill) letTargetSleep() {
 	p := d.placesOf(targetPool)[0]
 	d.do(d.live, "policy", "edit", "everything", "--to", p.String(), "--away", "7d")
 	d.sync()
+	d.observe(d.live, "sync") // copies the files that a client saved during the last one
 	before := d.live.status().Warnings
 	p.host.shutDown()
 	d.absent = p
