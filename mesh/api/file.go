@@ -38,8 +38,16 @@ func (a *API) DiffSnapshots(ctx context.Context, req control.DiffSnapshots) (con
 // RestoreFile restores a file or directory and sends the plan, the progress and the result.
 // Cancelling ctx abandons the restore and leaves the destination unchanged.
 func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+	return a.restoreFile(ctx, req, nil, send)
+}
+
+// restoreFile performs req, which may be one of a batch.
+func (a *API) restoreFile(
+	ctx context.Context, req control.RestoreFile, batch []control.RestoreFile, send func(control.FileRestore) error,
+) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error {
+		b.Batch = batch
 		return b.Restore(ctx, req, func(r control.FileRestore) error {
 			r.Warnings = slices.Concat(r.Warnings, a.mountsBelow(control.UnescapePath(r.To)))
 			if r.Done {
@@ -55,7 +63,10 @@ func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send fun
 // permission. It stops at any other error, and then also returns what it has done. progress receives the total of
 // restored bytes.
 func (a *API) RestoreFiles(ctx context.Context, reqs []control.RestoreFile, progress func(doneBytes int64)) (control.FileRestores, error) {
-	return restoreInOrder(ctx, a.RestoreFile, reqs, progress)
+	restore := func(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+		return a.restoreFile(ctx, req, reqs, send)
+	}
+	return restoreInOrder(ctx, restore, reqs, progress)
 }
 
 type restoreFunc func(context.Context, control.RestoreFile, func(control.FileRestore) error) error

@@ -92,6 +92,7 @@ const (
 	CodeFileNotFound     = "file_not_found"    // the searched snapshots do not have the path
 	CodeSearchIncomplete = "search_incomplete" // a list of files may lack entries from a place that was not searched
 	CodeFileExists       = "file_exists"       // the destination of a restore exists
+	CodeJournalMismatch  = "journal_mismatch"  // a database would get a journal from another time, or lack its own
 	CodeFileUnchanged    = "file_unchanged"    // the live file equals its newest version, and an earlier one exists
 	CodeFileUnreadable   = "file_unreadable"   // no copy of the file can be read
 	CodeBadDestination   = "bad_destination"   // a restore cannot write to the destination

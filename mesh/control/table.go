@@ -181,6 +181,7 @@ var table = []row{
 		"hint: sudo btrmesh file find {share} {name}"},
 	{CodeSearchIncomplete, ExitFailure, "the answer may be incomplete, because {places} could not be searched.\n" +
 		"hint: btrmesh pool list --all"},
+	{CodeJournalMismatch, ExitConflict, "{text}"},
 	{CodeFileUnchanged, ExitConflict, "{text}"},
 	{CodeSyncIncomplete, ExitTransfer, "{text}"},
 	{CodeFileExists, ExitConflict, "{path} already exists. Nothing was changed.\nhint: --to {beside}\nhint: --overwrite"},

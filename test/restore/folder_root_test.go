@@ -74,9 +74,9 @@ func TestFolder_RestoresKeepApplicationsIntact(t *testing.T) {
 	wantApp(f, 1500, "one two three")
 
 	f.Shell(appScript + `crash 'DELETE FROM t WHERE rowid > 10'; commit four`)
-	done = f.A.Must("restore", "photos/app", "--at", closed, "--overwrite")
-	wantPrinted(t, done, `newer journal .*db-wal`)
-	paste(f, regexp.MustCompile(`sudo btrmesh rollback .*`).FindString(done)+" --yes")
+	refusal := wantJournalRefusal(f, "restore", "photos/app", "--at", closed, "--overwrite")
+	wantPrinted(t, refusal, `newer journal .*db-wal`)
+	pasteRollback(f, refusal)
 	wantApp(f, 1500, "one two three")
 }
 

@@ -1,7 +1,6 @@
 package browse
 
 import (
-	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -97,8 +96,7 @@ func TestRestore_OverwriteNamesTheFilesThatItLeft(t *testing.T) {
 	f.shell(f.share, "mkdir -p d/sub d/new; echo new | tee d/db d/db-wal d/sub/g d/new/h outside")
 	f.withSaves("true")
 	result := f.mustRestore(control.RestoreFile{Path: "photos/d", At: "latest", Overwrite: true, Undoable: true})
-	warnsOfJournal := strings.Contains(fmt.Sprint(result.Warnings), "db-wal")
-	if strings.Join(result.Left, " ") != "db-wal new sub/g" || !result.CanRollBack || !warnsOfJournal {
+	if strings.Join(result.Left, " ") != "db-wal new sub/g" || !result.CanRollBack {
 		t.Errorf("result: %+v", result)
 	}
 	if got := f.shell(f.share+"/d", listFiles); got != "./db=old ./db-wal=new ./new/h=new ./sub/f=old ./sub/g=new" {

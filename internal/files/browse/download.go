@@ -35,7 +35,7 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 		}
 		h.noteGaps(ctx)
 		a := control.Attachment{Name: control.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
-		for _, warning := range t.knownWarnings() {
+		for _, warning := range append(t.knownWarnings(), t.journalWarnings(ctx)...) {
 			a.WarningLines += control.Plain(warning) + "\n"
 		}
 		if t.root.Entry.IsRegular() {
@@ -48,9 +48,9 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 	return err
 }
 
-func (t tree) copyContent(ctx context.Context, w io.Writer) error {
+func (s selection) copyContent(ctx context.Context, w io.Writer) error {
 	content := filetree.NewContent(w)
-	if _, err := t.fetch(ctx, content, ctx.Err, nil); err != nil {
+	if _, err := s.fetch(ctx, content, ctx.Err, nil); err != nil {
 		return err
 	}
 	return content.Finish()

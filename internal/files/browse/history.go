@@ -50,6 +50,12 @@ type Browser struct {
 	SaveResult func(ctx context.Context, path string) error
 	// Saved reports whether a listed snapshot was recently taken only by Save or SaveResult. It may be nil.
 	Saved func(origin btrfs.UUID) bool
+
+	// Batch lists the restores to their original places that the caller performs in a row. A database and its journal
+	// may be two of them.
+	Batch []control.RestoreFile
+
+	isTrial bool // a restore only tests the bytes of one file
 }
 
 // history is the merged view of the snapshots that may have a path, during one request.

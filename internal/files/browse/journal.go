@@ -14,7 +14,27 @@ import (
 )
 
 // journalSuffixes turn the name of a database into those of the files that SQLite or DuckDB apply when they open it.
-var journalSuffixes = []string{"-wal", "-shm", "-journal", ".wal"}
+var journalSuffixes = []string{"-wal", indexSuffix, "-journal", ".wal"}
+
+const (
+	indexSuffix  = "-shm" // SQLite rebuilds that file
+	maxNameBytes = 255
+)
+
+// journalMagic has the bytes with which a journal begins, by suffix. SQLite ignores a file that begins otherwise. DuckDB's
+// journal has no signature.
+var journalMagic = map[string]string{"-wal": "\x37\x7f\x06", "-journal": "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7", ".wal": ""}
+
+// isJournal reports whether a database would apply f under the given name.
+func (f fileContent) isJournal(name string) (bool, error) {
+	database, _ := databaseOf(name)
+	magic, isApplied := journalMagic[strings.TrimPrefix(name, database)]
+	if database == "" || !isApplied || f.size == 0 {
+		return false, nil
+	}
+	head, err := f.head(len(magic))
+	return err == nil && head == magic, err
+}
 
 // databaseOf returns the path of the database to which a file would belong as a journal.
 func databaseOf(name string) (string, bool) {
@@ -60,14 +80,13 @@ func (f *refilling) checkGitRef(ctx context.Context, name string, t tree) error 
 
 // checkJournalsOf fails if t, which is to be restored as a path of the share, would become the database of a journal
 // other than the one in its snapshot.
-func (f *refilling) checkJournalsOf(ctx context.Context, name string, t tree) error {
+func (f *refilling) checkJournalsOf(ctx context.Context, name string, t tree, dest destination) error {
 	if !t.root.Entry.IsRegular() {
 		return nil
 	}
 	for _, suffix := range journalSuffixes {
-		const maxNameBytes = 255
 		journal := name + suffix
-		if suffix == "-shm" || len(path.Base(journal)) > maxNameBytes || f.passed[journal] != nil { // SQLite rebuilds its index
+		if suffix == indexSuffix || len(path.Base(journal)) > maxNameBytes || f.passed[journal] != nil {
 			continue
 		}
 		differs, err := f.differsFromSnapshot(ctx, journal, t.history.path+suffix, t)
@@ -76,7 +95,8 @@ func (f *refilling) checkJournalsOf(ctx context.Context, name string, t tree) er
 		}
 		if differs {
 			return control.Errorf(control.CodeFileExists, "%s was left out, because the newer journal %s would corrupt it; move that away first.",
-				control.EscapePath(name), control.EscapePath(path.Base(journal)))
+				control.EscapePath(name), control.EscapePath(path.Base(journal))).
+				Hint(restoreBesideHint(t.history.subject(), t.root.snapshot.name, dest.name))
 		}
 	}
 	return nil
@@ -89,30 +109,14 @@ func (f *refilling) differsFromSnapshot(ctx context.Context, name, stored string
 	if err != nil || !exists {
 		return false, err
 	}
-	then := t.history.stat(ctx, StatQuery{Path: stored}, copiesOf(t.root.snapshot))
-	if len(then) == 0 || then[0].Entry.Size != now.size {
-		return true, nil
-	}
-	digestThen, err := t.history.digestOf(ctx, then[0])
-	if err != nil {
-		return false, err
-	}
-	digestNow, err := now.digest()
-	return digestNow != digestThen, err
-}
-
-// fileContent describes a regular file, which is read only on demand.
-type fileContent struct {
-	size   int64
-	digest func() ([sha256.Size]byte, error)
+	return t.differsFrom(ctx, stored, now)
 }
 
 // presentFile returns the regular file that the destination has for a path of the share, or would have after a dry run.
 func (f *refilling) presentFile(ctx context.Context, name string) (file fileContent, exists bool, err error) {
 	if at, isPassed := f.passed[name]; isPassed {
 		t, err := f.selectEntry(ctx, name, at)
-		digest := func() ([sha256.Size]byte, error) { return t.history.digestOf(ctx, t.root) }
-		return fileContent{t.root.Entry.Size, digest}, t.root.Entry.IsRegular(), err
+		return t.content(ctx), t.root.Entry.IsRegular(), err
 	}
 	rel, _ := filetree.Rel(f.history.path, name)
 	found, err := f.statDestination(ctx, rel, false)
@@ -120,7 +124,7 @@ func (f *refilling) presentFile(ctx context.Context, name string) (file fileCont
 		read, err := f.statDestination(ctx, rel, true)
 		return read.Digest, err
 	}
-	return fileContent{found.Entry.Size, digest}, found.Entry.IsRegular(), err
+	return fileContent{size: found.Entry.Size, digest: digest}, found.Entry.IsRegular(), err
 }
 
 // statDestination looks up a path below the destination. The result is zero if there is none.

@@ -83,7 +83,9 @@ func (l *library) needLate() {
 
 // isAboutRequest reports whether err is a refusal that no further location would change.
 func isAboutRequest(err error) bool {
-	codes := []string{control.CodeFileExists, control.CodeFileUnchanged, control.CodeBadDestination, control.CodeUsage}
+	codes := []string{
+		control.CodeFileExists, control.CodeFileUnchanged, control.CodeJournalMismatch, control.CodeBadDestination, control.CodeUsage,
+	}
 	return slices.Contains(codes, control.AsError(err).Code)
 }
 

@@ -2,7 +2,6 @@ package browse
 
 import (
 	"maps"
-	"os"
 	"path"
 	"slices"
 
@@ -24,24 +23,13 @@ func (r *restoring) noteLeft(at string, left []string) {
 	}
 }
 
-// reportLeft adds those paths to the result, and warns of the journals among them.
+// reportLeft adds those paths to the result.
 func (r *restoring) reportLeft() {
 	dir := control.UnescapePath(r.dest.name)
-	var journals filetree.Paths
 	for _, rel := range slices.Sorted(maps.Keys(r.left)) {
 		if len(r.status.Left) < maxNamedPaths {
 			r.status.Left = append(r.status.Left, control.EscapePath(rel))
 		}
-		database, isJournal := databaseOf(rel)
-		if !isJournal || r.left[database] {
-			continue
-		}
-		if _, err := os.Lstat(path.Join(dir, database)); err == nil {
-			journals.Add(filetree.OnePath(rel))
-		}
-	}
-	if journals.Count > 0 {
-		r.warn("a newer journal can corrupt its restored database; before you open that, move away " + examples(journals))
 	}
 	r.status.LeftPaths = int64(len(r.left))
 	isOriginalPlace := dir == path.Join(r.history.share.Dir, r.history.path)

@@ -42,7 +42,8 @@ type refilling struct {
 	refs      filetree.Paths // left out, because git has packed them
 	deletions deletions
 	failures  []string
-	hasDamage bool // a failure is due to unreadable data
+	hints     []string // for the databases among the failures
+	hasDamage bool     // a failure is due to unreadable data
 }
 
 // restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
@@ -223,6 +224,9 @@ func (f *refilling) refill(ctx context.Context, h *history, name string, seen si
 		f.passed[name] = seen.snapshot
 		failure := control.AsError(err)
 		f.failures = append(f.failures, failure.Msg)
+		if failure.Code == control.CodeFileExists && len(f.hints) < maxNamedPaths {
+			f.hints = append(f.hints, failure.Hints...)
+		}
 		f.hasDamage = f.hasDamage || failure.Code == control.CodeFileUnreadable || failure.Code == control.CodeSnapshotDamaged
 		return nil
 	case err != nil:
@@ -281,7 +285,7 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 	if err := f.checkGitRef(ctx, name, t); err != nil {
 		return err
 	}
-	if err := f.checkJournalsOf(ctx, name, t); err != nil {
+	if err := f.checkJournalsOf(ctx, name, t, dest); err != nil {
 		return err
 	}
 	switch isStale, err := f.isStaleJournal(ctx, name, t); {
@@ -346,6 +350,9 @@ func (f *refilling) finish() error {
 	}
 	if f.hasDamage {
 		e = e.Fact("--skip-damaged restores the readable files of a damaged folder")
+	}
+	for _, hint := range f.hints {
+		e = e.Hint(hint)
 	}
 	return e
 }

@@ -49,12 +49,17 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		return err
 	}
 	defer dest.Close()
+	journals, err := t.planJournals(ctx, dest, req)
+	if err != nil {
+		return err
+	}
 	unchanged, err := t.checkDiffers(ctx, dest, req)
 	if err != nil {
 		return err
 	}
+	isDone := unchanged || journals.inPlace
 	missingOnly := dest.IsDir && !req.Overwrite
-	overwrites := dest.Exists && !missingOnly && !unchanged
+	overwrites := dest.Exists && !missingOnly && !isDone
 	if overwrites && !req.Overwrite {
 		return fail.FileExists(dest.name)
 	}
@@ -65,7 +70,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		return t.refuseUncertain()
 	}
 	var space room
-	if !unchanged {
+	if !isDone {
 		space, err = t.checkSandbox(dest, req)
 	}
 	if err != nil {
@@ -82,6 +87,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
 	r.warn(FutureWarning(req.At, b.Now))
+	r.warn(journals.warning)
 	if err := h.share.alarmsErr; err != nil {
 		r.warn("the mass-change alarms are unknown: " + err.Error())
 	}
@@ -94,8 +100,10 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	switch {
 	case missingOnly:
 		err = r.restoreMissing(ctx, req)
-	case !req.DryRun && !unchanged:
-		err = r.run(ctx)
+	case !req.DryRun && !isDone:
+		if err = r.restoreJournals(ctx, journals.along); err == nil {
+			err = r.run(ctx)
+		}
 	}
 	r.saveResult(ctx)
 	r.reportLeft()

@@ -225,6 +225,7 @@ func unusedTrialName(dir, name string) string {
 // readingOnly returns a browser that knows only the copies in one pool.
 func (b *Browser) readingOnly(pool Location) *Browser {
 	limited := *b
+	limited.isTrial = true
 	limited.Shares = slices.Clone(b.Shares)
 	for i, s := range b.Shares {
 		limited.Shares[i].Locations = func(ctx context.Context) []Location {
