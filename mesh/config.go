@@ -34,6 +34,8 @@ type Config struct {
 	CurrentAlerts func() alert.Config
 
 	Web web.Settings
+
+	HookTimeout time.Duration // for each hook; zero means hook.DefaultTimeout
 }
 
 // configConditions returns warnings about the configuration, alert delivery and hooks.

@@ -44,7 +44,27 @@ type Appliance struct {
 	ForgottenPools []string `cbor:"53,keyasint,omitzero"`
 
 	AlertReports []AlertReport `cbor:"60,keyasint,omitzero"`
+
+	FailedHooks []FailedHook `cbor:"77,keyasint,omitzero"` // one for each share
 }
+
+// FailedHookVersion is the format of the FailedHook values that this release writes.
+const FailedHookVersion = 1
+
+// FailedHook records that the last after-snapshot hook of a share has failed.
+type FailedHook struct {
+	Version uint32    `cbor:"1,keyasint,omitzero"`
+	Pool    string    `cbor:"2,keyasint,omitzero"`
+	Share   string    `cbor:"3,keyasint,omitzero"`
+	Hook    string    `cbor:"4,keyasint,omitzero"` // its path
+	Reason  string    `cbor:"5,keyasint,omitzero"`
+	Output  string    `cbor:"6,keyasint,omitzero"` // its last line
+	Command string    `cbor:"7,keyasint,omitzero"` // diagnoses or fixes the failure
+	At      time.Time `cbor:"8,keyasint,omitzero"`
+}
+
+// IsOf reports whether f concerns the share of t.
+func (f FailedHook) IsOf(t Task) bool { return f.Pool == t.PoolName && f.Share == t.Share }
 
 // FormerPlace is a place to which a lost appliance sent the shares that this one has recovered.
 type FormerPlace struct {

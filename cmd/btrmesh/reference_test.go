@@ -87,6 +87,7 @@ var settingDocs = map[string]struct{ byDefault, meaning string }{
 	"log.level":        {"`info`", "`debug`, `info`, `warn` or `error`."},
 	"log.format":       {"`text`", "`text` or `json`."},
 	"metrics.listen":   {"none", "ADDR:PORT on which to serve Prometheus metrics."},
+	"hooks.timeout":    {"`1min`", "How long each [hook](hooks.md) may run, such as `90s` or `10min`."},
 	"web.listen":       {"`127.0.0.1:8485`", "ADDR:PORT of the web UI, or `off`. Overrides `btrmesh web listen`."},
 	"web.hosts":        {"none", "List of other names, as HOST or HOST:PORT, under which browsers open the web UI."},
 	"web.certificate":  {"self-signed", "PEM file with the certificate chain of the web UI."},

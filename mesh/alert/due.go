@@ -115,7 +115,8 @@ func (now moment) allows(c control.Cause, since time.Time) bool {
 	case c.Level == control.Critical, c.Urgent:
 		return true
 	}
-	return !now.quiet && now.at.Sub(since) >= gracePeriod
+	hasLasted := now.at.Sub(since) >= gracePeriod || c.Code == control.NoteHookFailed // no outage, so waiting cannot end it
+	return !now.quiet && hasLasted
 }
 
 func isSnoozed(c control.Cause) bool { return !c.SnoozedUntil.IsZero() }

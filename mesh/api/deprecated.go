@@ -159,6 +159,7 @@ func New(e Engine) *API {
 	svc.Tasks.Preview = e.Preview
 	svc.Tasks.MayTakeBack = e.MayTakeBack
 	svc.Snapshots.Capture = e.Capture
+	svc.Snapshots.CaptureAnew = e.Capture
 	return Over(e, svc)
 }
 

@@ -114,7 +114,12 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 		result.Copies = appendUnlisted(result.Copies, omittedParts(assessed))
 		result.Warnings, result.Next = a.staleMounts(ctx, scope)
-		if mentions := a.mentionMassChanges(scope); len(mentions) > 0 {
+		mentions, err := a.svc.Warnings.MentionFailedHooks(enabled)
+		if err != nil {
+			return err
+		}
+		mentions = append(a.mentionMassChanges(scope), mentions...)
+		if len(mentions) > 0 {
 			result.Warnings = append(result.Warnings, mentions...)
 			result.Next = append(result.Next, "sudo btrmesh status")
 		}

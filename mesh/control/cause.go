@@ -23,6 +23,13 @@ type Cause struct {
 	Around   map[string][]string `json:"-"` // see Scope
 }
 
+// NoteHookFailed is the code of the notice about a failed after-snapshot hook. An application may still be stopped, so it
+// needs attention like a warning. Its level is Note because the copies are unharmed, and `status --check` judges those.
+const NoteHookFailed = "hook.failed"
+
+// NeedsAttention reports whether c is a problem rather than a piece of information.
+func (c Cause) NeedsAttention() bool { return c.Level != Note || c.Code == NoteHookFailed }
+
 // Alarm is a mass change in one share, as one appliance has detected it.
 type Alarm struct {
 	Source   string    `json:"source"`

@@ -1,8 +1,9 @@
-// Package hook runs the operator's programs before and after a snapshot, and after a run.
+// Package hook runs the operator's programs before a share is tested for changes, around a snapshot, and after a run.
 package hook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,26 +16,38 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/text/shell"
 )
 
 // Moment is the point at which a hook runs. It is the prefix of the hook's file name.
 type Moment string
 
-// The points at which hooks run. A failing BeforeSnapshot hook prevents the snapshot.
+// The points at which hooks run. A failing BeforeCheck or BeforeSnapshot hook prevents the snapshot.
 // AfterSnapshot hooks run whether or not the snapshot succeeded.
 const (
+	BeforeCheck    Moment = "before-check"
 	BeforeSnapshot Moment = "before-snapshot"
 	AfterSnapshot  Moment = "after-snapshot"
 	AfterSuccess   Moment = "after-success"
 	AfterFailure   Moment = "after-failure"
 )
 
-var moments = []Moment{BeforeSnapshot, AfterSnapshot, AfterSuccess, AfterFailure}
+var moments = []Moment{BeforeCheck, BeforeSnapshot, AfterSnapshot, AfterSuccess, AfterFailure}
 
-// timeLimit is how long one hook may take.
-const timeLimit = time.Minute
+// selects reports whether a file name is that of a hook for m. BeforeCheck must be a whole word: under earlier releases, a
+// helper such as before-checkpoint could be in the directory without ever running.
+func (m Moment) selects(name string) bool {
+	rest, hasPrefix := strings.CutPrefix(name, string(m))
+	next, _ := utf8.DecodeRuneInString(rest)
+	return hasPrefix && (m != BeforeCheck || !unicode.IsLetter(next))
+}
+
+// DefaultTimeout is how long one hook may take unless Set.Timeout says otherwise.
+const DefaultTimeout = time.Minute
 
 // Error describes a failed hook.
 type Error struct {
@@ -50,22 +63,17 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // Set is a directory of hook programs. Only root may have write access to them.
 type Set struct {
-	Dir string // need not exist; empty disables hooks
-	Log *slog.Logger
+	Dir     string // need not exist; empty disables hooks
+	Log     *slog.Logger
+	Timeout time.Duration // for each hook; zero means DefaultTimeout
 }
 
 // Run runs the hooks for at in name order. It stops at the first failure and returns an *Error.
 // Each entry of facts becomes an environment variable: "share" becomes BTRMESH_SHARE.
 func (s Set) Run(ctx context.Context, at Moment, facts map[string]string) error {
-	if s.Dir == "" {
-		return nil
-	}
-	found, err := os.ReadDir(s.Dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	names, err := s.list(at)
 	if err != nil {
-		return &Error{Hook: s.Dir, Err: err}
+		return err
 	}
 	environment := []string{
 		"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "BTRMESH_HOOK=" + string(at),
@@ -74,17 +82,37 @@ func (s Set) Run(ctx context.Context, at Moment, facts map[string]string) error 
 		environment = append(environment, "BTRMESH_"+strings.ToUpper(name)+"="+strings.ReplaceAll(value, "\x00", ""))
 	}
 	slices.Sort(environment)
-	for _, f := range found {
-		if !strings.HasPrefix(f.Name(), string(at)) || strings.HasSuffix(f.Name(), "~") { // ~ marks an editor backup
-			continue
-		}
+	for _, name := range names {
 		begun := time.Now()
-		if err := s.run(ctx, filepath.Join(s.Dir, f.Name()), environment); err != nil {
+		if err := s.run(ctx, filepath.Join(s.Dir, name), environment); err != nil {
 			return err
 		}
-		s.Log.Debug("hook has run", "hook", f.Name(), "took", time.Since(begun))
+		s.Log.Debug("hook has run", "hook", name, "took", time.Since(begun))
 	}
 	return nil
+}
+
+// Has reports whether Run would run a hook, or fail to look for one.
+func (s Set) Has(at Moment) bool {
+	names, err := s.list(at)
+	return err != nil || len(names) > 0
+}
+
+// list returns the names of the hooks for at, sorted.
+func (s Set) list(at Moment) (names []string, _ error) {
+	if s.Dir == "" {
+		return nil, nil
+	}
+	found, err := os.ReadDir(s.Dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, &Error{Hook: s.Dir, Err: err}
+	}
+	for _, f := range found {
+		if isEditorBackup := strings.HasSuffix(f.Name(), "~"); at.selects(f.Name()) && !isEditorBackup {
+			names = append(names, f.Name())
+		}
+	}
+	return names, nil
 }
 
 // Idle lists the executables that never run because their names match no Moment.
@@ -93,7 +121,7 @@ func (s Set) Idle() (names []string) {
 	for _, f := range found {
 		info, err := os.Stat(filepath.Join(s.Dir, f.Name()))
 		isProgram := err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
-		if isProgram && !slices.ContainsFunc(moments, func(at Moment) bool { return strings.HasPrefix(f.Name(), string(at)) }) {
+		if isProgram && !slices.ContainsFunc(moments, func(at Moment) bool { return at.selects(f.Name()) }) {
 			names = append(names, f.Name())
 		}
 	}
@@ -106,7 +134,8 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 			return &Error{Hook: path, Err: err, Cure: "sudo chown root " + own + " && sudo chmod go-w " + own}
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("timed out after %v", timeLimit))
+	limit := cmp.Or(s.Timeout, DefaultTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %v (see hooks.timeout in the configuration)", limit))
 	defer cancel()
 	output, err := execute(ctx, path, environment)
 	if err == nil {
@@ -121,11 +150,25 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 	if container.IsInside() && errors.Is(err, fs.ErrNotExist) { // the hook exists, so its interpreter is missing
 		return &Error{Hook: path, Err: errNoShell}
 	}
-	hint := "sudo " + path
+	hint := commandFor(path, environment)
 	if errors.Is(err, fs.ErrPermission) {
 		hint = "sudo chmod +x " + path
 	}
 	return &Error{Hook: path, Err: err, Said: lastLine(string(output)), Cure: hint}
+}
+
+// commandFor returns the command that runs a hook by hand. Most hooks do nothing unless they are told their share.
+func commandFor(path string, environment []string) string {
+	if !slices.ContainsFunc(environment, func(v string) bool { return strings.HasPrefix(v, "BTRMESH_SHARE=") }) {
+		return shell.Command("sudo %s", path)
+	}
+	words := []string{"sudo", "env"}
+	for _, variable := range environment {
+		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "BTRMESH_") {
+			words = append(words, name+"="+shell.Quote(value))
+		}
+	}
+	return strings.Join(append(words, shell.Operand(path)), " ")
 }
 
 var errNoShell = errors.New("the container has no shell or libraries, so a hook must be a statically linked program")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -58,6 +59,35 @@ func TestIdle_ListsMisnamedHooks(t *testing.T) {
 	}
 	if idle := s.Idle(); !slices.Equal(idle, []string{"pre-snapshot", "snapshot-before"}) {
 		t.Errorf("idle: %q", idle)
+	}
+}
+
+func TestRun_BeforeCheckRunsNoProgramOfAnEarlierRelease(t *testing.T) {
+	s, out := hooks(t)
+	for _, name := range []string{"before-check", "before-check-db", "before-check.sh", "before-checkpoint", "before-snapshot"} {
+		write(t, s.Dir, name, "echo "+name+" >>"+out, 0o755)
+	}
+	if err := s.Run(t.Context(), hook.BeforeCheck, nil); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(out); err != nil || string(text) != "before-check\nbefore-check-db\nbefore-check.sh\n" {
+		t.Errorf("hooks wrote %q, %v", text, err)
+	}
+	if idle := s.Idle(); !slices.Equal(idle, []string{"before-checkpoint"}) {
+		t.Errorf("idle: %q", idle)
+	}
+}
+
+func TestRun_HintRepeatsTheFailure(t *testing.T) {
+	s, _ := hooks(t)
+	write(t, s.Dir, "before-check", `[ "$BTRMESH_SHARE" = "Jo's; dumps" ] || exit 0; exit 7`, 0o755)
+	failed, ok := errors.AsType[*hook.Error](s.Run(t.Context(), hook.BeforeCheck, map[string]string{"share": "Jo's; dumps"}))
+	if !ok {
+		t.Fatal("the hook did not fail")
+	}
+	pasted := exec.Command("sh", "-c", strings.TrimPrefix(failed.Cure, "sudo "))
+	if err := pasted.Run(); pasted.ProcessState.ExitCode() != 7 {
+		t.Errorf("%s: %v", failed.Cure, err)
 	}
 }
 

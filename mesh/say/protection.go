@@ -49,7 +49,7 @@ func Caveat(st control.Status) string {
 	if st.Verdict.Level != "" || st.Verdict.Away {
 		return ""
 	}
-	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.Level != control.Note && !c.Expected })
+	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.NeedsAttention() && !c.Expected })
 	if len(problems) == 0 && slices.ContainsFunc(st.Causes, func(c control.Cause) bool { return c.Code == codeTakenOver }) {
 		return ", but keep clients away from the old shares here"
 	}

@@ -18,7 +18,7 @@ func (s Style) Report(st control.Status, now time.Time) (headline string, lines 
 		headline = verdict[0]
 		verdict = verdict[1:]
 	}
-	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.Level != control.Note })
+	problems := seq.Filter(st.Causes, control.Cause.NeedsAttention)
 	if len(problems) == 0 {
 		lines = append(lines, "No open problems.")
 	} else {

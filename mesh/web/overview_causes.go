@@ -65,6 +65,9 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	case c.Level != control.Note && st.Verdict.Level == "" && !st.Verdict.Away && len(st.Protection) > 0:
 		card.Advice = "The shares are safe for now, but will not stay so if this persists."
 	}
+	if c.Code == control.NoteHookFailed {
+		card.Tone = warn
+	}
 	if c.Code == codeTakenOver { // it is a note only for scripts
 		card.Tone = warn
 		card.Advice = "Files that clients save here are not copied, and a failback moves them to a pinned restore point."

@@ -92,7 +92,7 @@ func accessEntry(access shownAccess) settingsEntry {
 
 func (l locale) doctorEntry(st control.Status) settingsEntry {
 	e := settingsEntry{Path: "/doctor", Title: "Doctor", Icon: "pulse", Purpose: "Checks this appliance and its connections."}
-	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.Level != control.Note && !c.Expected })
+	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.NeedsAttention() && !c.Expected })
 	e.Tone, e.Word = idle, "Runs when you open it"
 	if len(problems) > 0 {
 		e.Tone, e.Word = warn, l.Count(int64(len(problems)), "known problem")

@@ -5,8 +5,8 @@ package replicate
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -51,87 +51,83 @@ func TestHooks_RunAroundSnapshotAndRun(t *testing.T) {
 	})
 }
 
-// This test requires an installed PostgreSQL server.
-//
-//test:long
-func TestHooks_PostgreSQLReplicaHasCommittedRows(t *testing.T) {
-	t.Parallel()
-	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
-	if err != nil || found == nil {
-		t.Fatal("PostgreSQL is not installed")
-	}
-	bin := filepath.Dir(found[0])
-	l := lab.New(t, "nas-a", "nas-b")
-	a, b := l.Nodes[0], l.Nodes[1]
-	a.Start()
-	b.Start()
-	lab.Pair(a, b)
-	at := func(dir string) *postgresServer {
-		allowTraversal(t, dir)
-		return &postgresServer{t: t, bin: bin, dir: dir}
-	}
-	live := at(a.Share("postgres"))
-	lab.MustRun(t, "chown", "postgres:", live.dir)
-	live.run("initdb", "--pgdata="+live.dir, "--auth=trust")
-	live.start()
-	example, err := os.ReadFile("../../package/hooks/before-snapshot-postgres")
-	if err != nil {
+//test:full
+func TestHooks_FailedAfterSnapshotKeepsExitCodes(t *testing.T) {
+	a := lab.New(t, "nas-a").Nodes[0]
+	if err := os.WriteFile(a.Daemon().ConfigFile(), []byte("[hooks]\ntimeout = '2s'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a.Hook("before-snapshot-postgres", strings.Replace(string(example), "psql ", "psql --host="+live.socket+" ", 1))
-	live.query("CREATE TABLE photos (n int); INSERT INTO photos SELECT generate_series(1, 100000)")
-	a.Must("task", "add", "postgres", "--to", "nas-b", "--pool", "tank", "--every", "3600")
-	a.Must("task", "run", "postgres-nas-b", "--wait")
-	live.query("INSERT INTO photos VALUES (0)")
-	b.Must("replica", "restore", "postgres@nas-a", "--as", "postgres")
-	copied := at(filepath.Join(b.Pool.Path(), "postgres"))
-	lab.MustRun(t, "rm", "-f", filepath.Join(copied.dir, "postmaster.pid"))
-	copied.start()
-	if n := copied.query("SELECT count(*) FROM photos"); n != "100000" {
-		t.Errorf("the copy has %q rows", n)
+	a.Start()
+	a.Share("app")
+	a.Hook("after-snapshot", "#!/bin/sh\nexec sleep 50\n")
+	a.Must("vault", "add", "usb", filepath.Join(t.TempDir(), "vault"), "--key-file", filepath.Join(a.Dir, "key"))
+	a.Must("protect", "--to", "usb", "--every", "1h", "--yes")
+	const report = "after-snapshot failed: timed out after 2s"
+	for _, command := range [][]string{{"sync"}, {"sync", "--json"}, {"status"}, {"status", "--json"}, {"status", "--check"}} {
+		if out := a.Must(command...); !strings.Contains(out, report) {
+			t.Errorf("%v does not report the hook:\n%s", command, out)
+		}
+	}
+
+	a.Hook("after-snapshot", "#!/bin/sh\n")
+	hint := regexp.MustCompile(`once the hook works: sudo btrmesh (.*)`).FindStringSubmatch(a.Must("status", "app"))
+	if hint == nil {
+		t.Fatalf("the status of the share has no hint:\n%s", a.Must("status", "app"))
+	}
+	if out := a.Must(strings.Fields(hint[1])...) + a.Must("status"); strings.Contains(out, "after-snapshot") {
+		t.Errorf("the report outlasts a success:\n%s", out)
 	}
 }
 
-// allowTraversal lets all users traverse the directories between os.TempDir and path.
-func allowTraversal(t *testing.T, path string) {
-	t.Helper()
-	for above := filepath.Dir(path); above != filepath.Clean(os.TempDir()); above = filepath.Dir(above) {
-		lab.MustRun(t, "chmod", "a+x", above)
-	}
-}
-
-// postgresServer is a PostgreSQL server that listens on a private Unix socket.
-type postgresServer struct {
-	t                *testing.T
-	bin, dir, socket string
-}
-
-// run runs a PostgreSQL program as the postgres user and returns its output.
-func (s *postgresServer) run(name string, args ...string) string {
-	s.t.Helper()
-	argv := append([]string{"-u", "postgres", "--", filepath.Join(s.bin, name)}, args...)
-	out, err := exec.Command("runuser", argv...).Output()
-	if err != nil {
-		s.t.Fatalf("%s %v: %v", name, args, err)
-	}
-	return strings.TrimSpace(string(out))
-}
-
-func (s *postgresServer) start() {
-	s.t.Helper()
-	s.socket = s.t.TempDir()
-	lab.MustRun(s.t, "chown", "postgres:", s.socket)
-	allowTraversal(s.t, s.socket)
-	s.run("pg_ctl", "--pgdata="+s.dir, "--wait", "--log="+filepath.Join(s.socket, "log"),
-		fmt.Sprintf("--options=-c listen_addresses= -c unix_socket_directories=%s", s.socket), "start")
-	s.t.Cleanup(func() {
-		_ = exec.Command("runuser", "-u", "postgres", "--", filepath.Join(s.bin, "pg_ctl"), "--pgdata="+s.dir,
-			"--mode=immediate", "stop").Run()
+//test:full
+func TestHooks_SyncDuringADumpGetsAnotherDump(t *testing.T) {
+	a, b, share := lab.TwoPaired(t)
+	lab.MustRun(t, "btrfs", "subvolume", "create", filepath.Join(share, "part"))
+	database, gate := filepath.Join(a.Dir, "database"), filepath.Join(a.Dir, "gate")
+	lab.MustRun(t, "sh", "-c", "echo old >"+database)
+	a.Hook("before-check", "#!/bin/sh\ncat "+database+" | tee $BTRMESH_PATH/dump >>"+gate+".log\nuntil [ -e "+gate+" ]; do sleep 0.05; done\n")
+	a.Must("protect", "--every", "1h")
+	a.Eventually(lab.Patience, "the first dump", func() bool {
+		logged, _ := os.ReadFile(gate + ".log")
+		return len(logged) > 0
 	})
+
+	lab.MustRun(t, "sh", "-c", "echo new >"+database)
+	a.Must("task", "run", "photos-nas-b")
+	lab.MustRun(t, "touch", gate)
+	a.Eventually(lab.Patience, "the copy of the second dump", func() bool {
+		dump, _ := os.ReadFile(filepath.Join(b.Pool.Path(), ".btrmesh/replicas/nas-a/photos/latest/dump"))
+		return string(dump) == "new\n"
+	})
+	a.Must("sync")
+	if dumps := lab.ReadText(t, gate+".log"); dumps != "old\nnew\nnew\n" {
+		t.Errorf("the hook has dumped %q", dumps)
+	}
 }
 
-func (s *postgresServer) query(sql string) string {
-	s.t.Helper()
-	return s.run("psql", "--host="+s.socket, "--dbname=postgres",
-		"--quiet", "--no-align", "--tuples-only", "--command="+sql)
+//test:long
+func TestHooks_MayOutlastAMinute(t *testing.T) {
+	for _, name := range []string{"before-check", "before-snapshot"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := lab.New(t, "nas-a", "nas-b")
+			a, b := l.Nodes[0], l.Nodes[1]
+			if err := os.WriteFile(a.Daemon().ConfigFile(), []byte("[hooks]\ntimeout = '10min'\n"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			a.Start()
+			b.Start()
+			lab.Pair(a, b)
+			share := a.Share("app")
+			a.Must("vault", "add", "usb", filepath.Join(t.TempDir(), "vault"), "--key-file", filepath.Join(a.Dir, "key"))
+			a.Must("protect", "--to", "nas-b", "--to", "usb", "--every", "1h", "--yes")
+			a.Must("sync")
+			a.Hook(name, "#!/bin/sh\nsleep 85\necho dumped >>$BTRMESH_PATH/dump\n")
+			lab.MustRun(t, "touch", filepath.Join(share, "change"))
+			a.Must("sync")
+			if dump := lab.ReadText(t, filepath.Join(b.Newest("nas-a", "app"), "dump")); dump != "dumped\n" {
+				t.Errorf("the copy has the dump %q", dump)
+			}
+		})
+	}
 }

@@ -209,12 +209,13 @@ func New(a Appliance) *Set {
 	s.Snapshots = snapshots.New(snapshots.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
-		Capture: s.Source.Capture, Send: s.Source.SendWithParts, Forecast: forecast,
+		Capture: s.Source.Capture, CaptureAnew: s.Source.CaptureAnew, Send: s.Source.SendWithParts, Forecast: forecast,
 	})
 	s.Tasks = tasks.New(tasks.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone,
 		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview, Question: s.VaultJobs.Question,
+		RequestRound:     s.Source.RequestRound,
 		VaultOutage:      s.VaultJobs.Outage,
 		MayTakeBack:      s.Source.MayTakeBack,
 		ReversionStopped: func(share btrfs.UUID) error { return s.Reverts.Stopped(share) }, // it is built later

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/web"
@@ -27,6 +28,7 @@ type Config struct {
 	Pools         map[string]string // path by pool name
 	Log           Log
 	MetricsListen string // ADDR:PORT; empty disables the endpoint
+	HookTimeout   time.Duration
 	Alerts        alert.Config
 	Web           web.Settings
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"time"
 
 	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/plan"
@@ -35,6 +36,7 @@ func (c *Config) fields() []field {
 		{"log.level", level{&c.Log.Level}},
 		{"log.format", choice{to: &c.Log.JSON, whenFalse: "text", whenTrue: "json"}},
 		{"metrics.listen", address{&c.MetricsListen}},
+		{"hooks.timeout", timeLimit{&c.HookTimeout}},
 		{"web.listen", webAddress{address{&c.Web.Listen}}},
 		{"web.hosts", hostList{text{&c.Web.Hosts}}},
 		{"web.certificate", text{&c.Web.Certificate}},
@@ -140,6 +142,29 @@ func (v port) Set(s string) error {
 		return fmt.Errorf("must be a number from 1 to 65535, not %s", s)
 	}
 	*v.to = uint16(n)
+	return nil
+}
+
+// timeLimit is a positive duration.
+type timeLimit struct{ to *time.Duration }
+
+func (v timeLimit) String() string {
+	if *v.to == 0 {
+		return ""
+	}
+	return v.to.String()
+}
+
+func (v timeLimit) Set(s string) error {
+	if strings.TrimSpace(s) == "" {
+		*v.to = 0
+		return nil
+	}
+	d, err := parse.Duration(s)
+	if err != nil || d <= 0 {
+		return fmt.Errorf("must be a duration such as 90s or 10min, not %q", s)
+	}
+	*v.to = d
 	return nil
 }
 

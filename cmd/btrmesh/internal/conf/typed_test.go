@@ -2,7 +2,9 @@ package conf_test
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
+	"time"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/mesh/alert"
@@ -20,6 +22,9 @@ func TestParse_TypedVariants(t *testing.T) {
 		`log.level = "Warning"`:                    {Log: conf.Log{Level: slog.LevelWarn}},
 		`log.format = "JSON"`:                      {Log: conf.Log{JSON: true}},
 		`name = "NAS-A "`:                          {Name: "nas-a"},
+		`hooks.timeout = "10 min"`:                 {HookTimeout: 10 * time.Minute},
+		`hooks.timeout = 90`:                       {HookTimeout: 90 * time.Second},
+		`hooks.timeout = ""`:                       {},
 		`alerts.quiet = "off"`:                     {},
 
 		"alerts.mail = ['a@x', # me\n'b@x',\n]\nalerts.server = 's'": {
@@ -27,6 +32,14 @@ func TestParse_TypedVariants(t *testing.T) {
 		},
 	} {
 		wantConfig(t, text, want)
+	}
+}
+
+func TestParse_InvalidHookTimeout(t *testing.T) {
+	for _, value := range []string{`0`, `-5`, `"off"`, `"5M"`, `true`} {
+		if _, err := conf.Parse("config.toml", []byte("hooks.timeout = "+value)); err == nil || !strings.Contains(err.Error(), "hooks.timeout") {
+			t.Errorf("%s: got %v, want an error about the key", value, err)
+		}
 	}
 }
 

@@ -113,7 +113,7 @@ func (svc *Service) Create(ctx context.Context, s Subject, terms *PinTerms) (Cha
 		return Change{}, fail.TaskDisabled(s.Tasks[0].Name)
 	}
 	return svc.change(ctx, s, func(pool *pools.Pool, before []catalog.Item) (Change, error) {
-		snap, err := svc.Capture(ctx, pool, enabled[0])
+		snap, err := svc.CaptureAnew(ctx, pool, enabled[0])
 		if err != nil {
 			return Change{}, svc.Contact.Explainer(enabled[0].Target, enabled[0]).Explain(err)
 		}

@@ -40,6 +40,8 @@ type Deps struct {
 	Inventory *inventory.Service
 	// Capture returns a snapshot of the current state of a task's share, which the task then holds.
 	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
+	// CaptureAnew is like Capture, and first lets the hooks write their dumps.
+	CaptureAnew func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
 	// Send adds a snapshot and its parts to the backlogs of tasks and requests their runs.
 	Send func(context.Context, *pools.Pool, btrfs.Snapshot, []state.Task) error
 	// Forecast asks a full place what thinning would do.

@@ -34,7 +34,11 @@ func (svc *Service) Run(ctx context.Context, t state.Task, full bool) ([]RunRequ
 	if err != nil {
 		return nil, err
 	}
-	return svc.requestRuns(append([]state.Task{t}, nested...), full)
+	all := append([]state.Task{t}, nested...)
+	if err := svc.RequestRound(all); err != nil {
+		return nil, err
+	}
+	return svc.requestRuns(all, full)
 }
 
 // nestedTasks returns the enabled tasks of the subvolumes that are inside the share of t.

@@ -65,6 +65,9 @@ func (svc *Service) Sync(ctx context.Context, tasks []state.Task, report func([]
 	if err != nil {
 		return nil, err
 	}
+	if err := svc.RequestRound(tasks); err != nil {
+		return nil, err
+	}
 	if err := svc.requestPending(all); err != nil {
 		return nil, err
 	}

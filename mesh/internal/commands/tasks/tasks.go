@@ -63,6 +63,8 @@ type Deps struct {
 	ReversionStopped func(share btrfs.UUID) error
 	// Question makes the next run of a task ask its target even if that is a vault and the share is unchanged.
 	Question func(state.Task)
+	// RequestRound makes the next runs or snapshots of the tasks run the hooks anew.
+	RequestRound func([]state.Task) error
 	// VaultOutage returns why the vault of a task has been unusable since the last Question, or nil.
 	VaultOutage func(state.Task) error
 }

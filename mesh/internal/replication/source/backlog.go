@@ -40,7 +40,8 @@ type backlogJob struct {
 	task     string
 	snapshot bool // otherwise only the free space is checked
 	clock    *backlogClock
-	since    time.Time // a set that was snapshotted after this time needs no other snapshot
+	since    time.Time  // a set that was snapshotted after this time needs no other snapshot
+	round    plan.Round // zero accepts any
 }
 
 // dueBacklogs returns the jobs that are due, by share, and when the next snapshot is due, or zero.
@@ -62,6 +63,7 @@ func (r *roster) dueBacklogs(v plan.View, steps []plan.Step, now time.Time) (job
 		job := backlogJob{task: t.Name, clock: clock, snapshot: !due.After(now) || covered.After(now)}
 		if job.snapshot {
 			clock.snapshotted, job.since = now, now.Add(-t.After(due).Sub(due)/2)
+			job.round = plan.Round{Since: job.since, PartSince: job.since}
 			if t.After(due).After(now) && due.Before(now) {
 				clock.snapshotted = due // a short delay does not shift the schedule
 			}
@@ -108,7 +110,7 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 			pool.Name, control.Size(floor))
 	case job.snapshot:
 		problem = ""
-		_, err := svc.capture(ctx, pool, t, job.since)
+		_, err := svc.captureInRound(ctx, pool, t, job)
 		hasOwnWarning := errors.As(err, new(*runs.ShareGoneError)) || errors.Is(err, errReverting)
 		if err != nil && !hasOwnWarning {
 			problem = "no snapshot could be taken: " + strings.TrimSuffix(svc.Contact.Explainer(t.Target, t).Explain(err).Msg, ".")
@@ -125,7 +127,12 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 
 // Capture returns a snapshot of the current state of a task's share. Unless the target has it, it joins the backlog.
 func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Snapshot, error) {
-	return svc.capture(ctx, pool, t, svc.Now())
+	since := svc.Now()
+	t, share, err := svc.findToCapture(ctx, pool, t)
+	if err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	return svc.capture(ctx, pool, t, share, since)
 }
 
 // SendWithParts is like Send, and also sends the parts of the snapshot to the places of the tasks.
@@ -173,28 +180,48 @@ func (svc *Service) Send(ctx context.Context, pool *pools.Pool, snap btrfs.Snaps
 	return nil
 }
 
-func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task, since time.Time) (btrfs.Snapshot, error) {
-	found, err := svc.Catalog.In(pool).Find(ctx, t)
+// CaptureAnew is like Capture, and first runs the before-check hooks.
+func (svc *Service) CaptureAnew(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Snapshot, error) {
+	svc.rounds.request([]state.Task{t}, nil)
+	return svc.captureInRound(ctx, pool, t, backlogJob{since: svc.Now()})
+}
+
+func (svc *Service) captureInRound(ctx context.Context, pool *pools.Pool, t state.Task, job backlogJob) (btrfs.Snapshot, error) {
+	t, share, err := svc.findToCapture(ctx, pool, t)
 	if err != nil {
 		return btrfs.Snapshot{}, err
 	}
+	if _, err := svc.joinRound(ctx, pool, t, share, roundDemand{Round: job.round}); err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	return svc.capture(ctx, pool, t, share, job.since)
+}
+
+// findToCapture returns the share of t, and t as it is bound to it.
+func (svc *Service) findToCapture(ctx context.Context, pool *pools.Pool, t state.Task) (state.Task, btrfs.Share, error) {
+	found, err := svc.Catalog.In(pool).Find(ctx, t)
+	if err != nil {
+		return t, btrfs.Share{}, err
+	}
 	if !found.IsFollowedBy(t) {
-		return btrfs.Snapshot{}, &runs.ShareGoneError{Share: t.Share, Err: fs.ErrNotExist}
+		return t, btrfs.Share{}, &runs.ShareGoneError{Share: t.Share, Err: fs.ErrNotExist}
 	}
 	if err := svc.checkNotReverting(pool, found.Subvolume); err != nil { // before any hook runs
-		return btrfs.Snapshot{}, err
+		return t, btrfs.Share{}, err
 	}
-	if t, err = svc.Bind(t, found); err != nil {
-		return btrfs.Snapshot{}, err
-	}
+	t, err = svc.Bind(t, found)
+	return t, found.Subvolume, err
+}
+
+func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, since time.Time) (btrfs.Snapshot, error) {
 	done, err := svc.holdTurn(ctx, t.Name)
 	if err != nil {
 		return btrfs.Snapshot{}, err
 	}
 	defer done()
-	snap, _, err := svc.snapshotTree(ctx, pool, t, found.Subvolume, func(snap btrfs.Snapshot) reuse {
+	snap, _, err := svc.snapshotTree(ctx, pool, t, share, func(snap btrfs.Snapshot) reuse {
 		isRecent := snap.Time.After(since) && !snap.Time.After(svc.Now())
-		if isRecent && snap.HeldBy(t.Name) && mayHaveTree(t, found.Subvolume) { // the job of another part took it
+		if isRecent && snap.HeldBy(t.Name) && mayHaveTree(t, share) { // the job of another part took it
 			return evenIfChanged
 		}
 		return ifUnchanged

@@ -67,6 +67,12 @@ func (r *roster) find(name string) (index int, listed bool) {
 	return slices.BinarySearchFunc(r.entries, name, func(e *rosterEntry, name string) int { return cmp.Compare(e.task.Name, name) })
 }
 
+// roundOf returns plan.Task.Round for a task of v.
+func (r *roster) roundOf(v plan.View, task string, now time.Time) plan.Round {
+	i, _ := r.find(task)
+	return v.Tasks[i].Round(v, now)
+}
+
 func (r *roster) isNewlyPlaced(step plan.Step) bool {
 	i, _ := r.find(step.Task)
 	return r.entries[i].newlyPlaced

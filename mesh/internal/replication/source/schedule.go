@@ -54,7 +54,7 @@ func (svc *Service) Schedule(ctx context.Context) error {
 			steps = slices.DeleteFunc(slices.Clone(steps), tasks.isNewlyPlaced)
 		}
 		for _, starts := range plan.Groups(steps) {
-			g.Go(svc.prepare(ctx, starts))
+			g.Go(svc.prepare(ctx, starts, func(task string) plan.Round { return tasks.roundOf(view, task, now) }))
 		}
 		svc.requestCatchUps(view.Tasks)
 		jobs, nextSnapshot := tasks.dueBacklogs(view, steps, now)
@@ -78,7 +78,7 @@ func (svc *Service) pause(step plan.Step) {
 
 // prepare registers the runs of one group and returns a function that executes them. Each run
 // records its own failure.
-func (svc *Service) prepare(ctx context.Context, starts []plan.Step) func() {
+func (svc *Service) prepare(ctx context.Context, starts []plan.Step, roundOf func(task string) plan.Round) func() {
 	g := newGroup(svc)
 	var runs []func()
 	for _, step := range starts {
@@ -92,6 +92,7 @@ func (svc *Service) prepare(ctx context.Context, starts []plan.Step) func() {
 			continue
 		}
 		svc.Log.Debug("run starts", "task", step.Task, "reason", step.Reason)
+		s.wanted = roundOf(step.Task)
 		g.awaited[s] = true
 		runs = append(runs, func() {
 			defer cancel(nil)

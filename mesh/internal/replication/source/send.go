@@ -56,6 +56,9 @@ type sending struct {
 	unthinned  model.Unthinned  // why it did not, although the task thins
 	remedy     remedy           // for a place that has refused the run as too large
 
+	wanted plan.Round
+	round  *round // in which the before-check hooks have prepared the share; nil without such hooks
+
 	dry               bool // a preview, which writes nothing
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
 }
@@ -135,6 +138,9 @@ func (s *sending) converse(ctx context.Context) (err error) {
 		}
 	}()
 	if err := s.locate(ctx); err != nil {
+		return err
+	}
+	if s.round, err = s.svc.joinRound(ctx, pool, s.task, s.share, roundDemand{Round: s.wanted, retries: true}); err != nil {
 		return err
 	}
 	if s.task.LocalOnly {

@@ -30,7 +30,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if err != nil {
 		return plan.Decision{}, err
 	}
-	if outdated {
+	if outdated || s.svc.rounds.owesRetry(s.task) {
 		now.Generation = math.MaxUint64
 	}
 	if now.Own, err = s.failbackParent(ctx); err != nil {

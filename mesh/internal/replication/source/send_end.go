@@ -55,6 +55,10 @@ func (s *sending) fulfil(t *state.Task, rec *state.Run) {
 	if t.FullRequested && !s.task.FullRequested {
 		return // asked for during this run, which may fail for want of it
 	}
+	if s.round != nil && s.svc.rounds.isRequestedAfter(t.Name, s.round) { // the dump is too old, so another run follows
+		rec.AsOf = s.round.started
+		return
+	}
 	if s.asOf.IsZero() || !s.svc.isRequestedSince(*t, s.asOf) {
 		t.RunRequested = time.Time{}
 	}

@@ -89,6 +89,7 @@ type Service struct {
 	frozen     sync.Map        // by task: the UUID of the subvolume that its handover has found without writers
 
 	firstCopies firstCopies
+	rounds      rounds
 }
 
 // New returns a Service.

@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/hook"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/support/contact"
-	"btrmesh/mesh/internal/support/event"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -37,7 +35,7 @@ func (svc *Service) snapshotTree(
 	if err != nil {
 		return snap, asOf, err
 	}
-	if jobs != nil {
+	if retriesHooks := svc.rounds.takeRetry(t); jobs != nil && !retriesHooks {
 		err := svc.distribute(ctx, pool, tr, jobs)
 		if err == nil {
 			return jobs[own].Snapshot, asOf, nil
@@ -162,21 +160,6 @@ func (s *sending) holdForwarded(ctx context.Context) (snap btrfs.Snapshot, err e
 		return err
 	})
 	return snap, err
-}
-
-// betweenHooks calls take between the operator's snapshot hooks. The after-snapshot hooks run even on
-// failure, to undo the work of the earlier ones. The caller must have the turn of the share.
-func (svc *Service) betweenHooks(ctx context.Context, t state.Task, share btrfs.Share, take func() error) error {
-	facts := map[string]string{"share": t.Share, "pool": t.PoolName, "path": share.Path, "task": t.Name}
-	defer func() {
-		if err := svc.Hooks.Run(context.WithoutCancel(ctx), hook.AfterSnapshot, facts); err != nil {
-			event.HookFailed(t.Name, err).Publish(svc.Log)
-		}
-	}()
-	if err := svc.Hooks.Run(ctx, hook.BeforeSnapshot, facts); err != nil {
-		return err
-	}
-	return take()
 }
 
 // snapshotOnly is the run of a task without a target.

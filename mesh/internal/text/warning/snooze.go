@@ -100,7 +100,7 @@ func (svc *Service) SnoozeNotices(snoozes []control.Snooze) []control.Condition 
 func (svc *Service) Causes(conditions []control.Condition, snoozes []control.Snooze) []control.Cause {
 	causes := Group(conditions)
 	for i, c := range causes {
-		if c.Level != control.Note {
+		if c.NeedsAttention() {
 			causes[i].SnoozedUntil = snoozedUntil(c, snoozes, svc.Name())
 		}
 	}
@@ -144,7 +144,7 @@ func (svc *Service) Problems() (causes []control.Cause, allSnoozed bool) {
 		svc.Log.Error("alerts are sent despite any snooze", "err", err)
 	}
 	isForAll := func(s control.Snooze) bool { return s.Appliance == "" && s.Share == "" }
-	causes = svc.Causes(svc.Conditions(), snoozes)
+	causes = svc.Causes(svc.alertingOnHooks(svc.Conditions()), snoozes)
 	for i, c := range causes {
 		causes[i].ID = cmp.Or(c.Warnings[0].Scope.Alert, c.ID)
 	}
