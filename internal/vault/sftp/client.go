@@ -26,6 +26,9 @@ const (
 	defaultQuietLimit = 2 * time.Minute
 	// maxRefusals limits the attempts at an operation that the server answers with an unspecific failure.
 	maxRefusals = 3
+	// loginPause is how long a refused login is not repeated. fail2ban's default bans a client after 5 failures in ten
+	// minutes, and one login with a password can count as two.
+	loginPause = 15 * time.Minute
 )
 
 var errClosed = fmt.Errorf("%w: the client is closed", backend.ErrUnavailable)
@@ -56,6 +59,8 @@ var _ backend.Disk = (*Client)(nil)
 type link struct {
 	config Config
 	latest atomic.Pointer[connection] // nil before the first login; it may have ended
+
+	refusedAt atomic.Pointer[time.Time] // of the last login, if the server refused it
 
 	// Turns, which are held across I/O.
 	reserving  chan struct{}
@@ -96,6 +101,14 @@ func (l *link) LacksSync() bool {
 	return c != nil && !c.channels[0].has(fsyncExtension)
 }
 
+// RetryLogin lets the next operation log in, even if the server has just refused that. It does no I/O.
+func (l *link) RetryLogin() { l.refusedAt.Store(nil) }
+
+func (l *link) isLoginPaused() bool {
+	refusedAt := l.refusedAt.Load()
+	return refusedAt != nil && time.Since(*refusedAt) < loginPause
+}
+
 // Close ends the connection and waits for the abandoned operations, or leaves the connection to Config.Spare.
 func (l *link) Close() error {
 	l.connecting <- struct{}{}
@@ -117,14 +130,14 @@ func await(ctx context.Context, turn chan struct{}) (done func(), err error) {
 }
 
 // connected returns a connection for a caller that has waited for its turn since a time. Callers share the failure of a
-// login for which they have waited, because servers ban a client after a few.
+// login for which they have waited, and a refusal for loginPause, because servers ban a client after a few.
 func (l *link) connected(ctx context.Context, since time.Time) (*connection, error) {
 	switch c := l.latest.Load(); {
 	case l.isClosed:
 		return nil, errClosed
 	case c != nil && c.failure() == nil:
 		return c, nil
-	case l.loginErr != nil && l.loginEnded.After(since):
+	case l.loginErr != nil && (l.loginEnded.After(since) || l.isLoginPaused()):
 		return nil, l.loginErr
 	}
 	config := l.config
@@ -140,6 +153,9 @@ func (l *link) connected(ctx context.Context, since time.Time) (*connection, err
 	if ctx.Err() == nil {
 		l.loginErr = err
 		l.loginEnded = time.Now()
+	}
+	if ctx.Err() == nil && errors.Is(err, ErrLoginRefused) {
+		l.refusedAt.Store(new(time.Now()))
 	}
 	if err != nil {
 		return nil, err

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -105,10 +107,19 @@ func (c *connection) logIn(config Config, hostKeyAlgorithms []string) (*ssh.Clie
 		}
 		return nil, fmt.Errorf("%w: %s does not accept the login of %s", refusal, at.Host, at.User)
 	}
+	if isHangUp(err) {
+		return nil, fmt.Errorf("%w (%w)", errHungUp, err)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return ssh.NewClient(secure, channels, requests), nil
+}
+
+var errHungUp = errors.New("the server hung up before the login; after refused logins it may block this machine, so wait a few minutes")
+
+func isHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // isRefusedLogin goes by the text, because package ssh has no type for these errors. Message 51 is SSH_MSG_USERAUTH_FAILURE.

@@ -42,6 +42,10 @@ func ParseLogin(credentials []byte) (Login, error) {
 			return Login{password: unquote(value)}, nil
 		}
 	}
+	if bytes.HasPrefix(bytes.TrimSpace(credentials), []byte("PuTTY-User-Key-File-")) {
+		return Login{}, errors.New("the SSH key is in PuTTY's format; load it in PuTTYgen, clear its passphrase, and choose " +
+			"Conversions and Export OpenSSH key, or run puttygen KEY.ppk -O private-openssh -o FILE")
+	}
 	key, err := ssh.ParsePrivateKey(credentials)
 	if errors.As(err, new(*ssh.PassphraseMissingError)) {
 		return Login{}, errors.New("the SSH key has a passphrase; remove it from a copy of the key with ssh-keygen -p -f FILE")

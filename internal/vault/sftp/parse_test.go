@@ -58,7 +58,8 @@ func TestParseLogin_Refusals(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"secret": "SFTP_PASSWORD=", "SFTP_PASSWORD=": "SFTP_PASSWORD=", "ssh-ed25519 AAAA me": "private key",
-		string(pem.EncodeToMemory(locked)): "passphrase",
+		string(pem.EncodeToMemory(locked)):                                              "passphrase",
+		"PuTTY-User-Key-File-3: ssh-ed25519\r\nEncryption: none\r\nComment: secret\r\n": "Export OpenSSH key",
 	} {
 		if _, err := ParseLogin([]byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: got %v, want %q", text, err, want)

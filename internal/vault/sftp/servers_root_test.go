@@ -141,3 +141,23 @@ func TestLogin_RefusalIsNotRetried(t *testing.T) {
 	must(t, server.Authorize(key.PublicKey()))
 	prepared(t, config)
 }
+
+//test:full
+func TestLogin_RefusalIsRepeatedOnlyOnRequest(t *testing.T) {
+	server := sftptest.Start(t, t.TempDir())
+	config := configFor(t, server, "vault")
+	credentials, err := sftp.GenerateKey()
+	must(t, err)
+	config.Login, err = sftp.ParseLogin(credentials)
+	must(t, err)
+	client := open(t, config)
+	for range 5 {
+		wantError(t, client.Prepare(t.Context()), sftp.ErrLoginRefused)
+	}
+	if n := server.Connections.Load(); n != 1 {
+		t.Errorf("five operations took %d connections", n)
+	}
+	must(t, server.Authorize(config.Login.PublicKey()))
+	client.RetryLogin()
+	must(t, client.Prepare(t.Context()))
+}

@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/sftp"
 )
 
 // Two kinds of failure keep the copies in a vault from counting, and both outlast a restart. An outage ends when a probe
@@ -21,7 +22,7 @@ func (v *Vault) noteOutcome(ctx context.Context, err error) {
 	}
 	switch {
 	case ctx.Err() != nil:
-	case errors.Is(err, backend.ErrDenied): // reading may still be allowed
+	case errors.Is(err, backend.ErrDenied) && !errors.Is(err, sftp.ErrLoginRefused): // reading may still be allowed
 		v.Question()
 		v.Probe(ctx)
 	case isOutage(err):

@@ -17,7 +17,10 @@ import (
 
 // Question notes that the owner wants the storage's own word. The next probe then compares its lists of files with the
 // local record. It does no I/O.
-func (v *Vault) Question() { v.changeStatus(func(s *Status) { s.questions++ }) }
+func (v *Vault) Question() {
+	v.retryLogin()
+	v.changeStatus(func(s *Status) { s.questions++ })
+}
 
 // IsQuestioned reports whether no probe has answered the last Question yet.
 func (s Status) IsQuestioned() bool { return s.answered < s.questions }
@@ -52,6 +55,7 @@ func (v *Vault) RetryOutage(ctx context.Context) {
 	if v.Status().Problem == nil {
 		return
 	}
+	v.retryLogin()
 	probe := v.startProbe(ctx)
 	for _, wait := range []time.Duration{stall.Brief, maxWait} {
 		select {

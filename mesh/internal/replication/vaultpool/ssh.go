@@ -139,6 +139,14 @@ func (v *Vault) LacksSync() bool {
 	return isSSH && server.LacksSync()
 }
 
+// retryLogin ends the pause after a refused login. Only a request of the owner may do so, because servers ban a client
+// that keeps trying.
+func (v *Vault) retryLogin() {
+	if server, isSSH := v.storage.(*sftp.Client); isSSH {
+		server.RetryLogin()
+	}
+}
+
 const showFingerprints = "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"
 
 // explainSSH is explainAdd for an SSH server.
