@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/parse"
 	"btrmesh/mesh/alert"
@@ -106,7 +107,7 @@ func (s *session) secret(prompt string) (string, error) {
 		err = failure.Err // the path may be a secret that was typed in the wrong place
 	}
 	if err != nil {
-		return "", control.Usage("cannot read --file: %v.", err)
+		return "", fail.Unreadable(control.Usage("cannot read --file: %v.", err), err)
 	}
 	line := strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
 	if len(content) > maxSecretBytes || strings.ContainsAny(line, "\r\n") {

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -93,7 +94,7 @@ func pathError(path string, err error) error {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return codePathNotFound.errorf("%s does not exist.", path)
+		return fail.Unreadable(codePathNotFound.errorf("%s does not exist.", path), err)
 	case errors.Is(err, btrfs.ErrNotBtrfs):
 		return control.Errorf(control.CodeNotBtrfs, "%s is not on btrfs.", path)
 	case errors.Is(err, btrfs.ErrNotSubvolume):

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -21,7 +22,7 @@ func loadIgnoreFiles(c *cli.Context) error {
 	for _, name := range c.StringSlice(flagIgnoreFrom.name()) {
 		patterns, err := readIgnoreFile(name, c.App.Reader)
 		if err != nil {
-			return control.Usage("cannot use --ignore-from %.200q: %v.", name, err)
+			return fail.Unreadable(control.Usage("cannot use --ignore-from %.200q: %v.", name, err), err)
 		}
 		if err := c.Set(flagIgnore.name(), string(patterns)); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -34,7 +35,7 @@ func readSettings(path string, required bool) (conf.Config, error) {
 		e.Facts = invalid.Problems[1:]
 		return c, e
 	}
-	return c, control.Usage("cannot read the configuration: %v.", err)
+	return c, fail.Unreadable(control.Usage("cannot read the configuration: %v.", err), err)
 }
 
 // settings returns the effective configuration. Flags override the environment, which overrides the file.

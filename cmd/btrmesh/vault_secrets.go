@@ -56,7 +56,7 @@ func (s *session) fileOf(flag textFlag) (string, error) {
 	}
 	switch {
 	case err != nil:
-		return "", errors.Join(control.Usage("cannot read --%s: %v.", flag, err), err)
+		return "", errors.Join(fail.Unreadable(control.Usage("cannot read --%s: %v.", flag, err), err), err)
 	case len(content) == 0:
 		return "", control.Usage("the file of --%s is empty.", flag)
 	case len(content) > maxCredentialsBytes:
