@@ -77,6 +77,24 @@ func (p *Pool) PlanConversion(ctx context.Context, folder Folder) (_ Conversion,
 	return found.Conversion, outer.checkIdle(ctx, folder.Name, folder.at.path)
 }
 
+// CheckFolder is like [Pool.PlanConversion], but finds only the obstacles that take no walk through the folder.
+func (p *Pool) CheckFolder(folder Folder) (err error) {
+	defer wrapError("check folder", folder.Name, &err)
+	root, err := OpenByID(p.dir, folder.at.tree)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // opened for reading
+	outer := fileTree{root, folder.at.tree}
+	if err := p.checkSurroundings(outer, folder.at.path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := SyncFS(root); err != nil { // the tree search does not see a new entry
+		return err
+	}
+	return p.checkSurroundings(outer, folder.at.path)
+}
+
 // Convert replaces a folder with a subvolume that has the same files, owners, times, attributes, hard links, holes and
 // flags, and shares their data. A write that succeeds meanwhile is carried over. Afterwards, writes through a directory
 // of the old folder fail. report receives each step as it begins.

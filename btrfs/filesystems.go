@@ -42,6 +42,9 @@ func fileSystemsIn(table []*mountinfo.Info) (disks []FileSystem) {
 			continue
 		}
 		isRoot := m.Major == root.Major && m.Minor == root.Minor
+		if container.IsOwnRoot(root.Mountpoint) { // the engine may keep it in a data pool
+			isRoot = m.Mountpoint == root.Mountpoint
+		}
 		disks = append(disks, FileSystem{
 			Path: m.Mountpoint, Type: m.FSType, Device: m.Source,
 			IsSystem: isRoot || container.IsSystemVolume(m.Mountpoint, m.Root),

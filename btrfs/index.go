@@ -18,6 +18,7 @@ type Index struct {
 	holds     atomic.Pointer[map[string]*taskHolds] // by task
 	parentage atomic.Pointer[parentage]
 	shares    memo.Value[sharesKey, []Share]
+	unlisted  memo.Value[sharesKey, []Unlisted]
 
 	described   idleCache[uint64, Share] // by subvolume ID
 	generations idleCache[UUID, uint64]  // by share

@@ -63,6 +63,9 @@ func InspectMounts(inspect func(path string) Mount) ([]Mount, error) {
 	}
 	var inspected []Mount
 	for _, e := range table {
+		if container.IsOwnRoot(e.Path) {
+			continue
+		}
 		m := inspect(e.Path)
 		if !m.Used && container.IsSystemVolume(e.Path, e.Shows.Path) { // hints must not make a pool of the host's system disk
 			continue

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
 )
 
@@ -43,7 +44,7 @@ func (p *Pool) mounted() (map[uint64]string, error) {
 	}
 	for _, m := range mounts.TableOf(table) {
 		isOfPool := m.Shows.Major == own.Major && m.Shows.Minor == own.Minor
-		if isOfPool && m.Folder == "." {
+		if isOfPool && m.Folder == "." && !container.IsOwnRoot(m.Path) {
 			at[m.Subvolume] = m.Path
 		}
 	}

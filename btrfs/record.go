@@ -69,6 +69,23 @@ func (p *Pool) ReadRecord(name string) (content []byte, err error) {
 	return content, nil
 }
 
+// RecordWritten returns when a record was last written, as OTransID and OTime for [Pool.NewerFiles].
+func (p *Pool) RecordWritten(name string) (_ Subvolume, err error) {
+	defer wrapError("inspect record", path.Join(p.path, DirName, recordsName, name), &err)
+	file, err := p.openFile([]string{recordsName}, name)
+	if err != nil {
+		return Subvolume{}, err
+	}
+	defer file.Close() //nolint:errcheck // opened for reading
+	var st unix.Stat_t
+	if err := unix.Fstat(int(file.Fd()), &st); err != nil {
+		return Subvolume{}, err
+	}
+	const own = 0 // the tree of file
+	written, err := fileTree{file, own}.needInode(st.Ino)
+	return Subvolume{OTransID: written.created, OTime: written.mtime}, err
+}
+
 // WriteRecord atomically replaces a record. Unless durable is set, a power failure before the next
 // transaction undoes that. Calls for one name must not overlap.
 func (p *Pool) WriteRecord(name string, content []byte, durable bool) (err error) {

@@ -4,6 +4,8 @@ package btrfs_test
 
 import (
 	"bytes"
+	"errors"
+	"os"
 	"slices"
 	"testing"
 
@@ -33,5 +35,36 @@ func TestRecord_IsReplacedAndRemoved(t *testing.T) {
 	}
 	if got, err := pool.ReadRecord("one"); err != nil || got != nil {
 		t.Errorf("the removed record has %q, %v", got, err)
+	}
+}
+
+// A restore may write files in the same transaction as its record.
+func TestRecordWritten_DividesEarlierFilesFromLaterOnes(t *testing.T) {
+	pool := newPool(t, "")
+	share := newShare(t, pool, "restored")
+	hasNewerFilesAfter := func(step func() error) bool {
+		t.Helper()
+		if err := step(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := pool.Generation(t.Context(), share); err != nil {
+			t.Fatal(err)
+		}
+		written, err := pool.RecordWritten("restored")
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum, err := pool.NewerFiles(t.Context(), share, written)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return sum != 0
+	}
+	write := func() error { return os.WriteFile(share.Path+"/file", make([]byte, 1<<20), 0o600) }
+	if hasNewerFilesAfter(func() error { return errors.Join(write(), pool.WriteRecord("restored", []byte("{}"), true)) }) {
+		t.Error("a file from before the record counts")
+	}
+	if !hasNewerFilesAfter(write) {
+		t.Error("a later change does not count")
 	}
 }

@@ -20,21 +20,40 @@ func (p *Pool) Identify(id uint64) (uuid UUID, isDeleted bool, err error) {
 // It reads only newer tree leaves, and needs [Pool.Generation] to have flushed the share.
 func (p *Pool) NewerFiles(ctx context.Context, share Share, than Subvolume) (sum uint64, err error) {
 	defer wrapError("look for changes in", share.Name, &err)
-	for it, err := range searchSince(p.dir, share.ID, than.OTransID+1, key{}, lastKey()) {
+	err = p.visitNewerFiles(ctx, share.ID, than, func(number uint64, file inodeItem) bool {
+		sum += number + uint64(file.ctime.UnixNano())
+		return true
+	})
+	return sum, err
+}
+
+// hasNewerFile is like NewerFiles, but stops at the first file. With a zero than, any file counts.
+func (p *Pool) hasNewerFile(ctx context.Context, subvolume uint64, than Subvolume) (found bool, err error) {
+	err = p.visitNewerFiles(ctx, subvolume, than, func(uint64, inodeItem) bool {
+		found = true
+		return false
+	})
+	return found, err
+}
+
+// visitNewerFiles calls visit for each file that NewerFiles counts, until it returns false.
+func (p *Pool) visitNewerFiles(ctx context.Context, subvolume uint64, than Subvolume, visit func(uint64, inodeItem) bool) error {
+	for it, err := range searchSince(p.dir, subvolume, than.OTransID+1, key{}, lastKey()) {
 		if err != nil {
-			return 0, err
+			return err
 		}
 		if ctx.Err() != nil {
-			return 0, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 		file, isInode := inodeItemOf(it)
 		if !isInode || file.links == 0 || file.mode&unix.S_IFMT == unix.S_IFDIR {
 			continue
 		}
 		isModified := file.changed > than.OTransID && !file.ctime.Before(than.OTime)
-		if isModified || file.created > than.OTransID {
-			sum += it.id + uint64(file.ctime.UnixNano())
+		isNewer := isModified || file.created > than.OTransID
+		if isNewer && !visit(it.id, file) {
+			break
 		}
 	}
-	return sum, nil
+	return nil
 }

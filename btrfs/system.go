@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
 )
 
@@ -14,21 +15,31 @@ var systemDirs = strings.Fields(`/ /boot /etc /opt /root /srv /swap /tmp /usr /u
 	/boot/grub2/arm64-efi /boot/grub2/i386-pc /boot/grub2/x86_64-efi /boot/writable
 	/var /var/cache /var/crash /var/log /var/opt /var/spool /var/tmp /var/lib/machines /var/lib/portables`)
 
-// markSystem sets [Share.System] if the pool is the file system at "/".
+// markSystem sets [Share.System].
 func (p *Pool) markSystem(f forest, shares []Share) error {
-	if _, isRoot := p.mountedAt("/"); !isRoot {
-		return nil
+	system, err := p.systemSubvolumes(f)
+	for i, s := range shares {
+		shares[i].System = system[s.ID]
+	}
+	return err
+}
+
+// systemSubvolumes returns the IDs of the operating system's subvolumes, if the pool is the file system at "/".
+func (p *Pool) systemSubvolumes(f forest) (map[uint64]bool, error) {
+	if _, isRoot := p.mountedAt("/"); !isRoot || container.IsOwnRoot("/") {
+		return nil, nil
 	}
 	table, err := btrfsMounts()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	system := systemPaths(table)
+	paths := systemPaths(table)
 	fromTop, err := f.selectBelow(location{tree: treeTop}, findDir(p.dir), func(t *tree) bool { return !t.ReadOnly })
-	for i, s := range shares {
-		shares[i].System = system["/"+fromTop[s.ID]]
+	system := map[uint64]bool{}
+	for id, name := range fromTop {
+		system[id] = paths["/"+name]
 	}
-	return err
+	return system, err
 }
 
 // systemPaths returns the paths, from the top level of the root file system, of the systemDirs and of the

@@ -68,7 +68,22 @@ func Some(names []string) string {
 // Folders returns the names of the non-empty, non-hidden directories in a pool's path that are not
 // subvolumes. It omits those that hold only subvolumes or the snapshots of another tool. It returns
 // nil for "/" and for an unavailable pool. It updates no access time.
-func Folders(path string) (names []string) {
+func Folders(path string) []string {
+	return folders(path, func(name string) bool { return !strings.HasPrefix(name, ".") })
+}
+
+// toolFolders begin the names of the hidden directories that programs make at the top of a disk.
+var toolFolders = []string{DirName, ".Trash", ".recycle", ".beeshome", ".fseventsd", ".Spotlight-", ".TemporaryItems"}
+
+// HiddenFolders is like [Folders] for the hidden directories, apart from wastebaskets and the indexes of known programs.
+func HiddenFolders(path string) []string {
+	return folders(path, func(name string) bool {
+		isOfTool := slices.ContainsFunc(toolFolders, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+		return strings.HasPrefix(name, ".") && !isOfTool
+	})
+}
+
+func folders(path string, isWanted func(name string) bool) (names []string) {
 	dir, err := os.OpenFile(path, os.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
 	if err != nil {
 		return nil
@@ -80,7 +95,7 @@ func Folders(path string) (names []string) {
 		return nil
 	}
 	for _, e := range entries {
-		if !e.IsDir() || strings.HasPrefix(e.Name(), ".") || unix.Lstat(filepath.Join(path, e.Name()), &st) != nil {
+		if !e.IsDir() || !isWanted(e.Name()) || unix.Lstat(filepath.Join(path, e.Name()), &st) != nil {
 			continue
 		}
 		isFolder := st.Dev == top.Dev && st.Size > 0 // a subvolume has its own device; an empty directory has size 0

@@ -13,7 +13,7 @@ services:
     volumes:
       # The directory in which the host mounts its pools and disks. Use the same path on both sides.
       - /mnt:/mnt:rslave
-      # The keys and the database. In a pool, give them a subvolume of their own.
+      # The keys and the database. To keep them in a pool, follow "Keep the state in a pool" in containers.md.
       - /var/lib/btrmesh:/var/lib/btrmesh
       - /etc/btrmesh:/etc/btrmesh:ro
       - /etc/localtime:/etc/localtime:ro

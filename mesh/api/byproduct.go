@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
+	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/internal/facts/inventory"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
@@ -21,10 +22,10 @@ func (a *API) copyNote(b policy.ByProduct, now control.Share, shares []control.S
 	successor, hasSuccessor := findShare(shares, now.Pool, b.Share.Successor)
 	stranded := inventory.LeftBehind(now.Name, now.Nested, successor.Nested)
 	if !hasSuccessor || len(stranded) == 0 {
-		return apiview.Condition(code, subject, control.Note, append(a.keepHint(b), a.deleteHint(now)...),
+		return apiview.Condition(code, subject, control.Note, append([]string{a.svc.View.KeepHint(b)}, a.deleteHint(now)...),
 			"%s is not replicated: %s.", now.Name, reason)
 	}
-	hints := append(apiview.MoveBackHints(now.Path, successor.Path, stranded...), a.keepHint(b)...)
+	hints := append(apiview.MoveBackHints(now.Path, successor.Path, stranded...), a.svc.View.KeepHint(b))
 	return apiview.Condition(code, subject, control.Note, hints,
 		"%s is not replicated: %s. It still has nested subvolumes that %s lacks: %s.", now.Name, reason, successor.Name, btrfs.Some(stranded))
 }
@@ -48,6 +49,13 @@ func (a *API) isAwaited(s control.Share) bool {
 func (a *API) hasStrandedWarning(old btrfs.UUID) bool {
 	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Tasks, func(t inventory.Task) bool {
 		return slices.ContainsFunc(t.Stranded, func(part inventory.StrandedPart) bool { return part.Old.UUID == old })
+	})
+}
+
+// isInUse reports whether the monitor reports files that were saved in a by-product, so that a note would repeat it.
+func (a *API) isInUse(byProduct btrfs.UUID) bool {
+	return slices.ContainsFunc(a.svc.Inventory.ReportOf(a.Me).Findings, func(f coverage.Finding) bool {
+		return f.Kind == coverage.ByProductChanged && f.Other.UUID == byProduct
 	})
 }
 

@@ -2,11 +2,15 @@ package api
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
+	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -60,7 +64,7 @@ func (a *API) describeMounts(ctx context.Context, planned []string, selects func
 		return []string{"the mounts were not checked: " + err.Error()}, nil
 	}
 	for _, f := range found {
-		if !selects(f) || f.Kind == coverage.ReplacedChanged {
+		if !selects(f) || !f.Kind.IsAboutMount() {
 			continue
 		}
 		if f.Kind != coverage.NotMounted {
@@ -142,20 +146,22 @@ func (a *API) hasUncoveredFiles(old control.Share) bool {
 	})
 }
 
-// uncopiedNotes returns the note about data outside the shares, once this appliance copies any.
-func (a *API) uncopiedNotes(st control.Status) ([]control.Condition, error) {
+// uncopiedNotes returns the note about data outside the shares, once this appliance copies any or has a policy.
+func (a *API) uncopiedNotes(ctx context.Context, st control.Status, hasPolicy bool) ([]control.Condition, error) {
 	const code = "data.uncopied"
-	if !slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && !t.LocalOnly && !t.Relay }) {
+	if !hasPolicy && !slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && !t.LocalOnly && !t.Relay }) {
 		return nil, nil
 	}
-	found, err := a.svc.Inventory.Uncopied(a.vaultDirectories())
+	found, err := a.svc.Inventory.Uncopied(ctx, a.vaultDirectories())
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range st.Warnings {
 		if c.Code == warning.CodeFolders {
 			pool, _ := a.Engine.Pools.Named(c.Subject)
-			found.Folders = slices.DeleteFunc(found.Folders, func(folder string) bool { return path.Dir(folder) == pool.Path })
+			found.Folders = slices.DeleteFunc(found.Folders, func(folder string) bool {
+				return path.Dir(folder) == pool.Path && !strings.HasPrefix(path.Base(folder), ".")
+			})
 		}
 	}
 	text := apiview.UncopiedText(found)
@@ -172,8 +178,8 @@ func (a *API) uncopiedBy(ctx context.Context, p control.Policy, disks []string) 
 	for _, s := range p.Selected {
 		selected = append(selected, s.Pool+":"+s.Share)
 	}
-	sentences := a.coverageWarnings(ctx, selected...)
-	found, err := a.svc.Inventory.Uncopied(slices.Concat(a.vaultDirectories(), disks))
+	sentences := slices.Concat(a.coverageWarnings(ctx, selected...), a.unselectableParts(ctx, p))
+	found, err := a.svc.Inventory.Uncopied(ctx, slices.Concat(a.vaultDirectories(), disks))
 	if err != nil {
 		return append(sentences, "the other disks were not checked: "+err.Error())
 	}
@@ -181,4 +187,54 @@ func (a *API) uncopiedBy(ctx context.Context, p control.Policy, disks []string) 
 		sentences = append(sentences, text)
 	}
 	return sentences
+}
+
+// unselectableParts describes the subvolumes inside the shares of a policy that it neither selects nor skips. They are
+// read-only, or outside the path of their pool.
+func (a *API) unselectableParts(ctx context.Context, p control.Policy) (sentences []string) {
+	type address struct{ pool, share string }
+	isSelected := map[address]bool{}
+	isAccountedFor := map[address]bool{}
+	for _, s := range p.Selected {
+		isSelected[address{s.Pool, s.Share}] = true
+		isAccountedFor[address{s.Pool, s.Share}] = true
+	}
+	for _, s := range p.Skipped {
+		isAccountedFor[address{s.Pool, s.Share}] = true
+	}
+	for _, t := range a.svc.Inventory.ReportOf(a.Me).Tasks {
+		if t.Phase.Runs() {
+			isAccountedFor[address{t.PoolName, t.ShareName}] = true
+		}
+	}
+	for _, s := range a.sharesWith(ctx, nil) {
+		if !isSelected[address{s.Pool, s.Name}] {
+			continue
+		}
+		var parts []string
+		for _, part := range s.Nested {
+			at := address{s.Pool, s.Name + "/" + part}
+			if !isAccountedFor[at] && !model.IsTransient(at.share) && !model.MatchesShare(p.Exclude, at.pool, at.share) {
+				isAccountedFor[at] = true
+				parts = append(parts, part)
+			}
+		}
+		if len(parts) > 0 {
+			sentences = append(sentences, control.Plain(s.Name+": "+btrfs.NestedWarning(parts)))
+		}
+	}
+	return sentences
+}
+
+// folderNotes returns the note about the plain folders at the top of a local pool.
+func (a *API) folderNotes(ctx context.Context, p control.Pool, tasks []control.Task) []control.Condition {
+	names, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []string { return btrfs.Folders(p.Path) })
+	pool, _ := a.Engine.Pools.Named(p.Name)
+	return warning.Folders(p.Name, p.Path, names, a.vaultDirectories(), tasks, func(dir string) *control.Error {
+		refusal, isExplained := errors.AsType[*control.Error](a.svc.Conversions.Check(ctx, pool, dir))
+		if !isExplained || refusal.Code != control.CodeNotConvertible { // the command reports any other error
+			return nil
+		}
+		return refusal
+	})
 }

@@ -3,26 +3,19 @@ package api
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/setting"
-	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/facts/lifecycle"
 	"btrmesh/mesh/internal/facts/placement"
 	"btrmesh/mesh/internal/facts/sharetree"
 	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/plan"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -140,12 +133,12 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 	for _, b := range a.svc.Policies.ByProducts() {
 		name, pool := b.Share.Name, b.Share.PoolName
 		switch now, exists := findShare(shares, pool, name); {
-		case !exists, a.isAwaited(now), a.hasStrandedWarning(b.Share.UUID):
+		case !exists, a.isAwaited(now), a.hasStrandedWarning(b.Share.UUID), a.isInUse(b.Share.UUID):
 		case b.Reason != placement.Transient:
 			notes = append(notes, a.copyNote(b, now, shares))
 		case !hasContainerNote[pool]:
 			hasContainerNote[pool] = true
-			notes = append(notes, apiview.Condition("share.transient", pool, control.Note, a.keepHint(b),
+			notes = append(notes, apiview.Condition("share.transient", pool, control.Note, []string{a.svc.View.KeepHint(b)},
 				"container subvolumes such as %s are not replicated. Use the container tool to delete those that you do not need.", name))
 		}
 	}
@@ -171,39 +164,4 @@ func (a *API) withoutNestedByProducts(shares []control.Share) []control.Share {
 		})
 	}
 	return shares
-}
-
-// keepHint returns the command that names a by-product in a policy like the one that skips it.
-func (a *API) keepHint(b policy.ByProduct) []string {
-	name := plan.TaskName(b.Share.Name, "kept", func(string) bool { return false })
-	words := []string{shell.Command("to keep it: sudo btrmesh policy add %s --share %s --every %s",
-		name, placement.Literal(b.Share.PoolName+":"+b.Share.Name), input.SecondsText(b.Policy.Settings.EverySeconds))}
-	if len(b.Policy.Targets) == 0 {
-		words = append(words, fmt.Sprintf("--copies %d", b.Policy.Copies))
-	}
-	if b.Policy.Settings.MayBeAway() {
-		words = append(words, shell.Command("--away %s", setting.AwayText(b.Policy.Settings)))
-	}
-	for _, to := range a.placesFor(b) {
-		words = append(words, shell.Command("--to %s", a.svc.View.Target(to)))
-	}
-	return []string{strings.Join(words, " ")}
-}
-
-// placesFor returns the targets of the policy that skips b. If all are unplugged, it prefers a place that is at hand and
-// receives the original of b.
-func (a *API) placesFor(b policy.ByProduct) []state.PolicyTarget {
-	inv := a.svc.Inventory.Current()
-	var atHand []state.PolicyTarget
-	for _, t := range inv.TasksOf(a.Me) {
-		isOfOriginal := t.Pool == b.Share.Pool && t.ShareName == b.Share.Original && t.Kind == lifecycle.Replicate
-		if isOfOriginal && t.Phase.Runs() && !inv.IsAway(t) {
-			atHand = append(atHand, state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool})
-		}
-	}
-	isAtHand := func(to state.PolicyTarget) bool { return slices.Contains(atHand, to) }
-	if !b.Policy.Settings.MayBeAway() || len(atHand) == 0 || slices.ContainsFunc(b.Policy.Targets, isAtHand) {
-		return b.Policy.Targets
-	}
-	return atHand[:1]
 }

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/machine/container"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/internal/text/shell"
@@ -101,8 +102,13 @@ func (a *API) localShares(ctx context.Context) ([]control.Share, error) {
 	return shares, nil
 }
 
-// sharesWith lists the local shares and attaches the matching tasks to each.
+// sharesWith lists the local shares and attaches the matching tasks to each. The root and the state of btrmesh's own
+// container are no shares, unless they have a task.
 func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Share {
+	showsRoot, err := container.RootMatcher()
+	if err != nil {
+		a.Log.Warn("root of the container not located", "err", err)
+	}
 	list := []control.Share{}
 	gaps := a.Engine.Pools.Each(ctx, func(p *pools.Pool) error {
 		found, err := p.Shares.Shares(ctx)
@@ -118,7 +124,10 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 			}
 		}
 		for _, s := range found {
-			list = append(list, a.share(p, s, snapshots[s.UUID], tasksOf[s.Name]))
+			isOfContainer := showsRoot(s.Path) || a.svc.Warnings.Keys.IsStateVolume(s.UUID)
+			if !isOfContainer || len(tasksOf[s.Name]) > 0 {
+				list = append(list, a.share(p, s, snapshots[s.UUID], tasksOf[s.Name]))
+			}
 		}
 		return errors.Join(err, unread)
 	})

@@ -182,10 +182,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	for _, p := range here { // some conditions are detected only by reading the pool
 		isSource := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name })
 		if isSource || (awaitsShares && p.Path != "/") {
-			notes, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []control.Condition {
-				return warning.Folders(p.Name, p.Path, a.vaultDirectories(), st.Send...)
-			})
-			st.Warnings = append(st.Warnings, notes...)
+			st.Warnings = append(st.Warnings, a.folderNotes(ctx, p, st.Send)...)
 		}
 		isNew := func(c control.Condition) bool {
 			return !slices.ContainsFunc(checked.Conditions, func(w control.Condition) bool {
@@ -194,7 +191,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		}
 		st.Warnings = append(st.Warnings, seq.Filter(p.Warnings, isNew)...)
 	}
-	uncopied, err := a.uncopiedNotes(st)
+	uncopied, err := a.uncopiedNotes(ctx, st, len(policies) > 0)
 	if err != nil {
 		return st, err
 	}

@@ -2,6 +2,7 @@ package pools
 
 import (
 	"context"
+	"errors"
 
 	"btrmesh/btrfs"
 )
@@ -40,4 +41,14 @@ func (p *Pool) PendingConversions() ([]btrfs.PendingConversion, error) {
 		return nil, nil
 	}
 	return Read(p, c.PendingConversions)
+}
+
+// CheckFolder calls [btrfs.Pool.CheckFolder].
+func (p *Pool) CheckFolder(folder btrfs.Folder) error {
+	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	_, err := Read(p, func() (struct{}, error) { return struct{}{}, disk.CheckFolder(folder) })
+	return err
 }

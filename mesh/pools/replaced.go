@@ -34,3 +34,21 @@ func (p *Pool) NewerFiles(ctx context.Context, share btrfs.Share, than btrfs.Sub
 	}
 	return Read(p, func() (uint64, error) { return disk.NewerFiles(ctx, share, than) })
 }
+
+// RecordWritten calls [btrfs.Pool.RecordWritten].
+func (p *Pool) RecordWritten(name string) (btrfs.Subvolume, error) {
+	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	if !ok {
+		return btrfs.Subvolume{}, errors.ErrUnsupported
+	}
+	return Read(p, func() (btrfs.Subvolume, error) { return disk.RecordWritten(name) })
+}
+
+// Unlisted calls [btrfs.Pool.Unlisted]. Other kinds of pool have no such subvolumes.
+func (p *Pool) Unlisted(ctx context.Context) ([]btrfs.Unlisted, error) {
+	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	if !ok {
+		return nil, nil
+	}
+	return Read(p, func() ([]btrfs.Unlisted, error) { return disk.Unlisted(ctx) })
+}

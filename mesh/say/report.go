@@ -10,7 +10,14 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// Report sums up a status for a daily or weekly message. The open problems precede the places, because a chat may cut the end off.
+// uncopiedCodes are those of the notices about data without a copy.
+var uncopiedCodes = []string{
+	"data.uncopied", "pool.folders", "share.by_product", "share.holds_keys", "share.left_out", "share.rockstor_replica",
+	"share.system", "share.transient",
+}
+
+// Report sums up a status for a daily or weekly message. The open problems and the data without a copy precede the
+// places, because a chat may cut the end off.
 func (s Style) Report(st control.Status, now time.Time) (headline string, lines []string) {
 	headline = "no share is replicated"
 	verdict := s.Verdict(st.Verdict, now)
@@ -26,6 +33,11 @@ func (s Style) Report(st control.Status, now time.Time) (headline string, lines 
 	}
 	for _, c := range problems {
 		lines = append(lines, "Problem: "+c.Text)
+	}
+	for _, c := range st.Causes {
+		if c.Level == control.Note && slices.Contains(uncopiedCodes, c.Code) {
+			lines = append(lines, "Notice: "+c.Text)
+		}
 	}
 	for _, p := range Places(st) {
 		lines = append(lines, s.placeReport(st, p, now))

@@ -35,6 +35,7 @@ func TestManual_WeeklyReport(t *testing.T) {
 	r.A.Must("alert", "add", "ntfy", phone.URL+"/topic")
 	r.Follow("maintenance.md", "Get a weekly report")
 	want := regexp.MustCompile(`^nas-a: report: .*safe\.\n\nNo open problems\.\n` +
+		`Notice: this data is in no share, so it has no copy: the file \S+/beach-test\.jpg\.\n` +
 		`nas-b:tank: 1 share, ok; newest copy .*, oldest from \d{4}-\d\d-\d\d; [\d.]+ ?\w+ free; .*checked`)
 	report := <-received
 	t.Log(report)

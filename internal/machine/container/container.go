@@ -13,6 +13,10 @@ const Variable = "BTRMESH_CONTAINER"
 // IsInside reports whether this process runs in the image.
 func IsInside() bool { return name() != "" }
 
+// IsOwnRoot reports whether a mount point is the root of the container. That says nothing about the host's system, because
+// an engine may keep its layers on any disk.
+func IsOwnRoot(mountPoint string) bool { return mountPoint == "/" && IsInside() }
+
 func name() string { return os.Getenv(Variable) }
 
 // engine returns the program that manages the container on the host.

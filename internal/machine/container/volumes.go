@@ -76,6 +76,21 @@ func IsSystemVolume(mountPoint, folder string) bool {
 	return isEmptyMountPoint && slices.ContainsFunc(mounts.DiskParents, isAbove)
 }
 
+// RootMatcher returns a function that reports whether an absolute path leads to the container's own root, as one in a
+// volume can. That function does no I/O, and is usable even with an error.
+func RootMatcher() (func(path string) bool, error) {
+	never := func(string) bool { return false }
+	if !IsInside() {
+		return never, nil
+	}
+	table, err := mounts.Read()
+	if err != nil {
+		return never, err
+	}
+	root := table.Locate("/")
+	return func(path string) bool { return path != "" && table.Locate(path) == root }, nil
+}
+
 // IsolatedVolumes returns the volumes for disks that the host's mounts and unmounts do not reach. places are the paths
 // of the pools and vaults.
 func IsolatedVolumes(places []string) ([]string, error) {

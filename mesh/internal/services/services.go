@@ -259,6 +259,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
 		Gateways: a.Gateways, Hosting: s.Hosting, RequestRun: s.Source.RequestRun, Withheld: s.Policies.Withheld,
+		ByProducts:  s.Policies.ByProducts,
 		Conversions: s.Conversions,
 	})
 	s.Rollbacks = rollback.New(rollback.Deps{
@@ -269,7 +270,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members, Peers: a.Peers,
 		Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations,
 		Holders: s.Holders, Policies: s.Policies, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
-		Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
+		Keys: a.Machine.Keys, Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
 	})
 	s.Failover = failover.New(failover.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members, Peers: a.Peers,

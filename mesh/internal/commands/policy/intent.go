@@ -37,7 +37,10 @@ func (svc *Service) ByProducts() []ByProduct {
 	})
 }
 
-// Withheld returns the system subvolumes, shares with keys and Rockstor replicas that the last reconciliation left without a copy.
+// withheldReasons are those for which a policy leaves out an ordinary subvolume without being told to.
+var withheldReasons = []placement.SkipReason{placement.System, placement.OwnState, placement.HoldsKeys, placement.RockstorReplica}
+
+// Withheld returns the shares that the last reconciliation left without a copy for one of the withheldReasons.
 func (svc *Service) Withheld() []placement.Skipped {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
@@ -47,7 +50,7 @@ func (svc *Service) Withheld() []placement.Skipped {
 // publish makes the result of a reconciliation known to status and to other members.
 func (svc *Service) publish(r records, result placement.Result) {
 	skipped := unwanted(r, result)
-	intent := inventory.Intent{Goals: svc.goals(result)}
+	intent := inventory.Intent{Goals: svc.goals(result), ByProducts: unexcluded(byProducts(r, skipped, nil), result.Skipped)}
 	for _, s := range skipped {
 		// A copy at the top of a pool is no part of a share, and health must notice if it displaces one.
 		isCopyAtTop := s.Reason.IsByProduct() && s.Reason != placement.Transient && s.Share.Parent.IsZero()
@@ -60,9 +63,7 @@ func (svc *Service) publish(r records, result placement.Result) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.byProducts = byProducts(r, skipped, svc.byProducts)
-	svc.withheld = seq.Filter(skipped, func(s placement.Skipped) bool {
-		return s.Reason == placement.System || s.Reason == placement.HoldsKeys || s.Reason == placement.RockstorReplica
-	})
+	svc.withheld = seq.Filter(skipped, func(s placement.Skipped) bool { return slices.Contains(withheldReasons, s.Reason) })
 	svc.untrusted = nil
 	for _, g := range result.Goals {
 		if g.Shortage.Cause == placement.Untrusted && !slices.Contains(svc.untrusted, g.Shortage.Holder) {
@@ -123,6 +124,27 @@ func byProducts(r records, skipped []placement.Skipped, earlier []ByProduct) []B
 				firstSeen: cmp.Or(firstSeen[s.Share.UUID], time.Now()),
 			})
 		}
+	}
+	return list
+}
+
+// unexcluded returns the restored and replaced subvolumes in all that no policy excludes. People may start to work in them.
+func unexcluded(all []ByProduct, skipped []placement.Skipped) (list []inventory.ByProduct) {
+	isExcluded := map[btrfs.UUID]bool{}
+	for _, s := range skipped {
+		isExcluded[s.Share.UUID] = isExcluded[s.Share.UUID] || s.Reason == placement.Excluded
+	}
+	for _, b := range all {
+		if b.Reason == placement.Transient || isExcluded[b.Share.UUID] {
+			continue
+		}
+		watched := inventory.ByProduct{Pool: b.Share.Pool, Subvolume: b.Share.UUID}
+		for _, part := range b.Nested {
+			if isExcluded[part.UUID] {
+				watched.Excluded = append(watched.Excluded, part.UUID)
+			}
+		}
+		list = append(list, watched)
 	}
 	return list
 }

@@ -41,6 +41,7 @@ type localShare struct {
 	promoted bool        // a replica in the pool says so
 	live     bool        // a rollback made it, or it was promoted, even if that replica has been deleted since
 	hasKeys  bool
+	isState  bool
 }
 
 // observe gathers everything but sizes and free space, which need the disks and the network.

@@ -136,7 +136,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 		}
 		c.shares = append(c.shares, localShare{
 			Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID], live: restoration.Promoted || restoration.InPlace,
-			hasKeys: svc.Keys.AreIn(pool, s),
+			hasKeys: svc.Keys.AreIn(pool, s), isState: svc.Keys.IsStateVolume(s.UUID),
 		})
 	}
 	for _, t := range bound {
@@ -196,6 +196,7 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		share.System = s.System
 		share.RockstorReplica = s.RockstorReplica && !c.hasTaskFor(s.Name) // Rockstor keeps replacing the subvolume
 		share.HasKeys = s.hasKeys
+		share.IsState = s.isState
 		share.ByProduct = h.byProduct(s)
 		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]

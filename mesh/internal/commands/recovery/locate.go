@@ -214,9 +214,21 @@ func (svc *Service) poolsToAdopt(ctx context.Context, p *recoveryPlan) []pools.V
 	})
 }
 
+// formerStateSuffix ends the name of a recovered share whose own name the state directory has.
+const formerStateSuffix = "-recovered"
+
+// isNewState reports whether a subvolume is the state directory, and not s itself. The owner cannot make room for s there.
+func (svc *Service) isNewState(namesake btrfs.Share, s *lostShare) bool {
+	isItself := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.ShareUUID == namesake.UUID })
+	return svc.Keys.IsStateDir(namesake.UUID) && !isItself && s.chosen.Share != namesake.UUID
+}
+
 // recoveredName returns the name that s has or gets in a pool. It does not avoid the subvolumes in that pool, so a repeated
 // recovery finds its earlier work.
 func (svc *Service) recoveredName(ctx context.Context, p *recoveryPlan, s *lostShare, pool *pools.Pool) (string, error) {
+	if namesake, err := pool.Share(ctx, s.name); err == nil && svc.isNewState(namesake, s) {
+		return s.name + formerStateSuffix, nil
+	}
 	if !svc.Rockstor {
 		return s.name, nil
 	}

@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/commands/tasks"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/internal/facts/shares"
 	"btrmesh/mesh/internal/replication/places"
 	"btrmesh/mesh/internal/replication/vaultjobs"
 	"btrmesh/mesh/internal/support/contact"
@@ -44,6 +45,7 @@ type Deps struct {
 	WakeUp  func()           // makes the scheduler plan again
 	Now     func() time.Time // the wall clock
 
+	Keys     shares.Keys
 	Rockstor bool // it manages the shares of this machine
 
 	Inventory  *inventory.Service

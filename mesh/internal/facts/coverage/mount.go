@@ -95,7 +95,8 @@ var derivedTypes = strings.Fields(`binfmt_misc bpf cgroup cgroup2 configfs debug
 // hasOwnersFiles reports whether a mount in a share is more than the machinery of the system or of a container.
 func hasOwnersFiles(mount mounts.Mount, in Share) bool {
 	isScratch := mount.Type == "tmpfs" && (in.System || mount.Source == "shm")
-	return !isScratch && !slices.Contains(derivedTypes, mount.Type) && !model.IsTransient(mount.Shows.Path)
+	isOfContainer := model.IsTransient(mount.Shows.Path) || model.IsTransient(mount.On.Path)
+	return !isScratch && !isOfContainer && !slices.Contains(derivedTypes, mount.Type)
 }
 
 // showsCopies reports whether a mount has nothing but backups, or puts unchanged snapshots on display.

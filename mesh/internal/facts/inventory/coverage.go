@@ -73,6 +73,9 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 	if err != nil {
 		return err
 	}
+	if err := svc.observeByProducts(ctx, pool, report, m); err != nil {
+		return err
+	}
 	if m.Mounts == nil {
 		if m.Mounts, err = mounts.Read(); err != nil {
 			return err
@@ -110,7 +113,7 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 		if !isReplaced {
 			continue
 		}
-		m.Changed[old.UUID], err = svc.unsavedFiles(ctx, pool, old.Share, successor.UUID)
+		m.Changed[old.UUID], err = svc.unsavedFiles(ctx, pool, old.Share, since(ctx, pool, old.UUID, successor.UUID))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

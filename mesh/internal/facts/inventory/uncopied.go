@@ -1,6 +1,8 @@
 package inventory
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -11,10 +13,12 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
 // DiskParents are the directories below which an owner or a NAS system mounts further disks.
@@ -25,15 +29,17 @@ var systemMounts = []string{"/boot", "/efi", "/nix", "/opt", "/swap", "/tmp", "/
 
 // Uncopied lists the data on an appliance that is in no share, as sorted absolute paths.
 type Uncopied struct {
-	Files    []string // at the top of a pool
+	Files    []string // at the top of a pool, or beside a vault in it
 	Folders  []string // likewise
-	ReadOnly []string // subvolumes there that are not snapshots
+	ReadOnly []string // subvolumes that are no old versions of others
+	Changed  []string // writable subvolumes among the snapshots of another tool
+	Outside  []string // subvolumes that no mount shows, as POOL:NAME
 	Disks    []string // the mount points of file systems that are not pools
 }
 
 // Uncopied looks for data that policies cannot copy. It does not read a disk that hangs, or one that only takes copies.
 // stores are further directories that hold copies.
-func (svc *Service) Uncopied(stores []string) (Uncopied, error) {
+func (svc *Service) Uncopied(ctx context.Context, stores []string) (Uncopied, error) {
 	disks, err := svc.Pools.Disks()
 	if err != nil {
 		return Uncopied{}, err
@@ -48,13 +54,18 @@ func (svc *Service) Uncopied(stores []string) (Uncopied, error) {
 		isSource := slices.ContainsFunc(own.Tasks, func(t Task) bool { return t.Pool == v.UUID })
 		isTarget := slices.ContainsFunc(own.Tasks, func(t Task) bool { return t.Target == svc.Me && t.TargetPool == v.Name })
 		isForOtherUse := isTarget || diskOf(disks, v.Path).IsSystem || slices.Contains(stores, v.Path)
-		if !v.Usable(false) || v.Path == "/" || (isForOtherUse && !isSource) {
+		if !v.Usable(false) || (isForOtherUse && !isSource) {
 			continue
 		}
-		top, _ := stall.Try(svc.Pools.Mounts.At(v.Path), func() Uncopied { return uncopiedIn(v.Path, own.Tasks) })
+		if err := svc.addUnlisted(ctx, v, own, &found); err != nil { // status reports an unreadable pool by itself
+			svc.Log.Debug("subvolumes not listed", "pool", v.Name, "err", err)
+		}
+		if v.Path == "/" {
+			continue
+		}
+		top, _ := stall.Try(svc.Pools.Mounts.At(v.Path), func() Uncopied { return uncopiedIn(v.Path, stores) })
 		found.Files = append(found.Files, top.Files...)
-		found.Folders = append(found.Folders, slices.DeleteFunc(top.Folders, holdsCopies)...)
-		found.ReadOnly = append(found.ReadOnly, top.ReadOnly...)
+		found.Folders = append(found.Folders, top.Folders...)
 	}
 	isKnown := map[string]bool{} // by device
 	for _, v := range all {
@@ -118,35 +129,59 @@ func (svc *Service) hasFiles(d btrfs.FileSystem) bool {
 	return isUsed
 }
 
-// uncopiedIn reads the top directory of a pool.
-func uncopiedIn(pool string, tasks []Task) (found Uncopied) {
-	for _, name := range btrfs.Folders(pool) {
-		found.Folders = append(found.Folders, path.Join(pool, name))
+// uncopiedIn reads the top directory of a pool, and the folders that lead from there to one of the stores.
+func uncopiedIn(dir string, stores []string) (found Uncopied) {
+	for _, e := range visibleEntries(dir) {
+		if e.Type().IsRegular() {
+			found.Files = append(found.Files, path.Join(dir, e.Name()))
+		}
 	}
-	for _, e := range visibleEntries(pool) {
-		name := path.Join(pool, e.Name())
+	for _, name := range slices.Concat(btrfs.Folders(dir), btrfs.HiddenFolders(dir)) {
+		folder := path.Join(dir, name)
 		switch {
-		case e.Type().IsRegular():
-			found.Files = append(found.Files, name)
-		case e.IsDir() && isReadOnlyOriginal(name, tasks):
-			found.ReadOnly = append(found.ReadOnly, name)
+		case slices.Contains(stores, folder):
+		case slices.ContainsFunc(stores, func(store string) bool { return isWithin(folder, store) }):
+			beside := uncopiedIn(folder, stores)
+			found.Files = append(found.Files, beside.Files...)
+			found.Folders = append(found.Folders, beside.Folders...)
+		default:
+			found.Folders = append(found.Folders, folder)
 		}
 	}
 	return found
 }
 
-// isReadOnlyOriginal reports whether a directory is a read-only subvolume that is neither a copy nor has a task.
-func isReadOnlyOriginal(name string, tasks []Task) bool {
-	dir, err := os.Open(name)
+// addUnlisted adds the subvolumes of a pool that no policy can select, unless the owner knows of them otherwise.
+func (svc *Service) addUnlisted(ctx context.Context, v pools.View, own Report, found *Uncopied) error {
+	pool, leave, err := svc.Pools.Look(ctx, v)
 	if err != nil {
-		return false
+		return err
 	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	s, err := btrfs.Info(dir)
-	if err != nil || !s.ReadOnly || !s.ParentUUID.IsZero() || !s.ReceivedUUID.IsZero() {
-		return false
+	defer leave()
+	unlisted, err := pool.Unlisted(ctx)
+	if err != nil {
+		return err
 	}
-	return !slices.ContainsFunc(tasks, func(t Task) bool { return t.Share.Subvolume == s.UUID || slices.Contains(t.Former, s.UUID) })
+	for _, s := range unlisted {
+		switch {
+		case own.accountsFor(v.Name, s):
+		case s.Elsewhere && s.MountPoint == "":
+			found.Outside = append(found.Outside, v.Name+":"+s.Name)
+		case s.ReadOnly:
+			found.ReadOnly = append(found.ReadOnly, cmp.Or(s.MountPoint, path.Join(v.Path, s.Name)))
+		default:
+			found.Changed = append(found.Changed, cmp.Or(s.MountPoint, path.Join(v.Path, s.Name)))
+		}
+	}
+	return nil
+}
+
+// accountsFor reports whether s has or had a task, is excluded, has a warning of its own, or is the image of a container.
+func (r Report) accountsFor(pool string, s btrfs.Unlisted) bool {
+	hasTask := slices.ContainsFunc(r.Tasks, func(t Task) bool { return t.Share.Subvolume == s.UUID || slices.Contains(t.Former, s.UUID) })
+	isExcluded := slices.ContainsFunc(r.Policies, func(p state.Policy) bool { return !p.Disabled && model.MatchesShare(p.Exclude, pool, s.Name) })
+	hasFinding := s.MountPoint != "" && slices.ContainsFunc(r.Findings, func(f coverage.Finding) bool { return f.Mount.Path == s.MountPoint })
+	return hasTask || isExcluded || hasFinding || model.IsTransient(s.Name)
 }
 
 // systemEntries are created at the top of a disk without the owner.

@@ -19,41 +19,58 @@ type unsavedCheck struct {
 	sum        uint64
 }
 
-// unsavedFiles returns the checksum of the files in a replaced subvolume that are newer than its successor and its own snapshots.
-func (svc *Service) unsavedFiles(ctx context.Context, pool *pools.Pool, old btrfs.Share, successor btrfs.UUID) (uint64, error) {
+// baseline returns the subvolume whose creation divides the files that have a copy from newer ones.
+type baseline func() (btrfs.Subvolume, error)
+
+// since returns the baseline of a subvolume for which another has taken over, or its own newest snapshot if that is later.
+func since(ctx context.Context, pool *pools.Pool, old, successor btrfs.UUID) baseline {
+	return func() (btrfs.Subvolume, error) {
+		made, err := pool.Subvolume(successor)
+		if err != nil {
+			return btrfs.Subvolume{}, err
+		}
+		return newestSnapshotAfter(ctx, pool, old, made)
+	}
+}
+
+// newestSnapshotAfter returns the newest snapshot of a share, or last if that was made later.
+func newestSnapshotAfter(ctx context.Context, pool *pools.Pool, share btrfs.UUID, last btrfs.Subvolume) (btrfs.Subvolume, error) {
+	snapshots, err := pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return btrfs.Subvolume{}, err
+	}
+	for _, s := range slices.Backward(snapshots) {
+		if s.ShareUUID == share && s.OTransID > last.OTransID {
+			if last, err = pool.Subvolume(s.UUID); err != nil {
+				return btrfs.Subvolume{}, err
+			}
+		}
+	}
+	return last, nil
+}
+
+// unsavedFiles returns the checksum of the files in a subvolume that are newer than its baseline.
+func (svc *Service) unsavedFiles(ctx context.Context, pool *pools.Pool, old btrfs.Share, saved baseline) (uint64, error) {
 	generation, err := pool.Generation(ctx, old)
 	if err != nil {
 		return 0, err
 	}
-	return svc.newerFiles(ctx, pool, old, generation, successor)
+	return svc.newerFiles(ctx, pool, old, generation, saved)
 }
 
 // newerFiles is like unsavedFiles for a subvolume whose generation is known.
-func (svc *Service) newerFiles(
-	ctx context.Context, pool *pools.Pool, old btrfs.Share, generation uint64, successor btrfs.UUID,
-) (uint64, error) {
+func (svc *Service) newerFiles(ctx context.Context, pool *pools.Pool, old btrfs.Share, generation uint64, saved baseline) (uint64, error) {
 	svc.mu.Lock()
 	check := svc.replaced[old.UUID]
 	svc.mu.Unlock()
 	if check.generation == generation {
 		return check.sum, nil
 	}
-	newest, err := pool.Subvolume(successor)
+	than, err := saved()
 	if err != nil {
 		return 0, err
 	}
-	snapshots, err := pool.Snapshots.Snapshots(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for _, s := range slices.Backward(snapshots) {
-		if s.ShareUUID == old.UUID && s.OTransID > newest.OTransID {
-			if newest, err = pool.Subvolume(s.UUID); err != nil {
-				return 0, err
-			}
-		}
-	}
-	sum, err := pool.NewerFiles(ctx, old, newest)
+	sum, err := pool.NewerFiles(ctx, old, than)
 	if err != nil {
 		return 0, err
 	}
@@ -79,7 +96,7 @@ func (svc *Service) observeVisibleSnapshots(ctx context.Context, pool *pools.Poo
 			continue
 		}
 		files := btrfs.Share{Name: mount.Path, ID: shown.ID, UUID: shown.UUID}
-		m.Changed[shown.UUID], err = svc.newerFiles(ctx, pool, files, shown.Generation, shown.UUID)
+		m.Changed[shown.UUID], err = svc.newerFiles(ctx, pool, files, shown.Generation, since(ctx, pool, shown.UUID, shown.UUID))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

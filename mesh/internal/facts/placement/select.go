@@ -56,6 +56,8 @@ func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
 		return r.byProducts[s.UUID]
 	case !utf8.ValidString(s.Name):
 		return NotUTF8
+	case s.IsState && !Names(p, s) && !slices.ContainsFunc(tasks, isOwn):
+		return OwnState
 	case ExposesKeys(p, s) && !Names(p, s) && !slices.ContainsFunc(tasks, isOwnInPool):
 		return HoldsKeys
 	case s.System && len(p.Shares) == 0 && !slices.ContainsFunc(tasks, isOwn):

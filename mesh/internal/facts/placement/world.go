@@ -39,6 +39,7 @@ type Share struct {
 	Swap           bool         // it has an active swap file
 	System         bool         // it belongs to the operating system
 	HasKeys        bool         // it contains the identity key or the vault keys
+	IsState        bool         // it is the state directory of the container that runs btrmesh
 	CopiesIn       []btrfs.UUID // pools that already have a snapshot of it
 
 	// VaultsBeside and VaultsInside have the pool names of the vaults on its file system, and of those below its path.
@@ -191,6 +192,7 @@ const (
 	Swap
 	OnVaultDisk     // it is on the disk of the vault or pool that would receive it
 	System          // it belongs to the operating system
+	OwnState        // see Share.IsState
 	HoldsKeys       // a readable copy would expose the keys in it
 	RockstorReplica // see Share.RockstorReplica
 	Transient       // a container tool creates and deletes it

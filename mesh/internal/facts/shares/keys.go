@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/machine/container"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -72,6 +73,11 @@ func (keys Keys) IsEmpty() bool { return len(keys.known) == 0 }
 func (keys Keys) IsStateDir(subvolume btrfs.UUID) bool {
 	i := state.IndexOfKeyPlace(keys.current, subvolume)
 	return i >= 0 && filepath.Dir(keys.current[i].Paths[0]) == "."
+}
+
+// IsStateVolume is like IsStateDir, but only in the container image. That subvolume is no share of the owner.
+func (keys Keys) IsStateVolume(subvolume btrfs.UUID) bool {
+	return container.IsInside() && keys.IsStateDir(subvolume)
 }
 
 // KeyPresence says whether a share has the keys.

@@ -146,6 +146,8 @@ func SkipReason(r placement.SkipReason) string {
 		return "it is on the disk that would hold its copy"
 	case placement.System:
 		return "it belongs to the operating system"
+	case placement.OwnState:
+		return "it is the state directory of btrmesh"
 	case placement.HoldsKeys:
 		return "it contains the keys of btrmesh, which a readable copy would expose"
 	case placement.RockstorReplica:

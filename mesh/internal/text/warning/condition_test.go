@@ -118,7 +118,8 @@ func TestFolders_NamesPlainDirectories(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got := Folders("tank", pool, []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"})
+	got := Folders("tank", pool, btrfs.Folders(pool), []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"}, nil,
+		func(string) *control.Error { return nil })
 	if len(got) != 1 || got[0].Text != "these folders are not subvolumes and cannot be replicated: Scans (pool tank)." {
 		t.Errorf("%+v", got)
 	}

@@ -15,7 +15,11 @@ import (
 func (svc *Service) uncoveredFiles(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
 	own, _ := inv.Member(svc.Me)
 	for _, f := range own.Findings {
-		list = append(list, dismissible(me, apiview.Finding(f)))
+		if f.Kind != coverage.ByProductChanged {
+			list = append(list, dismissible(me, apiview.Finding(f)))
+		} else if c, isLeftOut := svc.usedByProduct(f); isLeftOut {
+			list = append(list, dismissible(me, c))
+		}
 	}
 	return list
 }

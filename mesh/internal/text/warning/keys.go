@@ -30,8 +30,7 @@ const (
 // gets only a notice, since a policy for all shares would leave it out anyway.
 func (svc *Service) withheldForKeys(me state.Appliance) (list []control.Condition) {
 	for _, s := range svc.Withheld() {
-		isStateVolume := container.IsInside() && svc.Keys.IsStateDir(s.Share.UUID)
-		if s.Reason != placement.HoldsKeys || isStateVolume {
+		if s.Reason != placement.HoldsKeys {
 			continue
 		}
 		subject := s.Share.PoolName + ":" + s.Share.Name
@@ -129,14 +128,18 @@ func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory)
 // stopHint returns the command that ends a task for good. A policy that names the share would replace an archived task.
 func stopHint(t inventory.Task, policies []state.Policy) string {
 	for _, p := range policies {
-		if !placement.Names(p, placement.Share{Name: t.ShareName, PoolName: t.PoolName}) || p.Name != t.Policy {
-			continue
+		if p.Name == t.Policy && placement.Names(p, placement.Share{Name: t.ShareName, PoolName: t.PoolName}) {
+			return excludeHint(p, t.PoolName+":"+t.ShareName)
 		}
-		hint := []string{shell.Command("sudo btrmesh policy edit %s", p.Name)}
-		for _, pattern := range append(slices.Clone(p.Exclude), placement.Literal(t.PoolName+":"+t.ShareName)) {
-			hint = append(hint, shell.Command("--exclude %s", pattern))
-		}
-		return strings.Join(hint, " ")
 	}
 	return shell.Command("sudo btrmesh task archive %s", t.Name)
+}
+
+// excludeHint returns the command that adds a share, given as POOL:NAME, to the exclusions of a policy.
+func excludeHint(p state.Policy, share string) string {
+	hint := []string{shell.Command("sudo btrmesh policy edit %s", p.Name)}
+	for _, pattern := range append(slices.Clone(p.Exclude), placement.Literal(share)) {
+		hint = append(hint, shell.Command("--exclude %s", pattern))
+	}
+	return strings.Join(hint, " ")
 }

@@ -1,6 +1,7 @@
 package warning
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,9 +44,10 @@ const CodeFolders = "pool.folders"
 
 // Folders returns a note about the plain directories at the top of a pool, which cannot be
 // replicated. It omits those that hold one of the directories in vaults, and those in the place of
-// the share of an enabled task, which no conversion brings back.
-func Folders(pool, path string, vaults []string, tasks ...control.Task) []control.Condition {
-	names := slices.DeleteFunc(btrfs.Folders(path), func(name string) bool {
+// the share of an enabled task, which no conversion brings back. refusal returns why a folder
+// cannot be converted, or nil.
+func Folders(pool, path string, names, vaults []string, tasks []control.Task, refusal func(dir string) *control.Error) []control.Condition {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return slices.ContainsFunc(vaults, func(vault string) bool { return strings.HasPrefix(vault+"/", filepath.Join(path, name)+"/") })
 	})
 	names = slices.DeleteFunc(names, func(name string) bool {
@@ -54,7 +56,24 @@ func Folders(pool, path string, vaults []string, tasks ...control.Task) []contro
 	if len(names) == 0 {
 		return nil
 	}
-	convert := shell.Command("sudo btrmesh share convert %s", filepath.Join(path, names[0]))
-	return []control.Condition{apiview.Condition(CodeFolders, pool, control.Note, []string{convert},
-		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
+	note := apiview.Condition(CodeFolders, pool, control.Note, nil,
+		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)
+	note.Scope.Evidence = note.Text
+	var first *control.Error
+	for _, name := range names[:min(len(names), maxCheckedFolders)] {
+		dir := filepath.Join(path, name)
+		refused := refusal(dir)
+		if refused == nil {
+			note.Hints = []string{shell.Command("sudo btrmesh share convert %s", dir)}
+			return []control.Condition{note}
+		}
+		first = cmp.Or(first, refused)
+	}
+	note.Text += " " + control.Plain(first.Msg)
+	note.Hints = append(slices.Clone(first.Hints),
+		shell.Command("sudo btrmesh notice dismiss %s %s  # if the files need no copy; otherwise move them into a share", CodeFolders, pool))
+	return []control.Condition{note}
 }
+
+// maxCheckedFolders limits the search for a folder that can be converted, which every status repeats.
+const maxCheckedFolders = 10

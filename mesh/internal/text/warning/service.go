@@ -22,6 +22,7 @@ import (
 	"btrmesh/mesh/internal/commands/convert"
 	"btrmesh/mesh/internal/commands/gateways"
 	"btrmesh/mesh/internal/commands/hosting"
+	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/commands/space"
 	"btrmesh/mesh/internal/facts/health"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -86,7 +87,8 @@ type Deps struct {
 	RequestRun func(task string, base btrfs.UUID) error
 	VaultJobs  *vaultjobs.Service
 	// Withheld returns the shares that policies leave out without being told to.
-	Withheld func() []placement.Skipped
+	Withheld   func() []placement.Skipped
+	ByProducts func() []policy.ByProduct
 }
 
 // Service watches one appliance. It is safe for concurrent use.

@@ -1,0 +1,299 @@
+//go:build root
+
+package protect
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"btrmesh/mesh/control"
+	"btrmesh/test/internal/distro"
+	"btrmesh/test/internal/lab"
+)
+
+// reporter adds an alert channel to a, and returns a function that sends a report and returns its text.
+func reporter(t *testing.T, a *lab.Appliance) func() string {
+	t.Helper()
+	reports := make(chan string, 1)
+	phone := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
+		if body, _ := io.ReadAll(request.Body); strings.Contains(string(body), ": report: ") {
+			reports <- string(body)
+		}
+	}))
+	err := errors.Join(phone.Listener.Close(), a.Within(func() (err error) {
+		phone.Listener, err = new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		return err
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	phone.Start()
+	t.Cleanup(phone.Close)
+	a.Must("alert", "add", "ntfy", phone.URL+"/topic", "--report", "weekly")
+	return func() string {
+		a.Must("alert", "test", "--report")
+		return <-reports
+	}
+}
+
+func outputOf(a *lab.Appliance, command ...string) string {
+	stdout, stderr, _ := a.Run(command...)
+	return stdout + stderr
+}
+
+// wantNamed checks that protect, status and the report all have a name, or that none has.
+func wantNamed(t *testing.T, a *lab.Appliance, report func() string, name string, want bool, protectFlags ...string) {
+	t.Helper()
+	texts := map[string]string{"protect": outputOf(a, append([]string{"protect"}, protectFlags...)...)}
+	texts["status"] = outputOf(a, "status")
+	texts["the report"] = report()
+	for where, text := range texts {
+		if strings.Contains(text, name) != want {
+			t.Errorf("%s names %s: %t, want %t\n%s", where, name, !want, want, text)
+		}
+	}
+}
+
+// shellHelpers define "new NAME" for a subvolume with a file, "snap", "freeze" and "drop".
+const shellHelpers = `new() { mkdir -p "$(dirname "$1")"; btrfs subvolume create "$1"; echo own > "$1/file"; }
+snap() { btrfs subvolume snapshot "$@"; }
+freeze() { btrfs property set -ts "$1" ro true; }
+drop() { btrfs subvolume delete "$@"; }
+`
+
+//test:full
+func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
+	t.Parallel()
+	type fate int
+	const (
+		copied fate = iota
+		named
+		silent // it is excluded, or has no files of its own
+	)
+	a, b, _ := lab.TwoPaired(t)
+	a.InPool(shellHelpers + "echo one > photos/one; new scratch")
+	a.Must("protect", "--exclude", "scratch")
+	a.Must("sync")
+	report := reporter(t, a)
+	for _, c := range []struct {
+		kind, name   string
+		command      []string
+		script, undo string
+		want         fate
+	}{
+		{
+			kind: "restored copy", name: "rescue", command: []string{"task", "restore", "photos", "--as", "rescue"},
+			undo: "drop rescue", want: named,
+		},
+		{
+			kind: "container layer", name: "layer1", script: "new photos/docker/btrfs/subvolumes/layer1",
+			undo: "drop photos/docker/btrfs/subvolumes/layer1", want: named,
+		},
+		{kind: "swap space", name: "@swap", script: "new @swap", undo: "drop @swap", want: named},
+		{kind: "name that is not UTF-8", name: "caf", script: `new "$(printf 'caf\351')"`, undo: "drop caf*", want: named},
+		{kind: "read-only", name: "y2017", script: "new y2017; freeze y2017", undo: "drop y2017", want: named},
+		{kind: "read-only and hidden", name: ".y2018", script: "new .y2018; freeze .y2018", undo: "drop .y2018", want: named},
+		{kind: "read-only in a folder", name: "y2019", script: "new old/y2019; freeze old/y2019", undo: "drop old/y2019; rmdir old", want: named},
+		{kind: "read-only in a share", name: "y2020", script: "new photos/y2020; freeze photos/y2020", undo: "drop photos/y2020", want: named},
+		{
+			kind: "last snapshot of a deleted subvolume", name: "y2021",
+			script: "new .snapshots/x; snap -r .snapshots/x y2021; drop .snapshots/x", undo: "drop y2021", want: named,
+		},
+		{
+			kind: "received", name: "y2022", undo: "drop y2022", want: named,
+			script: "new .snapshots/y2022; freeze .snapshots/y2022; btrfs send .snapshots/y2022 | btrfs receive .; drop .snapshots/y2022",
+		},
+		{
+			kind: "changed snapshot of another tool", name: "trial", undo: "drop .snapshots/trial", want: named,
+			script: "snap photos .snapshots/trial; sync -f .; echo work > .snapshots/trial/new",
+		},
+		{kind: "original among snapshots", name: "stray", script: "new .snapshots/stray", undo: "drop .snapshots/stray", want: named},
+		{kind: "hidden folder", name: ".private", script: "mkdir .private; echo own > .private/file", undo: "rm -r .private", want: named},
+
+		{kind: "unchanged snapshot of another tool", name: "hourly1", script: "snap photos .snapshots/hourly1", want: silent},
+		{kind: "read-only snapshot", name: "daily1", script: "mkdir btrbk; snap -r photos btrbk/daily1", want: silent},
+		{kind: "read-only in an excluded share", name: "y2023", script: "new scratch/y2023; freeze scratch/y2023", want: silent},
+		{kind: "wastebasket", name: ".Trash-1000", script: "mkdir .Trash-1000; echo old > .Trash-1000/file", want: silent},
+
+		{kind: "in a folder", name: "media/films", script: "new media/films", want: copied},
+		{kind: "in a share", name: "photos/2026/raw", script: "new photos/2026/raw", want: copied},
+		{kind: "hidden", name: ".mail", script: "new .mail", want: copied},
+		{kind: "writable snapshot", name: "clone", script: "snap media/films clone", want: copied},
+	} {
+		t.Log(c.kind)
+		if c.command != nil {
+			a.Must(c.command...)
+		}
+		a.InPool(shellHelpers + c.script + "\nsync -f .")
+		if c.want == copied {
+			a.Must("sync")
+			b.Must("replica", "restore", c.name+"@nas-a", "--as", "check")
+			b.WantInPool("check/file", "own")
+			b.InPool("btrfs subvolume delete check")
+		} else {
+			wantNamed(t, a, report, c.name, c.want == named)
+		}
+		a.InPool(shellHelpers + c.undo)
+	}
+}
+
+//test:full
+func TestPolicyForAllShares_NamesSubvolumesOutsideThePool(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b := l.Nodes[0], l.Nodes[1]
+	a.InPool(shellHelpers + "btrfs subvolume create @data; new @data/photos; new @films; new @home; new @home/ann")
+	a.Mount = a.Dir + "/data"
+	for dir, subvolume := range map[string]string{a.Mount: "@data", a.Dir + "/home": "@home"} {
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		lab.MustRun(t, "mount", "--bind", a.Pool.Path()+"/"+subvolume, dir)
+		t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	}
+	a.Start()
+	b.Start()
+	lab.Pair(a, b)
+	report := reporter(t, a)
+	wantNamed(t, a, report, "unmounted subvolume tank:@films", true)
+	wantNamed(t, a, report, "ann", true)
+}
+
+//test:full
+func TestPolicyForAllShares_NamesTheSystemAndAPromotedShare(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b := l.Nodes[0], l.Nodes[1]
+	a.Install(distro.OpenSUSE)
+	b.Share("music")
+	a.Start()
+	b.Start()
+	lab.Pair(a, b)
+	a.Must("pool", "allow", "tank", "nas-b")
+	b.Must("protect")
+	b.Must("sync")
+	b.Kill(syscall.SIGTERM)
+	report := reporter(t, a)
+	a.Must("protect", "--to", "nas-b:tank", "--yes")
+	a.Must("replica", "promote", "music@nas-b", "--yes")
+	for _, name := range []string{"operating system", "keys of btrmesh", "music"} {
+		wantNamed(t, a, report, name, true, "--to", "nas-b:tank")
+	}
+	wantNamed(t, a, report, "in no share", false, "--to", "nas-b:tank")
+}
+
+const codeByProductChanged = "share.by_product_changed"
+
+// wantUnsaved checks whether status warns of files in a by-product, and that it then offers no deletion.
+func wantUnsaved(t *testing.T, a *lab.Appliance, want bool) (hints []string) {
+	t.Helper()
+	status, _ := a.Overview()
+	i := slices.IndexFunc(status.Value.Warnings, func(c control.Condition) bool { return c.Code == codeByProductChanged })
+	text, _, exit := a.Run("status", "--check")
+	if (i >= 0) != want || (exit != 0) != want {
+		t.Fatalf("warning: %t, exit code %d, want a warning: %t\n%s", i >= 0, exit, want, text)
+	}
+	if !want {
+		return nil
+	}
+	if strings.Contains(outputOf(a, "status", "--json"), "subvolume delete") {
+		t.Error("status offers to delete the only copy of a file")
+	}
+	return status.Value.Warnings[i].Hints
+}
+
+func pasteHint(a *lab.Appliance, hint string) {
+	a.T.Helper()
+	_, command, _ := strings.Cut(hint, "sudo btrmesh ")
+	command, _, _ = strings.Cut(command, "  #")
+	a.Must(strings.Fields(command)...)
+}
+
+//test:full
+func TestByProduct_WarnsOncePeopleWorkInIt(t *testing.T) {
+	t.Parallel()
+	restore := func(a *lab.Appliance) { a.Must("task", "restore", "photos", "--as", "kept") }
+	retireOriginal := func(a *lab.Appliance) {
+		a.InPool("btrfs subvolume delete photos")
+		a.Must("task", "archive", "photos")
+	}
+	for name, c := range map[string]struct {
+		leave func(*lab.Appliance) // makes the by-product "kept"
+		work  string
+	}{
+		"restored": {restore, "echo work >> kept/one"},
+		"restored, and the original is gone": {func(a *lab.Appliance) {
+			restore(a)
+			retireOriginal(a)
+		}, "echo work > kept/two"},
+		"new subvolume in a restored copy": {restore, shellHelpers + "new kept/part"},
+		"replaced, and its successor is gone": {func(a *lab.Appliance) {
+			a.InPool("mv photos kept; btrfs subvolume snapshot kept photos; echo two > photos/two")
+			a.Must("sync")
+			retireOriginal(a)
+		}, "echo work > kept/three"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, b, _ := lab.TwoPaired(t)
+			a.InPool("echo one > photos/one")
+			a.Must("protect")
+			a.Must("sync")
+			c.leave(a)
+			a.Must("protect")
+			a.InPool("cat kept/one")
+			wantUnsaved(t, a, false)
+
+			a.InPool(c.work)
+			hints := wantUnsaved(t, a, true)
+			wantNamed(t, a, reporter(t, a), "kept has files of its own", true)
+			pasteHint(a, hints[1])
+			wantUnsaved(t, a, false)
+
+			a.InPool("echo later > kept/later")
+			pasteHint(a, wantUnsaved(t, a, true)[0])
+			a.Must("sync")
+			wantUnsaved(t, a, false)
+			if got := lab.ReadText(t, b.Newest("nas-a", "kept")+"/later"); got != "later\n" {
+				t.Errorf("the copy has %q", got)
+			}
+		})
+	}
+}
+
+//test:full
+func TestByProduct_ExclusionEndsTheWarningForGood(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	a.Must("protect")
+	a.Must("sync")
+	a.Must("task", "restore", "photos", "--as", "trial")
+	a.Must("protect")
+	a.InPool("echo work > trial/file")
+	pasteHint(a, wantUnsaved(t, a, true)[2])
+	a.InPool("echo more > trial/other")
+	wantUnsaved(t, a, false)
+}
+
+//test:full
+func TestFolderNote_HintsOnlyAConversionThatWorks(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	a.InPool(shellHelpers + "new images/vm; echo loose > images/disk.raw")
+	a.Must("protect")
+	note := a.AwaitWarning("pool.folders")
+	if !strings.Contains(note.Text, `contains the subvolume "vm"`) || strings.Contains(strings.Join(note.Hints, "\n"), "share convert") {
+		t.Errorf("got %+v", note)
+	}
+	a.InPool("mkdir scans; echo page > scans/one")
+	pasteHint(a, a.AwaitWarning("pool.folders").Hints[0])
+	a.InPool("btrfs subvolume show scans")
+}
