@@ -17,8 +17,6 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 	subject := path.Join(n.Share, n.Part)
 	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", n.Appliance, n.Pool, n.Successor)
 	switch n.Kind { //nolint:exhaustive // describeNotice has the others
-	case restore.PartNotReverted:
-		return "the nested subvolume " + subject + " stays as it is, because no copy of it was found", true
 	case restore.PartIsNewer:
 		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
 	case restore.PartGetsFolder:

@@ -33,7 +33,7 @@ func describePlan(plan restore.Plan) *control.RestorePlan {
 	for _, p := range plan.Parts {
 		shown.Parts = append(shown.Parts, control.RestorePart{
 			Share: p.Name, Pool: p.Pool, Action: control.PartAction(p.Action), Snapshot: p.Snapshot, TakenAt: p.Taken, From: p.From,
-			SizeBytes: p.Bytes, Alarm: p.Alarm, Damage: p.Damage, NewerWork: p.NewerWork,
+			SizeBytes: p.Bytes, Gap: control.PartGap(p.Gap), Alarm: p.Alarm, Damage: p.Damage, NewerWork: p.NewerWork,
 		})
 	}
 	for _, s := range plan.Space {

@@ -71,10 +71,13 @@ func describeNotice(n restore.Notice) string {
 		}
 		return subject + ": " + text
 	}
+	if text, isOfGap := describeGapNotice(subject, n); isOfGap {
+		return text
+	}
 	if text, isOfMove := describeMoveNotice(n); isOfMove {
 		return text
 	}
-	switch n.Kind { //nolint:exhaustive // describeMoveNotice has the others
+	switch n.Kind { //nolint:exhaustive // describeGapNotice and describeMoveNotice have the others
 	case restore.Modified:
 		return about("the snapshot changed after it was received: " + n.Problem)
 	case restore.PassedOver:
@@ -108,8 +111,6 @@ func describeNotice(n restore.Notice) string {
 			n.Moved.Snapshot, n.Moved.From, n.Until.Format(time.DateOnly))
 	case restore.MovedFilesNotPinned:
 		return fmt.Sprintf("restore from snapshot %s of %s now, because it could not be pinned: %s", n.Moved.Snapshot, n.Moved.From, n.Problem)
-	case restore.PartLeftEmpty:
-		return "the nested subvolume " + subject + " is left empty, because no copy of it was found for this snapshot"
 	case restore.PartWasFolder:
 		return describeFormerFolder(subject, n.Folder)
 	case restore.PartNotPlaced:

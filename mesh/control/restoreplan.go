@@ -26,6 +26,7 @@ type RestorePart struct {
 	Share     string     `json:"share"`
 	Pool      string     `json:"pool"`
 	Action    PartAction `json:"action"`
+	Gap       PartGap    `json:"gap,omitempty"`
 	Snapshot  string     `json:"snapshot,omitempty"`
 	TakenAt   time.Time  `json:"taken_at,omitzero"`
 	From      string     `json:"from,omitempty"`       // APPLIANCE:POOL
@@ -35,6 +36,19 @@ type RestorePart struct {
 	Damage    bool `json:"damage,omitempty"`     // it or a newer one is damaged
 	NewerWork bool `json:"newer_work,omitempty"` // another snapshot has, or may have, work that it lacks
 }
+
+// PartGap says what a subvolume of the share had, and its restore lacks.
+type PartGap string
+
+// The gaps.
+const (
+	GapMissing      PartGap = "missing"       // no copy of that state was found
+	GapPaused       PartGap = "paused"        // the same, because its tasks were disabled
+	GapExcluded     PartGap = "excluded"      // it was not meant to be copied
+	GapElsewhere    PartGap = "elsewhere"     // only other places get it
+	GapTool         PartGap = "tool"          // it is a layer of a container tool, or has snapper's snapshots
+	GapIgnoredFiles PartGap = "ignored_files" // it is restored without them
+)
 
 // RestoreSpace compares the data that a restore brings into a pool with its free space.
 type RestoreSpace struct {

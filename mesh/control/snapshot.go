@@ -33,6 +33,9 @@ type SnapshotCopy struct {
 	Pins      []Pin    `json:"pins,omitempty"`
 	Problem   string   `json:"problem,omitempty"` // how it is damaged or modified
 	Alarm     string   `json:"alarm,omitempty"`   // "mass_change" or "abandoned_branch" until it is acknowledged
+
+	// MissingParts has the paths of the nested subvolumes whose state of that time the pool lacks, except the excluded ones.
+	MissingParts []string `json:"missing_parts,omitempty"`
 }
 
 // PinKind is the origin of a pin.

@@ -67,6 +67,12 @@ var partActions = map[control.PartAction]string{
 // PartAction says what a restore does with a subvolume, and what speaks against its snapshot.
 func PartAction(p control.RestorePart) string {
 	text := cmp.Or(partActions[p.Action], string(p.Action))
+	if p.Gap == control.GapPaused && p.Action == control.PartEmpty {
+		text = "leave empty (paused)"
+	}
+	if p.Gap == control.GapIgnoredFiles {
+		text += "; without ignored files"
+	}
 	if p.Alarm {
 		text += "; after a mass change"
 	}

@@ -2,6 +2,7 @@ package say
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -34,7 +35,7 @@ func (s Style) Pin(p control.Pin) string {
 	return text
 }
 
-// KeptBy lists the problem, the pins and the other reasons to keep a snapshot.
+// KeptBy lists the problem, the pins and the other reasons to keep a snapshot, and the parts that it lacks.
 func (s Style) KeptBy(c control.SnapshotCopy) string {
 	var parts []string
 	if c.Problem != "" {
@@ -48,5 +49,18 @@ func (s Style) KeptBy(c control.SnapshotCopy) string {
 			parts = append(parts, reason)
 		}
 	}
-	return cmp.Or(strings.Join(parts, ", "), "expired")
+	text := cmp.Or(strings.Join(parts, ", "), "expired")
+	if len(c.MissingParts) > 0 {
+		text += " (" + LacksParts(c.MissingParts) + ")"
+	}
+	return text
+}
+
+// LacksParts names the nested subvolumes that a restore point lacks.
+func LacksParts(paths []string) string {
+	const shown = 3
+	if len(paths) > shown {
+		return fmt.Sprintf("lacks %s and %d more", strings.Join(paths[:shown], ", "), len(paths)-shown)
+	}
+	return "lacks " + strings.Join(paths, ", ")
 }

@@ -32,7 +32,7 @@ func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *restor
 	}
 	for _, part := range plan.Parts {
 		row := restoreRow{Share: part.Share, Action: capital(say.PartAction(part))}
-		row.IsDoubtful = part.Alarm || part.Damage || part.NewerWork || part.Action == control.PartMissing
+		row.IsDoubtful = part.Alarm || part.Damage || part.NewerWork || part.Action == control.PartMissing || part.Gap == control.GapPaused
 		if appliance, pool, found := strings.Cut(part.From, ":"); found {
 			row.From = l.Place(appliance, pool)
 			row.AsOf = l.Exactly(part.TakenAt)

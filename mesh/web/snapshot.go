@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -63,7 +64,21 @@ func (points restorePoints) at(i int) restorePoint {
 		}
 		points.addMarks(&p, c)
 	}
+	if missing := missingEverywhere(snap.Copies); len(missing) > 0 {
+		p.Badges = append(p.Badges, standing{warn, "Partial"})
+		p.Notes = append(p.Notes, capital(say.LacksParts(missing)))
+	}
 	return p
+}
+
+// missingEverywhere returns the parts that no copy of a snapshot has.
+func missingEverywhere(copies []control.SnapshotCopy) []string {
+	if len(copies) == 0 {
+		return nil
+	}
+	return seq.Filter(copies[0].MissingParts, func(part string) bool {
+		return !slices.ContainsFunc(copies, func(c control.SnapshotCopy) bool { return !slices.Contains(c.MissingParts, part) })
+	})
 }
 
 // addMarks describes the damage, alarm and pins of one copy.

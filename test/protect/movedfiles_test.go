@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
+	"btrmesh/state/task"
 )
 
 // hasCopyOf reports whether a snapshot of a share on b has a file.
@@ -128,4 +129,52 @@ func TestRetention_DeletedPartMadeByHandEqualsDeletedFiles(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A later copy of a part does not replace the state that a retained snapshot lacks.
+//
+//test:full
+func TestRetention_KeepsAFileThatWasDeletedInAPausedPart(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+		a.Write("photos", map[string]string{"moved": "only copy"})
+		a.Set(a.Add("photos", b, 60), `{"keep_source":1,"keep_target":"5"}`)
+		part := a.Add("photos/raw", b, 60)
+		keepWorking(a, "photos")
+		meshtest.DisableTask(a, part)
+		a.Write("photos/raw", map[string]string{"moved": "only copy"})
+		a.Check(a.Fake.RemoveFile("photos", "moved"))
+		keepWorking(a, "photos")
+		keepWorking(a, "photos")
+		if hints := a.HintsWith("task enable " + part); len(hints) == 0 {
+			a.T.Errorf("no hint resumes the part: %v", a.Overview().Warnings)
+		}
+		a.Check(a.Fake.RemoveFile("photos/raw", "moved"))
+		_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: part})
+		a.Check(err)
+		a.Cluster.Advance(5 * time.Minute)
+		a.WantSynced()
+		if !hasCopyOf(a, b, "photos", "moved") {
+			a.T.Errorf("the file has no copy, although the share had it at a retained time: %s", a.KeptBy("photos"))
+		}
+		keepWorking(a, "photos")
+		keepWorking(a, "photos")
+		if n := len(b.Committed(a, "photos")); n != 5 {
+			a.T.Errorf("%d snapshots stay after the partial ones have expired: %s", n, a.KeptBy("photos"))
+		}
+	})
+}
+
+//test:full
+func TestPin_DoesNotSpreadThroughAnUnchangedPart(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
+		a.MustProtect(control.SetPolicy{To: []string{b.Name}, Exclude: []string{"photos/raw"}, Set: task.Patch{EverySeconds: new(int64(60))}})
+		a.Add("photos/raw", c, 3600)
+		keepWorking(a, "photos")
+		a.Pin("photos", 0)
+		keepWorking(a, "photos")
+		keepWorking(a, "photos")
+		if kept := a.KeptBy("photos"); strings.Count(kept, "pinned with its set") > 1 {
+			a.T.Errorf("the pin has spread: %s", kept)
+		}
+	})
 }

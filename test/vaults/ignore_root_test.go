@@ -172,17 +172,24 @@ func TestIgnore_RecoveryPrefersTheWholeCopy(t *testing.T) {
 	a, b := besidePool(t, (*lab.Appliance).Start)
 	newer := a.newest()
 	a.ReplaceDisk()
-	a.wantSays(a.output("recover", "--yes"), "is newer, but leaves out *.iso")
+	rollback := "sudo btrmesh rollback tank:photos --to " + newer
+	if plan := a.output("recover", "--dry-run"); strings.Count(plan, "btrmesh rollback") != 1 || !strings.Contains(plan, rollback) {
+		t.Errorf("the plan must have %s as its only rollback:\n%s", rollback, plan)
+	}
+	a.wantSays(a.output("recover", "--yes"), "is newer, but leaves out *.iso", rollback)
 	a.WantInPool("photos/big.iso", "old")
 	a.WantInPool("photos/raw/thumbs/x", "old")
 	a.Must("sync")
 	a.wantSays(a.output("status"), "newer work")
 
-	a.Must("rollback", "photos", "--to", newer, "--yes")
+	a.Must("rollback", "tank:photos", "--to", newer, "--yes")
 	a.WantInPool("photos/raw/kept", "newer")
 	a.WantInPool("photos/big.iso", "old")
 	a.Must("sync")
 	a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
+	if status := a.output("status"); strings.Contains(status, "newer work") || strings.Contains(status, "ignored files") {
+		t.Errorf("the share has the newest state and its ignored files, but:\n%s", status)
+	}
 }
 
 //test:full

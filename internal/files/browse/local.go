@@ -41,9 +41,7 @@ func (l *Local) Add(s Snapshot, uuid btrfs.UUID) { l.add(s, subvolume{uuid: uuid
 func (l *Local) AddReceived(r receive.Received, record model.Snapshot) {
 	v := subvolume{uuid: r.UUID, firstStub: r.Stubs}
 	if r.Stubs == 0 { // a relay sends its placeholders as ordinary directories
-		for _, p := range record.Provenance.Parts {
-			v.stubs = append(v.stubs, p.Path)
-		}
+		v.stubs = record.Provenance.PartPaths()
 	}
 	l.add(SnapshotOf(record), v)
 }

@@ -42,7 +42,7 @@ func (h *history) parts(outer []*snapshot, recursive bool, options nesting.Optio
 			isBelow := inside && at != h.path && nesting.Contains(h.path, at)
 			return isBelow && (recursive || path.Dir(at) == h.path)
 		}
-		for _, found := range nesting.Parts(s.record, h.library, options) {
+		for _, found := range nesting.Resolve(s.record, h.library, options).Parts {
 			found.Path, _ = shift.fromStore(found.Path)
 			id := identity{found.Path, found.Share, found.State}
 			if known[id] == nil {

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"btrmesh/internal/files/filetree"
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
@@ -72,9 +71,9 @@ func (r *restoring) recreate(ctx context.Context) error {
 func (r *restoring) warnOfMissing(ctx context.Context, p *part) {
 	r.warn(leftEmpty(p.Path))
 	h := r.history
-	isIt := func(other model.Part) bool { return other.Share == p.Share }
 	precedesPart := func(s *snapshot) bool {
-		return s.age > r.root.snapshot.age && s.record.Provenance.ListsParts && !slices.ContainsFunc(s.record.Provenance.Parts, isIt)
+		_, isListed := s.record.Provenance.PartFor(p.Share)
+		return s.age > r.root.snapshot.age && s.record.Provenance.ListsParts && !isListed
 	}
 	i := slices.IndexFunc(h.snapshots, precedesPart)
 	if i >= 0 && len(h.stat(ctx, StatQuery{Path: p.Path}, copiesOf(h.snapshots[i]))) > 0 {

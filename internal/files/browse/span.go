@@ -52,7 +52,7 @@ func (h *history) substituteParts(history []model.Snapshot, within string, cover
 	containsPath := func(part string) bool { return nesting.Contains(part, within) }
 	var result []model.Snapshot
 	for _, s := range history {
-		parts := nesting.Parts(s, h.library, nesting.Options{Wanted: containsPath})
+		parts := nesting.Resolve(s, h.library, nesting.Options{Wanted: containsPath}).Parts
 		parts = slices.DeleteFunc(parts, func(p nesting.Part) bool { return p.Tentative })
 		if len(parts) == 0 {
 			result = append(result, s)

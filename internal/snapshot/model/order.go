@@ -64,7 +64,7 @@ func (m *merger) add(history []Snapshot) {
 // isBetterCopy reports whether a should stand for a snapshot of which b is another copy.
 func isBetterCopy(a, b Snapshot) bool {
 	return cmp.Or(
-		seq.TrueFirst(b.IsIntact(), a.IsIntact()), seq.TrueFirst(b.IsWhole(), a.IsWhole()),
+		seq.TrueFirst(b.IsIntact(), a.IsIntact()), seq.TrueFirst(a.IsFiltered(), b.IsFiltered()),
 		seq.TrueFirst(a.PrecedesFilter, b.PrecedesFilter), cmp.Compare(a.Provenance.Version, b.Provenance.Version)) > 0
 }
 

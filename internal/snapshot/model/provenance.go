@@ -106,11 +106,6 @@ func (p Provenance) At(place Place) Provenance {
 	return p
 }
 
-// RequiredParts returns the parts without which a copy is not whole.
-func (p Provenance) RequiredParts() []Part {
-	return slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Excluded })
-}
-
 // Moved returns the value for [btrfs.CountRequest.Moved], or nil if no folder was converted.
 func (p Provenance) Moved() *btrfs.Directories {
 	if len(p.Converted) == 0 {
@@ -119,9 +114,12 @@ func (p Provenance) Moved() *btrfs.Directories {
 	return &btrfs.Directories{Paths: p.Converted}
 }
 
-// Encode returns p as JSON of at most MaxProvenanceBytes. If the parts do not fit, it omits the excluded
-// ones, then the whole list, and then Converted, which at worst costs a false alarm. Conversions guard data, so they stay.
+// Encode returns p as JSON of at most MaxProvenanceBytes. If the parts do not fit, it lists only one of the layers in each
+// directory. Then it omits the other excluded parts, the whole list, and Converted, which at worst costs a false alarm.
+// Conversions guard data, so they stay.
 func (p Provenance) Encode() (string, error) {
+	fewerLayers := p
+	fewerLayers.Parts = withOneToolPartPerDirectory(p.Parts)
 	withoutExcluded := p
 	withoutExcluded.Parts = slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Excluded && !part.Elsewhere })
 	withoutParts := p
@@ -129,7 +127,7 @@ func (p Provenance) Encode() (string, error) {
 	withoutParts.ListsParts = false
 	withoutConverted := withoutParts
 	withoutConverted.Converted = nil
-	for _, candidate := range []Provenance{p, withoutExcluded, withoutParts, withoutConverted} {
+	for _, candidate := range []Provenance{p, fewerLayers, withoutExcluded, withoutParts, withoutConverted} {
 		text, err := json.Marshal(candidate)
 		if err != nil {
 			return "", fmt.Errorf("encode provenance: %w", err)

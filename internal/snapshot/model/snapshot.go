@@ -23,7 +23,7 @@ type Snapshot struct {
 	Pins       []Pin // that are in force
 	Abandoned  bool  // it ends an abandoned branch, and the owner has not decided about it
 
-	// PrecedesFilter means that this copy is whole, but that its vault has since begun to leave files out.
+	// PrecedesFilter means that this copy is unfiltered, but that its vault has since begun to leave files out.
 	PrecedesFilter bool
 }
 
@@ -53,7 +53,7 @@ func (s Snapshot) MayOmitFilesOf(other Snapshot) bool {
 
 // IgnoresFilesOf reports whether s has a filter that other lacks.
 func (s Snapshot) IgnoresFilesOf(other Snapshot) bool {
-	return !s.IsWhole() && s.Provenance.Ignored != other.Provenance.Ignored
+	return s.IsFiltered() && s.Provenance.Ignored != other.Provenance.Ignored
 }
 
 // MarkPrecedesFilter sets PrecedesFilter in the n snapshots of one place, which are ordered oldest first.
@@ -61,13 +61,13 @@ func MarkPrecedesFilter(n int, at func(i int) *Snapshot) {
 	isFollowedByFilter := false
 	for i := n - 1; i >= 0; i-- {
 		s := at(i)
-		s.PrecedesFilter = isFollowedByFilter && s.IsWhole()
-		isFollowedByFilter = isFollowedByFilter || !s.IsWhole()
+		s.PrecedesFilter = isFollowedByFilter && !s.IsFiltered()
+		isFollowedByFilter = isFollowedByFilter || s.IsFiltered()
 	}
 }
 
-// IsWhole reports whether s was copied without a filter.
-func (s Snapshot) IsWhole() bool { return s.Provenance.Ignored.IsZero() }
+// IsFiltered reports whether s was copied with patterns that leave files out.
+func (s Snapshot) IsFiltered() bool { return !s.Provenance.Ignored.IsZero() }
 
 // Pin returns the pin of the given kind.
 func (s Snapshot) Pin(kind PinKind) (Pin, bool) {

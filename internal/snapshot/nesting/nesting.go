@@ -1,5 +1,5 @@
-// Package nesting maps a snapshot to the snapshots of the subvolumes that were nested in it. Every
-// restore and file command uses [Parts], so they agree on the tree.
+// Package nesting derives a [RestorePoint]: a snapshot with the snapshots of the subvolumes that were nested in it, and the
+// gaps that remain. Retention, restores, listings and file commands all use [Resolve], so they agree on what is present.
 package nesting
 
 import (
@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/support/seq"
 )
 
 // Library finds snapshots. Its histories are ordered oldest first, as by [model.Merge].
@@ -34,6 +35,7 @@ type Options struct {
 	Until        time.Time              // without Newest, use the last snapshot of each part up to this time, if that is a later one
 	AcceptDamage bool                   // with Newest, do not pass over damaged snapshots
 	Wanted       func(path string) bool // nil: all parts; the parts of an unwanted part are omitted too
+	Unlisted     []model.Part           // further parts of the root, unless it lists others at their paths
 }
 
 // State says what a restore puts in the place of a part.
@@ -52,7 +54,12 @@ type Part struct {
 	Share    btrfs.UUID
 	State    State
 	Snapshot model.Snapshot
-	// Exact means that Snapshot was taken together with the snapshot around it.
+	// Outer is the path of the subvolume around it, and Record its entry in the snapshot of that one. Both are zero if that
+	// snapshot does not list its parts.
+	Outer  string
+	Record model.Part
+	around []btrfs.UUID // the subvolumes that contain it
+	// Exact means that Snapshot has the state of the same time as the snapshot around it.
 	Exact bool
 	// Passed names a newer snapshot that was not chosen because it is damaged.
 	Passed string
@@ -73,18 +80,20 @@ func (p Part) NeverHadCopy(isReplicated func(share btrfs.UUID) bool) bool {
 // HasExactPath reports whether Path can be created. The record of a name that is not UTF-8 is only a label.
 func (p Part) HasExactPath() bool { return !strings.Contains(p.Path, "\uFFFD") }
 
-// Parts returns the parts of root, each before those inside it.
-func Parts(root model.Snapshot, library Library, options Options) []Part {
+// Resolve finds the parts of root in a library.
+func Resolve(root model.Snapshot, library Library, options Options) RestorePoint {
 	r := resolver{library: library, Options: options, used: map[btrfs.UUID]bool{root.Origin: true}, listed: map[string]bool{}}
-	r.descend(Part{Path: ".", Snapshot: root})
+	outer := Part{Path: ".", Snapshot: root}
+	outer.Snapshot.Provenance.Parts = slices.Concat(root.Provenance.Parts, options.Unlisted)
+	r.descend(outer)
 	slices.SortStableFunc(r.parts, func(a, b Part) int { return cmp.Compare(a.Path, b.Path) })
-	return r.parts
+	return RestorePoint{Root: root, Parts: r.parts}
 }
 
 // Newest returns the newest intact snapshot of a history, or else the newest unmodified one. passed names
 // the newest damaged snapshot that follows it. With acceptDamage, none is passed over. It never falls back
 // to a snapshot that the owner rolled back past, which may hold the result of an attack, or to a half-restored one.
-// It prefers a whole copy to newer ones that leave files out.
+// It prefers an unfiltered copy to newer ones that leave files out.
 func Newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot, passed string, found bool) {
 	return newest(slices.DeleteFunc(slices.Clone(history), isUnfinished), acceptDamage)
 }
@@ -97,7 +106,7 @@ func newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot,
 		case !s.IsUnmodified():
 		case found && chosen.Declines(s):
 		case s.IsIntact() || acceptDamage:
-			return lastWhole(s, history[:i]), chosen.Name, true
+			return lastUnfiltered(s, history[:i]), chosen.Name, true
 		case !found:
 			chosen = s
 			found = true
@@ -106,15 +115,15 @@ func newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot,
 	return chosen, "", found
 }
 
-// lastWhole returns s if it is whole, and otherwise the newest intact and whole snapshot of its subvolume among the
-// earlier ones, if there is one. Those from before a vault got its filter do not count: they may be years old.
-func lastWhole(s model.Snapshot, earlier []model.Snapshot) model.Snapshot {
-	if s.IsWhole() {
+// lastUnfiltered returns s if it has no filter, and otherwise the newest intact and unfiltered snapshot of its subvolume
+// among the earlier ones, if there is one. Those from before a vault got its filter do not count: they may be years old.
+func lastUnfiltered(s model.Snapshot, earlier []model.Snapshot) model.Snapshot {
+	if !s.IsFiltered() {
 		return s
 	}
 	for _, other := range slices.Backward(earlier) {
 		isUsable := other.Share == s.Share && other.IsIntact() && !s.Declines(other)
-		if isUsable && other.IsWhole() && !other.PrecedesFilter {
+		if isUsable && !other.IsFiltered() && !other.PrecedesFilter {
 			return other
 		}
 	}
@@ -143,8 +152,12 @@ func (r *resolver) descend(outer Part) {
 		r.descendByTime(outer)
 		return
 	}
+	around := append(slices.Clip(outer.around), outer.Snapshot.Share)
 	for _, recorded := range outer.Snapshot.Provenance.Parts {
-		part := Part{Path: path.Join(outer.Path, recorded.Path), Share: recorded.Share, Tentative: outer.Tentative}
+		part := Part{
+			Path: path.Join(outer.Path, recorded.Path), Share: recorded.Share, Tentative: outer.Tentative,
+			Outer: outer.Path, Record: recorded, around: around,
+		}
 		if !r.wants(part.Path) {
 			continue
 		}
@@ -158,10 +171,19 @@ func (r *resolver) descend(outer Part) {
 			continue
 		}
 		history := r.library.History(outer.Snapshot, recorded)
-		part = r.choose(part, history, recorded.Snapshot)
+		part = r.choose(part, history, exactOrigin(recorded, history))
 		part.Uncopied = part.State == Missing && recorded.Snapshot.IsZero() && len(history) == 0
 		r.add(part)
 	}
+}
+
+// exactOrigin returns the snapshot with the state that a part was in, or zero. Several may have that of a paused part.
+func exactOrigin(recorded model.Part, history []model.Snapshot) btrfs.UUID {
+	if !recorded.Snapshot.IsZero() {
+		return recorded.Snapshot
+	}
+	same, _, _ := newest(seq.Filter(history, recorded.IsKeptIn), false)
+	return same.Origin
 }
 
 // descendByTime finds the parts of a snapshot that does not list them: the members with a snapshot of the

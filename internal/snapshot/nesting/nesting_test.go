@@ -84,7 +84,7 @@ func TestParts(t *testing.T) {
 		"unwanted":       {listing(part("raw", 'r', 1)), Options{Wanted: func(p string) bool { return p == "raw" }}, "raw=r1"},
 		"older release":  {legacy, Options{}, "changed=missing? loop=missing? raw=r1 raw/year=y1"},
 	} {
-		if got := describe(Parts(c.root, library, c.options)); got != c.want {
+		if got := describe(Resolve(c.root, library, c.options).Parts); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
@@ -111,7 +111,7 @@ func TestParts_OlderReleaseUsesLastSnapshotUpToThatTime(t *testing.T) {
 		snapshot('d', 2, model.Intact), snapshot('d', 4, model.Intact), snapshot('d', 6, model.Modified), snapshot('d', 8, model.Intact),
 	}}
 	for taken, want := range map[int64]string{1: "disk=missing?", 3: "disk=d2?", 5: "disk=d4?", 7: "disk=d4?"} {
-		parts := Parts(model.Snapshot{Origin: btrfs.UUID{1}, Taken: time.Unix(taken, 0)}, library, Options{})
+		parts := Resolve(model.Snapshot{Origin: btrfs.UUID{1}, Taken: time.Unix(taken, 0)}, library, Options{}).Parts
 		if got := describe(parts); got != want || parts[0].Exact {
 			t.Errorf("at %d: %s, exact %t; want %s", taken, got, parts[0].Exact, want)
 		}

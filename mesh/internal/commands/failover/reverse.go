@@ -86,7 +86,7 @@ func (svc *Service) promotedParts(ctx context.Context, r inventory.Replica) ([]i
 		root = history[i]
 	}
 	var promoted []inventory.Replica
-	for _, p := range nesting.Parts(root, f, nesting.Options{Newest: true, AcceptDamage: true}) {
+	for _, p := range nesting.Resolve(root, f, nesting.Options{Newest: true, AcceptDamage: true}).Parts {
 		if inner, found := f.StoredReplica(r, p.Share); found && inner.Promoted != nil {
 			promoted = append(promoted, inner)
 		}

@@ -271,7 +271,7 @@ func (r *rehearsing) testShare(ctx context.Context, f *restore.Finder, s *restor
 	if i := slices.IndexFunc(result.Plan.Parts, func(p restore.PlannedPart) bool { return p.Damage }); i >= 0 {
 		return result.Planned, control.Errorf(control.CodeSnapshotDamaged, "the newest snapshot of %s is damaged.", result.Plan.Parts[i].Name)
 	}
-	if restore.ContentOf(result.Parts) == model.Emptied {
+	if nesting.ContentOf(result.Parts) == model.Emptied {
 		return result.Planned, control.Errorf(control.CodeRestoreIncomplete, "the patterns leave out every file.")
 	}
 	return result.Planned, result.Incomplete(o.As)

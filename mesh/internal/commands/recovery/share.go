@@ -159,7 +159,7 @@ func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *los
 			return err
 		}
 	}
-	if model.IsVault(t.TargetPool) && !s.chosen.IsWhole() { // its download is no parent, but the run uploads nothing twice
+	if model.IsVault(t.TargetPool) && s.chosen.IsFiltered() { // its download is no parent, but the run uploads nothing twice
 		return nil
 	}
 	t.FullRequested = true

@@ -46,14 +46,13 @@ func (f *Finder) lacks(p nesting.Part, accept Tolerance) bool {
 	return !accept.uncopied || !p.NeverHadCopy(f.Reported().IsReplicated)
 }
 
-// Choice is a snapshot with its parts.
+// Choice is the restore point that an order has chosen.
 type Choice struct {
-	Root   model.Snapshot
+	nesting.RestorePoint
 	Dir    string // of a rollback, unless it is empty: Root is of an enclosing subvolume, which had the share as this folder
 	passed string // a newer snapshot that is damaged
 	empty  string // a newer snapshot whose patterns leave out every file
-	Parts  []nesting.Part
-	Named  bool // it was chosen over any newer one, usually by the owner
+	Named  bool   // it was chosen over any newer one, usually by the owner
 
 	FormerFolders []FormerFolder
 
@@ -100,12 +99,11 @@ func (o *Order) complete(c Choice) Choice {
 	if o.Task != nil {
 		c.Root = o.Finder.asWrittenBy(*o.Task, c.Root)
 	}
-	root := c.Root
-	root.Provenance.Parts = slices.Concat(root.Provenance.Parts, o.HandedOver) // the first entry of a path counts
-	c.Parts = nesting.Parts(root, o.Finder, nesting.Options{Newest: !c.Named, Until: o.Snapshot.PartsUntil, AcceptDamage: o.Accept.Damage})
+	options := nesting.Options{Newest: !c.Named, Until: o.Snapshot.PartsUntil, AcceptDamage: o.Accept.Damage, Unlisted: o.HandedOver}
+	c.RestorePoint = nesting.Resolve(c.Root, o.Finder, options)
 	placeholders := o.placeholdersIn(c.Root)
 	for i, p := range c.Parts {
-		c.Parts[i].Snapshot = o.Finder.withRulesOf(root, p.Snapshot)
+		c.Parts[i].Snapshot = o.Finder.withRulesOf(c.Root, p.Snapshot)
 		if slices.ContainsFunc(placeholders, func(dir string) bool { return nesting.Contains(dir, p.Path) }) {
 			c.Parts[i].State = nesting.Excluded
 		}
@@ -119,10 +117,12 @@ func (o *Order) complete(c Choice) Choice {
 	return c
 }
 
-// subvolumes returns the share itself, at the path ".", followed by its parts.
-func (c Choice) subvolumes() []nesting.Part {
-	root := nesting.Part{Path: ".", Share: c.Root.Share, State: nesting.Found, Snapshot: c.Root, Exact: true, Passed: c.passed}
-	return append([]nesting.Part{root}, c.Parts...)
+// passedOver names the damaged snapshot that is newer than the chosen one of a subvolume, or returns "".
+func (c Choice) passedOver(part nesting.Part) string {
+	if part.Path == "." {
+		return c.passed
+	}
+	return part.Passed
 }
 
 // Check fails if the result of c would be incomplete or damaged in a way that the owner has not accepted.

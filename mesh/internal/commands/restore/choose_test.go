@@ -68,7 +68,8 @@ func TestFinder_Check(t *testing.T) {
 		"damaged and accepted":        {part: damaged, accept: Tolerance{Damage: true}},
 	} {
 		code := ""
-		if err := finderOf(history).Check(Choice{Root: history[0], Parts: []nesting.Part{c.part}}, "photos", c.accept); err != nil {
+		chosen := Choice{RestorePoint: nesting.RestorePoint{Root: history[0], Parts: []nesting.Part{c.part}}}
+		if err := finderOf(history).Check(chosen, "photos", c.accept); err != nil {
 			code = control.AsError(err).Code
 		}
 		if code != c.want {

@@ -27,8 +27,8 @@ func (c StoredCopy) IsAtHand() bool { return c.Shelf == nil || c.Shelf.Stored !=
 
 func (c StoredCopy) isInVault() bool { return c.Shelf != nil && model.IsVault(c.Shelf.Copy.PoolName) }
 
-// lastWholeBefore names the last snapshot that the vault of a filtered copy stored whole, or returns "".
-func (c StoredCopy) lastWholeBefore() string {
+// lastUnfiltered names the last snapshot that the vault of a filtered copy stored without patterns, or returns "".
+func (c StoredCopy) lastUnfiltered() string {
 	if c.Shelf == nil {
 		return ""
 	}
@@ -63,7 +63,7 @@ func (f *Finder) copiesOf(origin btrfs.UUID) []StoredCopy {
 }
 
 // intactCopiesOf returns the intact copies of a snapshot, followed by those of other snapshots with the
-// same content. It returns filtered copies only if there is no whole one, and then first those with the filter of s.
+// same content. It returns filtered copies only if there is no other, and then first those with the filter of s.
 func (f *Finder) intactCopiesOf(s model.Snapshot) []StoredCopy {
 	origins := []btrfs.UUID{s.Origin}
 	consider := func(other model.Snapshot) {
@@ -84,17 +84,21 @@ func (f *Finder) intactCopiesOf(s model.Snapshot) []StoredCopy {
 	for _, origin := range origins {
 		intact = append(intact, seq.Filter(f.copiesOf(origin), StoredCopy.isIntact)...)
 	}
-	if slices.ContainsFunc(intact, StoredCopy.IsWhole) {
-		return seq.Filter(intact, StoredCopy.IsWhole)
+	if unfiltered := withoutFiltered(intact); len(unfiltered) > 0 {
+		return unfiltered
 	}
 	slices.SortStableFunc(intact, func(a, b StoredCopy) int { return seq.TrueFirst(!a.IgnoresFilesOf(s), !b.IgnoresFilesOf(s)) })
 	return intact
 }
 
+func withoutFiltered(copies []StoredCopy) []StoredCopy {
+	return slices.DeleteFunc(slices.Clone(copies), StoredCopy.IsFiltered)
+}
+
 // asWrittenBy returns the copy of a filtered snapshot that is in the vault of t, if that has one. Another vault may lack
 // other files.
 func (f *Finder) asWrittenBy(t state.Task, s model.Snapshot) model.Snapshot {
-	if s.IsWhole() {
+	if !s.IsFiltered() {
 		return s
 	}
 	for _, at := range f.Shelves {
@@ -110,7 +114,7 @@ func (f *Finder) asWrittenBy(t state.Task, s model.Snapshot) model.Snapshot {
 
 // withRulesOf returns the copy of a filtered part that has the same patterns as the share around it, if there is one.
 func (f *Finder) withRulesOf(root, part model.Snapshot) model.Snapshot {
-	if part.IsWhole() {
+	if !part.IsFiltered() {
 		return part
 	}
 	wanted := root.Provenance.Ignored

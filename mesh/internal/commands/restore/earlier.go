@@ -41,14 +41,9 @@ func (o *Order) historyUpTo(outer nesting.Part) []model.Snapshot {
 
 // recordOf returns the subvolume whose snapshot lists the part at a path, and the entry in that list.
 func (c Choice) recordOf(at string) (outer nesting.Part, recorded model.Part, found bool) {
-	for _, outer := range c.subvolumes() {
-		for _, recorded := range outer.Snapshot.Provenance.Parts {
-			if path.Join(outer.Path, recorded.Path) == at {
-				return outer, recorded, true
-			}
-		}
-	}
-	return nesting.Part{}, model.Part{}, false
+	part, _ := c.At(at)
+	outer, found = c.At(part.Outer)
+	return outer, part.Record, found
 }
 
 // movedFiles locates the files that moved between a part and the subvolume around it, if c has them from different times.
@@ -58,17 +53,14 @@ func (o *Order) movedFiles(c Choice, part nesting.Part) EarlierFiles {
 	if c.Named || o.Purpose == ForTest {
 		return EarlierFiles{}
 	}
-	if outer, recorded, found := c.recordOf(part.Path); found {
-		return o.beforeDrift(outer, part, recorded)
+	if outer, recorded, found := c.recordOf(part.Path); found && !recorded.IsKeptIn(part.Snapshot) {
+		return o.beforeDrift(outer, recorded)
 	}
 	return EarlierFiles{}
 }
 
 // beforeDrift returns the newer of outer and its part, as it was when both were last copied together.
-func (o *Order) beforeDrift(outer, part nesting.Part, recorded model.Part) EarlierFiles {
-	if recorded.Sequence != 0 && recorded.Sequence == part.Snapshot.Provenance.Sequence {
-		return EarlierFiles{} // the part had not changed since
-	}
+func (o *Order) beforeDrift(outer nesting.Part, recorded model.Part) EarlierFiles {
 	history := seq.Filter(o.Finder.History(outer.Snapshot, recorded), model.Snapshot.IsIntact)
 	indexOf := func(p model.Part) int { return slices.IndexFunc(history, p.IsReachedBy) }
 	if i := indexOf(recorded); i >= 0 {

@@ -3,7 +3,6 @@ package restore
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -51,7 +50,7 @@ func (o *Order) pinWithParts(ctx context.Context, root model.Snapshot, pin model
 	if err := o.pinSnapshot(ctx, root, pin); err != nil {
 		return err
 	}
-	for _, part := range nesting.Parts(root, o.Finder, nesting.Options{}) {
+	for _, part := range nesting.Resolve(root, o.Finder, nesting.Options{}).Parts {
 		if part.State != nesting.Found {
 			continue
 		}
@@ -66,8 +65,8 @@ func (o *Order) pinWithParts(ctx context.Context, root model.Snapshot, pin model
 // pinSnapshot pins a copy of s on this appliance. It fetches one if necessary, because no appliance can pin on another.
 func (o *Order) pinSnapshot(ctx context.Context, s model.Snapshot, pin model.Pin) error {
 	copies := seq.Filter(o.Finder.copiesOf(s.Origin), StoredCopy.isIntact)
-	if slices.ContainsFunc(copies, StoredCopy.IsWhole) {
-		copies = seq.Filter(copies, StoredCopy.IsWhole)
+	if unfiltered := withoutFiltered(copies); len(unfiltered) > 0 {
+		copies = unfiltered
 	}
 	if len(copies) == 0 {
 		return ErrNoIntactCopy

@@ -8,7 +8,6 @@ import (
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/state"
 )
 
 // findings returns what speaks against restoring one subvolume of a choice from a copy.
@@ -27,11 +26,11 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 	if part.Snapshot.Provenance.Edited {
 		notices = append(notices, Notice{Kind: Edited, Snapshot: part.Snapshot.Name})
 	}
-	if !from.IsWhole() {
-		notices = append(notices, Notice{Kind: Filtered, Ignored: from.Provenance.Ignored, Snapshot: from.lastWholeBefore()})
+	if from.IsFiltered() {
+		notices = append(notices, Notice{Kind: Filtered, Ignored: from.Provenance.Ignored, Snapshot: from.lastUnfiltered()})
 	}
-	if part.Passed != "" {
-		notices = append(notices, Notice{Kind: PassedOver, Snapshot: part.Passed})
+	if passed := c.passedOver(part); passed != "" {
+		notices = append(notices, Notice{Kind: PassedOver, Snapshot: passed})
 	}
 	if part.Path == "." && c.empty != "" {
 		notices = append(notices, Notice{Kind: EmptyPassedOver, Snapshot: c.empty})
@@ -68,49 +67,6 @@ func (o *Order) closerElsewhere(chosen model.Snapshot) (notices []Notice) {
 		notices = append(notices, Notice{Kind: CloserMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Snapshot: chosen.Name})
 	}
 	return notices
-}
-
-// findingsOfEmpty returns what the owner should know about a part that gets no snapshot.
-func (f *Finder) findingsOfEmpty(c Choice, part nesting.Part) []Notice {
-	var notices []Notice
-	lacksCopy := part.State == nesting.Missing || part.Elsewhere
-	if lacksCopy && !c.RestoresFolder(part.Path) {
-		notices = append(notices, Notice{Kind: PartLeftEmpty, Part: part.Path})
-	}
-	for _, folder := range c.FormerFolders {
-		if folder.Part == part.Path {
-			notices = append(notices, Notice{Kind: PartWasFolder, Part: part.Path, Folder: folder})
-		}
-	}
-	if part.State != nesting.Excluded {
-		return notices
-	}
-	if last, exists := f.lastCopyOf(c, part); exists {
-		notices = append(notices, Notice{Kind: NoLongerCopied, Part: part.Path, Last: last})
-	}
-	return notices
-}
-
-// lastCopyOf returns the copy that a part has from before its exclusion, unless it is copied again.
-func (f *Finder) lastCopyOf(c Choice, part nesting.Part) (LastCopy, bool) {
-	name := path.Join(f.nameOf(c.Root), part.Path)
-	tasks := f.TasksWhere(func(t state.Task) bool { return t.ShareUUID == part.Share || t.Share == name })
-	if slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Enabled }) {
-		return LastCopy{}, false
-	}
-	for _, t := range tasks {
-		if len(f.HistoryOf(t.ShareUUID, f.SiblingsOf(t))) > 0 {
-			return LastCopy{Share: name, Task: t.Name}, true
-		}
-	}
-	for _, at := range f.Shelves {
-		// The newest record of the share is more recent than the holder's report of the task.
-		isCopiedAgain := c.Named && at.Task.Phase.Runs()
-		if at.Copy.Share == part.Share && !isCopiedAgain {
-			return LastCopy{Share: name, Holder: f.nameOfPeer(at.Copy.ID.Holder), Replica: at.Copy.Address}, true
-		}
-	}
-	return LastCopy{}, false
 }
 
 // modifications reports that the chosen snapshot of a replica, or a newer one, has changed since it was received.

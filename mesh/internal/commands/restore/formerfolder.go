@@ -30,17 +30,11 @@ type FormerFolder struct {
 
 // formerFolders returns an entry for each part of c that stays empty, and that an earlier snapshot may have as a folder.
 func (o *Order) formerFolders(c Choice) (folders []FormerFolder) {
-	for _, outer := range c.subvolumes() {
-		for _, part := range outer.Snapshot.Provenance.Parts {
-			at := path.Join(outer.Path, part.Path)
-			staysEmpty := func(p nesting.Part) bool { return p.State != nesting.Found && p.Path == at && p.HasExactPath() }
-			if !part.IsWanted() || !slices.ContainsFunc(c.Parts, staysEmpty) {
-				continue
-			}
-			folder, found := o.findFolder(c, at)
-			if !found {
-				continue
-			}
+	for _, part := range c.Parts {
+		if part.State == nesting.Found || !part.Record.IsWanted() || !part.HasExactPath() {
+			continue
+		}
+		if folder, found := o.findFolder(c, part.Path); found {
 			folder.wasCopied = o.Finder.wasCopied(part.Share)
 			folders = append(folders, folder)
 		}
@@ -103,7 +97,7 @@ func (c Choice) RestoresFolder(at string) bool {
 
 // HasFolder reports whether the result of c has an ordinary folder at a path. The placeholder of a part is none.
 func (x Fetcher) HasFolder(ctx context.Context, c Choice, at string) bool {
-	around := seq.Filter(c.subvolumes(), func(p nesting.Part) bool { return nesting.Contains(p.Path, at) })
+	around := seq.Filter(c.Subvolumes(), func(p nesting.Part) bool { return nesting.Contains(p.Path, at) })
 	inner := around[len(around)-1]
 	if inner.Path == at {
 		return c.RestoresFolder(at)
@@ -116,7 +110,7 @@ func (x Fetcher) HasFolder(ctx context.Context, c Choice, at string) bool {
 			dir = path.Join(folder.dir, dir)
 		}
 	}
-	isPlaceholder := slices.ContainsFunc(source.Provenance.Parts, func(p model.Part) bool { return p.Path == dir })
+	isPlaceholder := slices.Contains(source.Provenance.PartPaths(), dir)
 	return source.Provenance.ListsParts && !isPlaceholder && x.hasDirectory(ctx, source, dir)
 }
 
@@ -171,7 +165,8 @@ func (f *Finder) LastBeforePart(t state.Task) string {
 
 func lastBeforePart(history []model.Snapshot, t state.Task) string {
 	listsPart := func(s model.Snapshot) bool {
-		return slices.ContainsFunc(s.Provenance.Parts, func(p model.Part) bool { return p.Share == t.ShareUUID })
+		_, isListed := s.Provenance.PartFor(t.ShareUUID)
+		return isListed
 	}
 	if first := slices.IndexFunc(history, listsPart); first >= 0 { // those after a recovery have an empty directory
 		history = history[:first+1]
@@ -207,10 +202,11 @@ func (o *Order) chooseBeforePart(notFound error) (Choice, error) {
 			Fact("a restore brings back the files of a folder in it and keeps new ones; a rollback of %s also removes those", part.Name).
 			Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", path.Join(part.Name, o.Folder), c.Root.Name))
 	}
-	folder := Choice{Root: c.Root, Dir: path.Join(c.Dir, dir), Named: true}
+	folder := Choice{RestorePoint: nesting.RestorePoint{Root: c.Root}, Dir: path.Join(c.Dir, dir), Named: true}
 	for _, p := range c.Parts {
 		if rel, isInside := strings.CutPrefix(p.Path, dir+"/"); isInside {
 			p.Path = rel
+			p.Outer = "" // the paths of the records are those of the enclosing share
 			folder.Parts = append(folder.Parts, p)
 		}
 	}

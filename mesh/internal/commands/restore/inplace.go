@@ -55,10 +55,8 @@ func (o *Order) placeholdersIn(root model.Snapshot) []string {
 			continue
 		}
 		sent := taken[len(taken)-1].Provenance.At(model.Place{Appliance: t.Target.String(), Pool: t.TargetPool})
-		for _, part := range sent.Parts {
-			if part.Excluded && !part.Paused {
-				paths = append(paths, path.Join(dir, part.Path))
-			}
+		for _, at := range sent.UnwantedPaths() {
+			paths = append(paths, path.Join(dir, at))
 		}
 	}
 	return paths

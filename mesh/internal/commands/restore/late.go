@@ -47,11 +47,11 @@ func (f *Finder) AwaitLate() bool {
 
 // isAnsweredHere reports whether a choice consists of intact snapshots that the destination pool has taken.
 func (f *Finder) isAnsweredHere(c Choice) bool {
-	for _, part := range c.subvolumes() {
+	for _, part := range c.Subvolumes() {
 		if part.State == nesting.Excluded && !part.Elsewhere {
 			continue
 		}
-		isSubstitute := part.Passed != "" || (c.Named && !part.Exact)
+		isSubstitute := c.passedOver(part) != "" || (c.Named && !part.Exact)
 		isTakenHere := func(own StoredCopy) bool { return own.Shelf == nil && own.Origin == own.Local }
 		if part.State != nesting.Found || isSubstitute || !slices.ContainsFunc(f.intactCopiesOf(part.Snapshot), isTakenHere) {
 			return false

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/step"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
@@ -32,7 +33,9 @@ const (
 	PartOfOtherTime                           // Snapshot, Moved
 	MovedFilesPinned                          // the snapshot of Moved is kept Until
 	MovedFilesNotPinned                       // Moved, Problem
-	PartLeftEmpty
+	PartLeftEmpty                             // Gap; Moved, if set, restores its nearest copy
+	LayersLeftEmpty                           // those of a container tool in the directory Part
+	SnapperStoreEmpty
 	PartWasFolder  // Folder
 	PartNotPlaced  // other data is at its path
 	PartInHandover // on Appliance
@@ -66,7 +69,8 @@ const (
 	NoPoolToReceive // Appliance sends its copies to Pool, which cannot be used
 	PlaceUnwritable // the copies to the vault or disk Pool do not continue, because of Problem
 
-	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a Work
+	PartNotReverted   // Gap; Next, if set, returns Part to its nearest copy; this and the following kinds belong to a Work
+	LayersStay        // like LayersLeftEmpty, but in place
 	PartIsNewer       // the snapshot lacks Part
 	PartGetsFolder    // the snapshot has Part as a folder
 	PartMayGetFolder  // one of the two; a dry run has not fetched the snapshot
@@ -105,7 +109,8 @@ const (
 
 	ForeignSnapshots      // the vault Pool has Count snapshots of other programs
 	Edited                // restic has changed the chosen Snapshot, or the newest snapshots of the shares Names in the vault Pool
-	Filtered              // the chosen copy lacks the files that Ignored describes; Snapshot, if set, is an earlier whole one
+	Filtered              // the chosen copy lacks the files that Ignored describes; Snapshot, if set, is an earlier unfiltered one
+	NewerIsFiltered       // Next brings the newer work of a filtered snapshot, and keeps the ignored files
 	IgnoredFilesElsewhere // the share in Pool was restored without its ignored files, and the place Appliance may have them
 	EmptyPassedOver       // Snapshot is newer than the restored one, but its patterns leave out every file
 	IgnoredFilesStay      // like Filtered, but in place, where those files are not changed
@@ -136,6 +141,7 @@ type Notice struct {
 	Next                       step.Step   // that ends it, if that depends on the state of the share
 	Order                      model.Order // of the restored state to Snapshot
 	Ignored                    ignore.Filter
+	Gap                        nesting.Gap
 	Last                       LastCopy
 	Folder                     FormerFolder
 	Moved                      EarlierFiles

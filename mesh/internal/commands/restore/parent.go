@@ -32,7 +32,7 @@ func (x Fetcher) HoldParent(ctx context.Context, replica *Shelf, task string) (b
 		}
 		copies := seq.Filter(f.copiesOf(wanted.Origin), func(c StoredCopy) bool {
 			isInOtherReplica := c.Shelf != nil && c.Shelf != replica
-			return c.isIntact() && c.IsWhole() && isInOtherReplica && hasParentFor(c.Shelf, local)
+			return c.isIntact() && !c.IsFiltered() && isInOtherReplica && hasParentFor(c.Shelf, local)
 		})
 		err := x.Obtain(ctx, copies, AsIncrement, func(c StoredCopy, subvolume receive.Received) error {
 			_, err := x.Hold(ctx, c, subvolume, task)

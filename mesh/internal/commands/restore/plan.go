@@ -38,6 +38,7 @@ const (
 type PlannedPart struct {
 	Name, Pool string
 	Action     PartAction
+	Gap        nesting.Gap
 	Snapshot   string
 	Taken      time.Time
 	From       string // APPLIANCE:POOL
@@ -99,8 +100,8 @@ func (o *Order) Describe(ctx context.Context, c Choice, used map[string]StoredCo
 	}
 	space := Space{Pool: o.Pool.Name, Free: int64(room.Free - min(pools.Reserve(room), room.Free))}
 	p := Planned{Choice: c}
-	for _, part := range c.subvolumes() {
-		row := PlannedPart{Name: path.Join(o.As, part.Path), Pool: o.Pool.Name, Action: Empty}
+	for _, part := range c.Subvolumes() {
+		row := PlannedPart{Name: path.Join(o.As, part.Path), Pool: o.Pool.Name, Action: Empty, Gap: part.Gap()}
 		switch {
 		case part.State == nesting.Found:
 			from, isUsed := used[part.Path]
@@ -120,10 +121,11 @@ func (o *Order) Describe(ctx context.Context, c Choice, used map[string]StoredCo
 			row.Action = Missing
 			fallthrough
 		default:
-			p.Notices = append(p.Notices, o.Finder.findingsOfEmpty(c, part)...)
+			p.Notices = append(p.Notices, o.findingsOfEmpty(c, part)...)
 		}
 		p.Plan.Parts = append(p.Plan.Parts, row)
 	}
+	p.Notices = append(p.Notices, o.toNewerFiltered(p.Notices)...)
 	p.Plan.Space = []Space{space}
 	p.Plan.Gaps = SortGaps(p.Plan.Gaps)
 	return p, nil
@@ -133,7 +135,9 @@ func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting
 	has := func(kind NoticeKind) bool {
 		return slices.ContainsFunc(notices, func(n Notice) bool { return n.Kind == kind })
 	}
+	part.Snapshot.Provenance.Ignored = from.Provenance.Ignored // each copy of a snapshot has its own filter
 	row.Action = Create
+	row.Gap = part.Gap()
 	row.Snapshot = part.Snapshot.Name
 	row.Taken = part.Snapshot.Taken
 	row.From = o.Name() + ":" + o.Pool.Name

@@ -51,7 +51,7 @@ func (o *Order) confirm(ctx context.Context, dryRun bool) (Built, error) {
 	if err != nil {
 		return Built{}, err
 	}
-	for _, p := range c.subvolumes() {
+	for _, p := range c.Subvolumes() {
 		if p.State != nesting.Found {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -188,5 +189,5 @@ func (o *Order) chooseModified(history []model.Snapshot) (Choice, error) {
 		return Choice{}, control.Errorf(control.CodeSnapshotDamaged, "snapshot %s of %s is damaged, and it changed after it was received.",
 			stored[i].Dir, o.Subject)
 	}
-	return Choice{Root: history[i], Named: !o.Snapshot.IsNewest(), modified: &stored[i]}, nil
+	return Choice{RestorePoint: nesting.RestorePoint{Root: history[i]}, Named: !o.Snapshot.IsNewest(), modified: &stored[i]}, nil
 }

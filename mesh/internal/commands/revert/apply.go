@@ -131,6 +131,8 @@ func (p *Plan) positionAfter(step *Step, left model.Provenance) (model.Rollback,
 		rollback.Share = step.Live.UUID
 		rollback.Sequence = 0
 		return rollback, model.ForksOfRestore(to, nil)
+	case !p.Kind.IsTakeover() && p.takesUpNewerWork(step, left):
+		return rollback, left.Forks.Joining(to)
 	case !p.Kind.IsTakeover():
 		return rollback, left.Forks
 	}
@@ -143,6 +145,14 @@ func (p *Plan) positionAfter(step *Step, left model.Provenance) (model.Rollback,
 		}
 	}
 	return rollback, left.Forks.Joining(to)
+}
+
+// takesUpNewerWork reports whether a rollback gives a subvolume the work that its restore had left out.
+func (p *Plan) takesUpNewerWork(step *Step, left model.Provenance) bool {
+	isOfWholeSubvolume := p.Folder == "" && step.dir == ""
+	live := model.Snapshot{Share: step.Live.UUID, Provenance: left}
+	hasBranched := step.Snapshot.Share != live.Share && model.Compare(live.Position(), step.Snapshot.Position()) == model.Diverged
+	return isOfWholeSubvolume && hasBranched
 }
 
 // keepingSaved returns r with the saved state of the unfinished reversion that it replaces, because the present

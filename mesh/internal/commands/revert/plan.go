@@ -71,13 +71,7 @@ func (p *Plan) Root() *Step { return p.Steps[0] }
 // Match matches the plan c of o with the live tree of root, and completes p with the result.
 func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]BoundShare, root BoundShare, c restore.Planned) error {
 	p.Chosen = c.Plan
-	appliesInPlace := func(n restore.Notice) bool {
-		if n.Kind == restore.NoLongerCopied || n.Kind == restore.PartWasFolder {
-			return !slices.Contains(root.Nested, n.Part) // a live part stays
-		}
-		return n.Kind != restore.Filtered && n.Kind != restore.PartLeftEmpty && n.Kind != restore.RockstorSeesSnapshot
-	}
-	p.Notices = append(p.Notices, seq.Filter(c.Notices, appliesInPlace)...)
+	p.Notices = append(p.Notices, p.noticesInPlace(ctx, o, shares, root, c)...)
 	steps := map[string]*Step{}
 	tree := sharetree.OfNames(slices.Collect(maps.Keys(shares))).At(root.Name)
 	for _, part := range tree.Parts() {
@@ -89,9 +83,6 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 	for _, part := range c.Parts {
 		if part.State != nesting.Found {
 			accounted[part.Path] = !part.Tentative
-			if part.State == nesting.Missing && !part.Tentative {
-				p.Notices = append(p.Notices, restore.Notice{Kind: restore.PartNotReverted, Part: part.Path})
-			}
 			continue
 		}
 		name := path.Join(root.Name, part.Path)
@@ -267,7 +258,7 @@ func (p *Plan) Describe() Change {
 		if step != root {
 			change.Nested++
 		}
-		if !step.Snapshot.IsWhole() {
+		if step.Snapshot.IsFiltered() {
 			change.Notices = append(slices.Clip(change.Notices), p.noticeOfFilter(step))
 		}
 		if change.From == "" {

@@ -174,7 +174,7 @@ func (s *Staging) StageStep(ctx context.Context, p *Plan, step *Step) error {
 		return p.explain(step, err)
 	case wouldFetch:
 		return p.previewFolders(step)
-	case len(copies) > 0 && copies[0].IsWhole() && slices.ContainsFunc(p.Finder.SourcesOf(step.Snapshot), isFiltered):
+	case len(copies) > 0 && !copies[0].IsFiltered() && slices.ContainsFunc(p.Finder.SourcesOf(step.Snapshot), restore.StoredCopy.IsFiltered):
 		return s.StageStep(ctx, p, step) // all whole copies have turned out to be damaged
 	default:
 		return p.Finder.DamageError(step.Snapshot, name)
@@ -200,8 +200,6 @@ func (s *Staging) stageFolder(ctx context.Context, p *Plan, step *Step) error {
 	}
 	return p.explain(step, err)
 }
-
-func isFiltered(c restore.StoredCopy) bool { return !c.IsWhole() }
 
 // keep makes the tasks of a step hold its snapshot, and returns the local UUID of that.
 func (s *Staging) keep(ctx context.Context, p *Plan, step *Step, c restore.StoredCopy, subvolume receive.Received) (btrfs.UUID, error) {

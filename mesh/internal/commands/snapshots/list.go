@@ -43,6 +43,8 @@ type Copy struct {
 	Condition model.Condition `json:"-"` // Unknown on another appliance, whose Problem also covers damage
 	Problem   string          `json:"problem"`
 
+	MissingParts []string `json:"missing_parts"` // see catalog.Item.Lacking; an earlier release reports none
+
 	poolUUID, local btrfs.UUID // zero on another appliance
 }
 

@@ -40,7 +40,7 @@ func (svc *Service) readReplica(ctx context.Context, pool *pools.Pool, r invento
 	if err != nil {
 		return nil, err
 	}
-	return retention.Items, nil
+	return retention.WithGaps(), nil
 }
 
 // readSource combines the reasons of all tasks that hold a snapshot.
@@ -57,7 +57,7 @@ func combine(plans []catalog.Plan) []catalog.Item {
 	var items []catalog.Item
 	index := map[btrfs.UUID]int{}
 	for _, retention := range plans {
-		for _, item := range retention.Items {
+		for _, item := range retention.WithGaps() {
 			i, known := index[item.Local]
 			if !known {
 				index[item.Local] = len(items)
@@ -88,7 +88,7 @@ func (svc *Service) planRetentions(ctx context.Context, pool *pools.Pool, tasks 
 func (svc *Service) describe(pool *pools.Pool, s Subject, item catalog.Item) Snapshot {
 	held := Copy{
 		Holder: svc.Me, Pool: pool.Name, KeptBy: item.KeptBy, Pins: item.Pins, Problem: item.Problem, Condition: item.Condition,
-		poolUUID: pool.UUID, local: item.Local,
+		MissingParts: item.Lacking, poolUUID: pool.UUID, local: item.Local,
 	}
 	for _, alarm := range alarmsOf(item) {
 		held.Alarm = alarm.Kind

@@ -3,7 +3,6 @@ package tasks
 import (
 	"slices"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/internal/facts/catalog"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -81,11 +80,9 @@ func partsAmong(outer inventory.Replica, replicas []inventory.Replica) []invento
 	if !recorded.ListsParts {
 		return sharetree.OfReplicas(replicas).At(outer.Share).Inside()
 	}
-	wanted := map[btrfs.UUID]bool{}
-	for _, part := range recorded.Parts {
-		wanted[part.Share] = !part.Share.IsZero() && (!part.Excluded || part.Paused)
+	isOfWantedPart := func(e catalog.Entry) bool {
+		part, isListed := recorded.PartFor(e.Share)
+		return isListed && part.IsWanted()
 	}
-	return seq.Filter(replicas, func(r inventory.Replica) bool {
-		return slices.ContainsFunc(r.Entries, func(e catalog.Entry) bool { return wanted[e.Share] })
-	})
+	return seq.Filter(replicas, func(r inventory.Replica) bool { return slices.ContainsFunc(r.Entries, isOfWantedPart) })
 }

@@ -30,7 +30,7 @@ func (svc *Service) partsOf(ctx context.Context, r inventory.Replica) ([]part, e
 	siblings := seq.Filter(all.Items, func(other inventory.Replica) bool { return other.ID.Source == r.ID.Source })
 	library := replicaLibrary{siblings: siblings, pool: r.ID.Pool, inv: svc.Inventory.Current()}
 	var parts []part
-	for _, p := range nesting.Parts(r.NewestEntry().Snapshot, library, nesting.Options{Newest: true, AcceptDamage: true}) {
+	for _, p := range nesting.Resolve(r.NewestEntry().Snapshot, library, nesting.Options{Newest: true, AcceptDamage: true}).Parts {
 		switch {
 		case p.State == nesting.Found:
 			parts = append(parts, part{Part: p, replica: library.holderOf(p.Snapshot).ID})

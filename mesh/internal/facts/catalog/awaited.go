@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
+	"btrmesh/internal/snapshot/nesting"
 )
 
 // awaited is the newest snapshot of a replica whose pruning has to be repeated once its parts have arrived. A restart
@@ -17,12 +18,12 @@ type awaited struct {
 }
 
 // awaitParts must precede the listing of the pool, so that no arrival is missed. The caller passes that listing to listed.
-func (c *cache) awaitParts(newest model.Snapshot) (listed func(*model.Holdings)) {
+func (c *cache) awaitParts(newest model.Snapshot) (listed func(*nesting.Holdings)) {
 	w := &awaited{outer: newest.Origin}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.awaited[newest.Share] = w
-	return func(place *model.Holdings) {
+	return func(place *nesting.Holdings) {
 		parts := place.Awaited(newest)
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -39,8 +40,8 @@ func (c *cache) awaitParts(newest model.Snapshot) (listed func(*model.Holdings))
 func (p *Pool) PruneNext(deleted []Entry, arrived btrfs.UUID) map[btrfs.UUID]bool {
 	origins := map[btrfs.UUID]bool{}
 	for _, e := range deleted {
-		for _, part := range e.Provenance.RequiredParts() {
-			origins[part.Snapshot] = true
+		for _, origin := range e.Provenance.PartOrigins() {
+			origins[origin] = true
 		}
 	}
 	p.cache.mu.Lock()

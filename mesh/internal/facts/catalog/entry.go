@@ -167,7 +167,7 @@ func (r reading) sourceEntry(snap btrfs.Snapshot) Entry {
 		e.Share = of.Share
 		e.Lineage = of.Lineage
 		e.Damage = of.Damage
-		e.Damage.Suspected = of.Damage.Suspected && e.IsWhole() // see HoldCopy
+		e.Damage.Suspected = of.Damage.Suspected && !e.IsFiltered() // see HoldCopy
 	}
 	e.Condition = e.Damage.Condition()
 	if !snap.ReadOnly {

@@ -105,7 +105,7 @@ func TestPruneReplica_ListsThePoolOnlyToDelete(t *testing.T) {
 	wantPruned := func(of *fixture, keep, deleted, listings int) {
 		t.Helper()
 		if known := f.cache.nesting.Load(); known != nil { // as after a change of the pool, it cannot be reused
-			f.cache.nesting.Store(&knownNesting{nesting: known.nesting})
+			f.cache.nesting.Store(&knownNesting{relations: known.relations})
 		}
 		replica := of.replica()
 		mount.listings = 0

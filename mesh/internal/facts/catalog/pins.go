@@ -105,7 +105,7 @@ func (p *Pool) Unpin(snapshot btrfs.UUID) error {
 // of them would keep the whole state. A pin that was set after that of outer stays.
 func (p *Pool) UnpinSavedParts(ctx context.Context, outer Entry) error {
 	outerPin, isPinned := outer.Pin(model.PinManual)
-	if !isPinned || len(outer.Provenance.Parts) == 0 {
+	if !isPinned || len(outer.Provenance.PartOrigins()) == 0 {
 		return nil
 	}
 	parts, err := p.PartsOf(ctx, outer.Source)
@@ -143,11 +143,11 @@ func partsAmong(entries []Entry, outer Entry) (parts []Entry) {
 	for _, e := range entries {
 		unvisited[e.Origin] = e
 	}
-	for pending := slices.Clone(outer.Provenance.Parts); len(pending) > 0; pending = pending[1:] {
-		if part, found := unvisited[pending[0].Snapshot]; found {
+	for pending := outer.Provenance.PartOrigins(); len(pending) > 0; pending = pending[1:] {
+		if part, found := unvisited[pending[0]]; found {
 			delete(unvisited, part.Origin)
 			parts = append(parts, part)
-			pending = append(pending, part.Provenance.Parts...)
+			pending = append(pending, part.Provenance.PartOrigins()...)
 		}
 	}
 	return parts

@@ -17,7 +17,7 @@ type Plan struct {
 	Items []Item // oldest first
 
 	cause   Cause
-	nesting nesting
+	nesting relations
 	replica *receive.Replica // nil on a source
 	tasks   []string         // whose holds end
 }
@@ -27,6 +27,7 @@ type Item struct {
 	Entry
 	Selected bool     // its deletion was asked for
 	KeptBy   []string // the rules and objections that keep it; set only for retention
+	Lacking  []string // the paths of the parts that make its restore point partial; set only by WithGaps
 	Ruling
 }
 
@@ -59,6 +60,17 @@ func newRetentionPlan(entries []Entry, rules [][]string, candidates []candidate,
 		}
 	}
 	return plan
+}
+
+// WithGaps returns the items of a plan for retention, with their missing parts.
+func (plan Plan) WithGaps() []Item {
+	items := slices.Clone(plan.Items)
+	for i, item := range items {
+		for _, part := range plan.nesting.holdings.Resolve(item.Snapshot).Lacking() {
+			items[i].Lacking = append(items[i].Lacking, part.Path)
+		}
+	}
+	return items
 }
 
 // Doomed returns the snapshots that the plan deletes.

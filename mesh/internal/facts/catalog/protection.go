@@ -18,11 +18,11 @@ type protections struct {
 	mounted map[uint64]bool
 	inUse   *InUse
 	wanted  map[btrfs.UUID]bool // by an unfinished reversion
-	nesting nesting
+	nesting relations
 }
 
 // protections reads the protections of the pool. If it fails, nothing may be deleted.
-func (r reading) protections(nesting nesting) (protections, error) {
+func (r reading) protections(nesting relations) (protections, error) {
 	mounted, err := r.disk.MountedSubvolumes()
 	if err != nil {
 		return protections{}, err
@@ -90,7 +90,7 @@ func (e *ProtectedError) Error() string {
 // reserve keeps readers away from a snapshot until done is called. It fails if the snapshot has become
 // protected since its deletion was planned. The nesting, which only a new snapshot can extend, is that
 // of the plan.
-func (p *Pool) reserve(cause Cause, e Entry, nesting nesting) (done func(), err error) {
+func (p *Pool) reserve(cause Cause, e Entry, nesting relations) (done func(), err error) {
 	done, ok := p.catalog.InUse.Reserve(e.Local)
 	if !ok {
 		return nil, &ProtectedError{e.Name, BeingRead}
@@ -106,7 +106,7 @@ func (p *Pool) reserve(cause Cause, e Entry, nesting nesting) (done func(), err 
 	return done, nil
 }
 
-func (p *Pool) currentProtection(e Entry, nesting nesting) (Objection, error) {
+func (p *Pool) currentProtection(e Entry, nesting relations) (Objection, error) {
 	r, err := p.read()
 	if err != nil {
 		return "", err

@@ -96,11 +96,11 @@ func (p *Pool) HoldCopy(ctx context.Context, of Entry, task string) (btrfs.Snaps
 	if err != nil {
 		return btrfs.Snapshot{}, err
 	}
-	if !of.IsWhole() {
+	if of.IsFiltered() {
 		of.Provenance.Inexact = true
 		of.Damage.Suspected = true // for earlier releases, which would roll back to it and delete the ignored files
 	}
-	err = p.changeRecord(snap.UUID.String(), !of.IsWhole(), func(r *record) {
+	err = p.changeRecord(snap.UUID.String(), of.IsFiltered(), func(r *record) {
 		r.Provenance = &of.Provenance
 		r.Original = &original{Share: of.Share, Lineage: of.Lineage, Damage: of.Damage}
 	})

@@ -76,7 +76,7 @@ type Protection struct {
 	UnsafeNested   []string         // nested shares that are not safe
 
 	PartOf string     // the name of the outermost assessed share around it, if any
-	Whole  btrfs.UUID // equal for the parts and versions of one share; zero if unknown
+	RootID btrfs.UUID // equal for the parts and versions of one share; zero if unknown
 
 	Recovered bool // it is Orphaned, but the successor of its appliance has the share back from another place
 }

@@ -17,7 +17,7 @@ func byNode(all []Protection) map[*sharetree.Share]*Protection {
 	return index
 }
 
-// MarkWholes sets PartOf and Whole, as if all were the only assessed shares.
+// MarkWholes sets PartOf and RootID, as if all were the only assessed shares.
 func MarkWholes(all []Protection) {
 	assessed := byNode(all)
 	rootOf := map[btrfs.UUID]btrfs.UUID{} // by identity, so that it also holds for a version whose root is not assessed
@@ -30,15 +30,15 @@ func MarkWholes(all []Protection) {
 				root = outer
 			}
 		}
-		p.Whole = root.Node.Identity()
+		p.RootID = root.Node.Identity()
 		if root != p {
 			p.PartOf = root.Name
-			rootOf[p.Node.Identity()] = p.Whole
+			rootOf[p.Node.Identity()] = p.RootID
 		}
 	}
 	delete(rootOf, btrfs.UUID{})
 	for i := range all {
-		all[i].Whole = cmp.Or(rootOf[all[i].Whole], all[i].Whole)
+		all[i].RootID = cmp.Or(rootOf[all[i].RootID], all[i].RootID)
 	}
 }
 
@@ -49,7 +49,7 @@ func Subvolumes(all []Protection) []Protection {
 
 // Wholes returns the worst part or version of each share, under the name of the share.
 func Wholes(all []Protection) []Protection {
-	return worstOfEach(all, func(p Protection) (btrfs.UUID, string) { return p.Whole, cmp.Or(p.PartOf, p.Name) })
+	return worstOfEach(all, func(p Protection) (btrfs.UUID, string) { return p.RootID, cmp.Or(p.PartOf, p.Name) })
 }
 
 func worstOfEach(all []Protection, identify func(Protection) (id btrfs.UUID, name string)) []Protection {

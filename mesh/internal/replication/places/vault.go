@@ -139,7 +139,7 @@ func (svc *Service) baseFor(
 	isPreferred := func(e catalog.Entry) bool { return e.Origin == preferred }
 	for _, e := range slices.Backward(slices.Concat(r.Entries, seq.Filter(r.Entries, isPreferred))) {
 		i := slices.IndexFunc(local, func(snap btrfs.Snapshot) bool { return snap.Origin == e.Origin })
-		if i < 0 || !e.IsIntact() || !e.IsWhole() || e.Origin == order.Origin {
+		if i < 0 || !e.IsIntact() || e.IsFiltered() || e.Origin == order.Origin {
 			continue
 		}
 		if isUnmodified, err := order.Into.IsAsTaken(ctx, local[i]); err == nil && isUnmodified {

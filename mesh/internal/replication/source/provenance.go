@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 
@@ -107,6 +108,9 @@ func (svc *Service) provenanceOf(
 			part.Sequence = svc.presentSequence(ctx, pool, part.subvolume)
 		}
 		provenance.Parts = append(provenance.Parts, part.Part)
+	}
+	if _, err := pool.Share(ctx, path.Join(share.Name, model.SnapperStore)); err == nil { // a restore must say that it is empty
+		provenance.Parts = append(provenance.Parts, model.Part{Path: model.SnapperStore, Excluded: true})
 	}
 	clock := svc.Catalog.Clock()
 	provenance.Era = clock.SteadySince.Unix()

@@ -101,11 +101,7 @@ func (v *toVault) partPaths() []string {
 	if !v.sent.ListsParts {
 		return v.share.Nested
 	}
-	var paths []string
-	for _, part := range v.sent.Parts {
-		paths = append(paths, part.Path)
-	}
-	return paths
+	return v.sent.PartPaths()
 }
 
 func (v *toVault) store(ctx context.Context, u vaultjobs.Upload) error {

@@ -99,7 +99,7 @@ func (s *Session) isOfUnknownSize(u vaultpool.Upload) bool {
 // sizeOf estimates the bytes of an upload before the vault compresses and deduplicates them. A send stream also knows of
 // reflinks, but it describes the upload only if both the snapshot and its parent are stored whole.
 func (s *Session) sizeOf(ctx context.Context, u vaultpool.Upload) (int64, error) {
-	isFilteredParent := func(e catalog.Entry) bool { return e.Origin == u.Subject.Parent && !e.IsWhole() }
+	isFilteredParent := func(e catalog.Entry) bool { return e.Origin == u.Subject.Parent && e.IsFiltered() }
 	if !u.Ignore.IsZero() || slices.ContainsFunc(s.entries, isFilteredParent) {
 		return s.vault.Estimate(ctx, u)
 	}

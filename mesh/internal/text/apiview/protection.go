@@ -100,7 +100,7 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 		Appliance: svc.Peers.NameOf(p.Share.Appliance), Pool: p.PoolName, Share: p.Name, ShareUUID: p.Share.Subvolume,
 		State: string(p.Status), Level: Level(p.Severity), Reason: svc.ShareCondition(p).Text,
 		IntactCopies: int64(p.IntactCopies()), Copies: []control.Copy{}, Omits: p.Omits, Uncovered: p.Uncovered,
-		WantedCopies: int64(p.Goal.Wanted), CurrentCopies: int64(p.CurrentCopies()), PartOf: p.PartOf, ShareID: p.Whole,
+		WantedCopies: int64(p.Goal.Wanted), CurrentCopies: int64(p.CurrentCopies()), PartOf: p.PartOf, ShareID: p.RootID,
 	}
 	for _, c := range p.Copies {
 		one := control.Copy{

@@ -32,7 +32,7 @@ func (svc *Service) Snapshots(list []snapshots.Snapshot) []control.Snapshot {
 func (svc *Service) snapshotCopy(c snapshots.Copy) control.SnapshotCopy {
 	shown := control.SnapshotCopy{
 		Appliance: svc.Peers.NameOf(c.Holder), Self: c.Holder == svc.Me, Pool: c.Pool, Replica: c.Replica,
-		KeptBy: c.KeptBy, Problem: c.Problem, Alarm: string(c.Alarm),
+		KeptBy: c.KeptBy, Problem: c.Problem, Alarm: string(c.Alarm), MissingParts: c.MissingParts,
 	}
 	switch c.Condition {
 	case model.Damaged:

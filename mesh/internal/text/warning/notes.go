@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/advice"
 	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/state/task"
 )
 
 // LeftOut returns a note for each replicated share with nested subvolumes that have no enabled
@@ -31,6 +32,12 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 			continue
 		}
 		add := advice.AddTask(s.Pool+":"+s.Name+"/"+inside[0], t.Target, t.TargetPool, t.TaskSettings)
+		isPaused := func(part control.Task) bool {
+			return part.Pool == s.Pool && part.Share == s.Name+"/"+inside[0] && part.Phase == task.Disabled
+		}
+		if i := slices.IndexFunc(all, isPaused); i >= 0 {
+			add = shell.Command("sudo btrmesh task enable %s", all[i].Name)
+		}
 		note := apiview.Condition("share.left_out", s.Name, control.Note, []string{add},
 			"%s: %s.", s.Name, btrfs.NestedWarning(inside))
 		note.Scope = noteScope(note.Code, s.Name, "nested subvolumes have no task and are not replicated")

@@ -1,4 +1,4 @@
-package model
+package nesting
 
 import (
 	"fmt"
@@ -9,10 +9,11 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/model"
 )
 
 // The owner deletes only whole subvolumes, whose copies stay. So a place must never lose a file, even with last=1.
-func TestKeptForMovedFiles_RandomHistories(t *testing.T) {
+func TestFallbacks_RandomHistories(t *testing.T) {
 	const seeds = 1000
 	complete := 0
 	for seed := range uint64(seeds) {
@@ -33,7 +34,7 @@ func TestKeptForMovedFiles_RandomHistories(t *testing.T) {
 		for _, history := range w.place {
 			// The last copy of a deleted share keeps the parts that go with it, and may still wait for others.
 			isLive := slices.ContainsFunc(w.live, func(v *volume) bool { return v.lineage == history[0].Lineage })
-			if isLive && slices.ContainsFunc(history[:len(history)-1], func(s Snapshot) bool { return !w.isListed(s) }) {
+			if isLive && slices.ContainsFunc(history[:len(history)-1], func(s model.Snapshot) bool { return !w.isListed(s) }) {
 				w.fail("all has arrived, but %d snapshots of %s stay", len(history), history[0].Name)
 			}
 		}
@@ -44,7 +45,7 @@ func TestKeptForMovedFiles_RandomHistories(t *testing.T) {
 }
 
 // Files that the place had when it was last up to date may move inwards at will, while any parts are paused or late.
-func TestKeptForMovedFiles_PartsThatAreBehind(t *testing.T) {
+func TestFallbacks_PartsThatAreBehind(t *testing.T) {
 	for seed := range uint64(300) {
 		w := newConvertWorld(t, seed)
 		for range 1 + w.random.IntN(4) {
@@ -54,7 +55,7 @@ func TestKeptForMovedFiles_PartsThatAreBehind(t *testing.T) {
 		steps := []func(){w.moveInwards, w.moveInwards, w.togglePause, w.sendSome, w.sendSome, w.sendAll}
 		for range 40 {
 			steps[w.random.IntN(len(steps))]()
-			if n := len(w.place[0]); w.place[0][0].Share == w.live[0].share && n > len(w.live) {
+			if n := len(w.place[0]); w.place[0][0].Share == w.live[0].share && n > len(w.live)+1 { // the newest, the last whole one, and one for each part
 				w.fail("%d snapshots of the share stay for %d parts", n, len(w.live)-1)
 			}
 		}
@@ -76,8 +77,8 @@ type volume struct {
 	outer          *volume
 	name           string
 	files          []int
-	conversions    []Conversion
-	forks          Forks
+	conversions    []model.Conversion
+	forks          model.Forks
 	isPaused       bool
 	sequence       uint64
 }
@@ -91,7 +92,7 @@ type convertWorld struct {
 	byHand bool // conversions leave no record
 
 	live  []*volume // the first is the share
-	place [][]Snapshot
+	place [][]model.Snapshot
 
 	// The oracle uses no provenance.
 	content    map[btrfs.UUID][]int // by origin
@@ -162,7 +163,7 @@ func (w *convertWorld) convert() {
 		to.files = append(to.files, file)
 	}
 	if !w.byHand {
-		outer.conversions = append(outer.conversions, Conversion{Folder: part.name, Share: part.share})
+		outer.conversions = append(outer.conversions, model.Conversion{Folder: part.name, Share: part.share})
 	}
 	w.note("convert %s/%s", outer.name, part.name)
 }
@@ -187,11 +188,11 @@ func (w *convertWorld) togglePause() {
 }
 
 // entryOf returns the record of a part, whose snapshot has the given origin unless it is paused.
-func (w *convertWorld) entryOf(v *volume, origin btrfs.UUID) Part {
+func (w *convertWorld) entryOf(v *volume, origin btrfs.UUID) model.Part {
 	if !v.isPaused {
-		return Part{Path: v.name, Share: v.share, Snapshot: origin}
+		return model.Part{Path: v.name, Share: v.share, Snapshot: origin}
 	}
-	part := Part{Path: v.name, Share: v.share, Excluded: true, Paused: true}
+	part := model.Part{Path: v.name, Share: v.share, Excluded: true, Paused: true}
 	hasParts := slices.ContainsFunc(w.live, func(inner *volume) bool { return inner.outer == v })
 	if !hasParts {
 		part.Sequence = v.sequence
@@ -236,7 +237,7 @@ func (w *convertWorld) recoverDisk() {
 	w.recoverFrom(w.place[0], nil)
 }
 
-func (w *convertWorld) recoverFrom(history []Snapshot, outer *volume) {
+func (w *convertWorld) recoverFrom(history []model.Snapshot, outer *volume) {
 	s := history[len(history)-1]
 	if slices.ContainsFunc(w.live, func(v *volume) bool { return v.lineage == s.Lineage }) {
 		return
@@ -245,7 +246,7 @@ func (w *convertWorld) recoverFrom(history []Snapshot, outer *volume) {
 	w.live = append(w.live, v)
 	for _, part := range s.Provenance.Parts {
 		for _, inner := range w.place {
-			if slices.ContainsFunc(inner, func(s Snapshot) bool { return s.Share == part.Share }) {
+			if slices.ContainsFunc(inner, func(s model.Snapshot) bool { return s.Share == part.Share }) {
 				w.recoverFrom(inner, v)
 			}
 		}
@@ -268,22 +269,22 @@ func (w *convertWorld) send(n int) {
 		if v.isPaused {
 			continue
 		}
-		p := Provenance{ID: v.lineage, Sequence: v.sequence, Forks: v.forks, ListsParts: true, Conversions: slices.Clone(v.conversions)}
+		p := model.Provenance{ID: v.lineage, Sequence: v.sequence, Forks: v.forks, ListsParts: true, Conversions: slices.Clone(v.conversions)}
 		for _, part := range w.live {
 			if part.outer == v {
 				p.Parts = append(p.Parts, w.entryOf(part, origins[part]))
 			}
 		}
-		w.receive(Snapshot{Origin: origins[v], Share: v.share, Lineage: v.lineage, Name: v.name, Condition: Intact, Provenance: p}, v.files)
+		w.receive(model.Snapshot{Origin: origins[v], Share: v.share, Lineage: v.lineage, Name: v.name, Condition: model.Intact, Provenance: p}, v.files)
 	}
 }
 
-func (w *convertWorld) receive(s Snapshot, files []int) {
+func (w *convertWorld) receive(s model.Snapshot, files []int) {
 	w.note("  %s arrives", s.Name)
-	if i := slices.IndexFunc(w.place, func(history []Snapshot) bool { return history[0].Lineage == s.Lineage }); i >= 0 {
+	if i := slices.IndexFunc(w.place, func(history []model.Snapshot) bool { return history[0].Lineage == s.Lineage }); i >= 0 {
 		w.place[i] = append(w.place[i], s)
 	} else {
-		w.place = append(w.place, []Snapshot{s})
+		w.place = append(w.place, []model.Snapshot{s})
 	}
 	delete(w.uncopied, s.Lineage)
 	w.content[s.Origin] = slices.Clone(files)
@@ -295,11 +296,11 @@ func (w *convertWorld) receive(s Snapshot, files []int) {
 	}
 }
 
-func (w *convertWorld) isListed(s Snapshot) bool {
-	listsIt := func(outer Snapshot) bool {
-		return slices.ContainsFunc(outer.Provenance.Parts, func(p Part) bool { return p.Snapshot == s.Origin })
+func (w *convertWorld) isListed(s model.Snapshot) bool {
+	listsIt := func(outer model.Snapshot) bool {
+		return slices.ContainsFunc(outer.Provenance.Parts, func(p model.Part) bool { return p.Snapshot == s.Origin })
 	}
-	return slices.ContainsFunc(w.place, func(history []Snapshot) bool { return slices.ContainsFunc(history, listsIt) })
+	return slices.ContainsFunc(w.place, func(history []model.Snapshot) bool { return slices.ContainsFunc(history, listsIt) })
 }
 
 // pruneOne deletes a snapshot that nothing keeps, and reports whether there was one.
@@ -312,7 +313,7 @@ func (w *convertWorld) pruneOne() bool {
 	}
 	for at, history := range w.place {
 		isNewest := func(i int) bool { return i == len(history)-1 }
-		kept := holdings.KeptForMovedFiles(history, isNewest)
+		kept := holdings.Fallbacks(history, isNewest)
 		for i, s := range history {
 			if !isNewest(i) && !slices.Contains(kept, i) && !w.isListed(s) {
 				w.note("    prune %d of %d of %s", i+1, len(history), s.Name)
