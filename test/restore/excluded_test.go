@@ -2,6 +2,7 @@ package restore
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,11 +21,16 @@ func deleteShareWithExcludedParts(a *meshtest.Member) {
 	a.DeleteShares("photos/cache", "photos/raw", "photos")
 }
 
+// namesCacheWithoutCommand reports whether a warning names the part that was never copied, and offers no restore of it.
+func namesCacheWithoutCommand(warning string) bool {
+	return strings.Count(warning, "cache") == 1 && strings.Contains(warning, "cache is left empty, because it was excluded")
+}
+
 // wantLastCopyOfRaw pastes the hint in a warning, and reads the restored part.
 func wantLastCopyOfRaw(a *meshtest.Member, warning string) {
 	a.T.Helper()
 	hint := regexp.MustCompile(`sudo btrmesh task restore (\S+) --as (\S+)`).FindStringSubmatch(warning)
-	if hint == nil || strings.Contains(warning, "cache") {
+	if hint == nil || !namesCacheWithoutCommand(warning) {
 		a.T.Fatalf("the warning is %q", warning)
 	}
 	a.Check(a.RestoreFromTask(control.RestoreTask{Task: hint[1], As: hint[2]}))
@@ -52,7 +58,7 @@ func TestRollback_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 		deleteShareWithExcludedParts(a)
 		last := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: "latest"}))
 		a.WantFile("photos", "one", "newer")
-		wantLastCopyOfRaw(a, strings.Join(last.Warnings, "\n"))
+		wantLastCopyOfRaw(a, strings.Join(slices.Concat(last.Shares[0].Warnings, last.Warnings), "\n"))
 	})
 }
 
@@ -78,7 +84,7 @@ func TestHolder_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 				time.Sleep(time.Minute)
 				warning := warningOf(a, b)
 				hint := regexp.MustCompile(`sudo btrmesh replica restore (\S+) --as ([\w-]+)`).FindStringSubmatch(warning)
-				if hint == nil || strings.Contains(warning, "cache") {
+				if hint == nil || !namesCacheWithoutCommand(warning) {
 					b.T.Fatalf("the warning is %q", warning)
 				}
 				_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: hint[1], As: hint[2]})

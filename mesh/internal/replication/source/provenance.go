@@ -344,7 +344,7 @@ func (s *sending) wouldAddPart(ctx context.Context, recorded model.Provenance) (
 		if err != nil {
 			return false, err
 		}
-		pending = append(pending, inner.RequiredParts()...)
+		pending = append(pending, seq.Filter(inner.Parts, model.Part.IsWanted)...) // a paused one may have been enabled since
 	}
 	return false, nil
 }
