@@ -73,6 +73,7 @@ func TestRestore_NamesAPartThatChangedWhilePaused(t *testing.T) {
 	a.WantInPool("beside/raw/r", "1")
 	pasteFolderRestore(t, b, "replica", "restore", "photos@nas-a", "--snapshot", paused, "--as", "there")
 	b.WantInPool("there/raw/r", "1")
+	wantOutput(t, a, "raw is not restored", "restore", "photos", "--at", paused, "--to", a.Pool.Path()+"/files")
 	wantOutput(t, b, "raw is left empty", "replica", "restore", "photos@nas-a", "--snapshot", paused, "--test")
 
 	stdout, stderr, code := a.Run("rollback", "photos", "--to", paused, "--yes")

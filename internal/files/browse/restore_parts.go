@@ -58,13 +58,28 @@ func (r *restoring) recreate(ctx context.Context) error {
 		return err
 	}
 	for _, p := range r.parts {
-		if p.State == nesting.Missing && !p.Tentative {
-			r.warnOfMissing(ctx, p)
+		if p.State != nesting.Found && !p.Tentative {
+			r.warnOfGap(ctx, p)
 		}
 	}
 	r.finished.Entries++
 	r.finished.Bytes += bytes
 	return r.report(filetree.Totals{})
+}
+
+// warnOfGap reports a part that gets no files. The layers in one directory share a warning.
+func (r *restoring) warnOfGap(ctx context.Context, p *part) {
+	name := control.EscapePath(p.Path)
+	switch p.Gap() {
+	case nesting.PartPaused:
+		r.warn("the nested subvolume " + name + " is not restored, because its tasks were disabled at that time; restore it by its own name")
+	case nesting.PartExcluded:
+		r.warn("the nested subvolume " + name + " is not restored, because it was excluded from the copies")
+	case nesting.PartOfTool:
+		r.warn("the subvolumes that another tool manages in " + path.Dir(name) + " are not restored, because they are not copied")
+	case nesting.PartMissing, nesting.PartElsewhere, nesting.IgnoredFiles, nesting.NoGap:
+		r.warnOfMissing(ctx, p)
+	}
 }
 
 // warnOfMissing reports a part without a copy, and names the last earlier snapshot that has it as a folder.
@@ -96,9 +111,9 @@ func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 		switch {
 		case p.Tentative && r.lacks(p, r.accept):
 			return r.checkParts(r.accept, func(other *part) bool { return other == p })
-		case p.State == nesting.Missing:
-			r.warnOfMissing(ctx, p)
-		case p.State == nesting.Found:
+		case p.State != nesting.Found:
+			r.warnOfGap(ctx, p)
+		default:
 			if err := r.restorePart(ctx, p, open); err != nil {
 				return err
 			}
