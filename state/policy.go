@@ -21,6 +21,9 @@ type Policy struct {
 
 	// Recovered means that a holder reported the policy to a recovery, so the version in a vault may replace it.
 	Recovered bool `cbor:"20,keyasint,omitzero" json:"-"`
+
+	// PackedIgnore holds a long Settings.Ignore while the policy is encoded. It is empty otherwise.
+	PackedIgnore string `cbor:"155,keyasint,omitzero" json:"packed_ignore,omitzero"`
 }
 
 // PolicyTarget is a target that a policy names.

@@ -51,6 +51,9 @@ type Task struct {
 	// name.
 	Elsewhere bool `cbor:"30,keyasint,omitzero"`
 
+	// PackedIgnore holds a long Settings.Ignore while the task is encoded. It is empty otherwise.
+	PackedIgnore string `cbor:"155,keyasint,omitzero"`
+
 	TargetDisk btrfs.UUID `cbor:"31,keyasint,omitzero"` // last known file system of TargetPool
 
 	// HandedOver is when the handover to the target began, or zero. The next run makes the share

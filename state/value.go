@@ -45,7 +45,11 @@ func newCodec() (codec, error) {
 }
 
 func (c codec) encode(v any) ([]byte, error) {
-	body, err := c.enc.Marshal(v)
+	stored, err := packValue(v)
+	if err != nil {
+		return nil, err
+	}
+	body, err := c.enc.Marshal(stored)
 	if err != nil {
 		return nil, err
 	}
@@ -65,5 +69,8 @@ func (c codec) decode(value []byte, v any) error {
 	case value[0] != valueVersion:
 		return fmt.Errorf("value version %d, this release supports %d", value[0], valueVersion)
 	}
-	return c.dec.Unmarshal(value[1:], v)
+	if err := c.dec.Unmarshal(value[1:], v); err != nil {
+		return err
+	}
+	return unpackValue(v)
 }

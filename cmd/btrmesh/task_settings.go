@@ -85,7 +85,7 @@ func runTaskAdd(s *session) error {
 	if s.has(flagRecursive) {
 		return ask(s, control.RoutePolicyForTree, req, s.policyLines("added"))
 	}
-	return ask(s, control.RouteTaskAdd, req, addedLines)
+	return ask(s, control.RouteTaskAdd, req, s.addedLines)
 }
 
 func addedOrResumed(resumed bool) string {
@@ -95,7 +95,7 @@ func addedOrResumed(resumed bool) string {
 	return "added"
 }
 
-func addedLines(c control.TaskChange) []string {
+func (s *session) addedLines(c control.TaskChange) []string {
 	t, first := *c.Task, "Its first run starts now."
 	if t.Window != "" && t.OutsideBytesPerSecond == 0 {
 		first = "Its first run starts in its window, " + t.Window + "."
@@ -113,6 +113,7 @@ func addedLines(c control.TaskChange) []string {
 	if t.Replica != "" && !strings.HasPrefix(t.Replica, t.Share+"@") {
 		lines = append(lines, fmt.Sprintf("  On %s its replica is called %s because the default name is taken.", t.Target, t.Replica))
 	}
+	lines = append(lines, factLines(say.IgnoredFiles(c.Ignored, s.Units.Size))...)
 	lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
 	return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", t.Name))
 }
@@ -151,6 +152,7 @@ func (s *session) editedLines(c control.TaskChange) []string {
 	if say.ConcernsHistory(c.History) {
 		lines = append(lines, factLines(s.EditedHistory(c.History))...)
 	}
+	lines = append(lines, factLines(say.IgnoredFiles(c.Ignored, s.Units.Size))...)
 	if c.Run > 0 {
 		lines = append(lines, fmt.Sprintf(
 			"  Run %d is active. Limit and window apply immediately, other settings from the next run.", c.Run))

@@ -14,13 +14,21 @@ import (
 )
 
 // Export returns the policies, tasks, grants and holders of this appliance as TOML.
-func (a *API) Export(context.Context, control.None) (string, error) { return a.svc.Apply.Export() }
+func (a *API) Export(ctx context.Context, _ control.None) (string, error) {
+	if err := a.svc.Tasks.FollowPatterns(ctx); err != nil { // a share may just have been renamed
+		a.Log.Warn("paths of patterns not updated", "err", err)
+	}
+	return a.svc.Apply.Export()
+}
 
 // Apply validates a whole document and then makes the changes that it describes. It leaves alone the
 // objects and settings that the document does not mention.
 func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, error) {
 	m, err := manifest.Parse(req.TOML)
 	if err != nil {
+		return control.Applied{}, err
+	}
+	if err := a.bindIgnoredIn(ctx, &m); err != nil {
 		return control.Applied{}, err
 	}
 	for i, t := range m.Tasks {
@@ -55,6 +63,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	}
 	for _, c := range result.Changes {
 		applied.Changes = append(applied.Changes, a.describeApplied(c, result.Loss))
+		applied.Warnings = append(applied.Warnings, a.appliedIgnoreCaveats(ctx, c, req.DryRun)...)
 		if c.Policy != nil {
 			applied.Warnings = append(applied.Warnings, a.namedKeysWarnings(ctx, c.Policy.Policy)...)
 		}

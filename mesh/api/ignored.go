@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/files/foldersize"
 	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/manifest"
 	"btrmesh/mesh/internal/commands/policy"
 	"btrmesh/mesh/internal/facts/ignored"
 	"btrmesh/mesh/internal/facts/inventory"
@@ -37,9 +38,12 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 	ctx, cancel := context.WithTimeout(ctx, maxIgnoreCounting)
 	defer cancel()
 	p := ignorePreview{files: new(control.IgnoredFiles), bytes: map[btrfs.UUID]int64{}}
-	var sum foldersize.Ignored
+	var all []countedSubvolume
 	endsCopies := false
 	for _, t := range tasks {
+		if _, isCounted := p.bytes[t.ShareUUID]; isCounted { // it goes to several vaults
+			continue
+		}
 		counted, err := a.countIgnored(ctx, t)
 		if err != nil {
 			a.Log.Info("ignored files not fully counted", "share", t.Share, "err", err)
@@ -48,46 +52,45 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 			p.caveats = append(p.caveats, "the patterns leave out every file of "+t.Share)
 		}
 		p.bytes[t.ShareUUID] = counted.Bytes
-		sum.Add(counted)
+		all = append(all, countedSubvolume{counted, t.PoolName})
 		mayIgnoreFiles := counted.Files > 0 || err != nil
-		endsCopies = endsCopies || (mayIgnoreFiles && a.hasCopyWithOtherRules(t))
+		endsCopies = endsCopies || (mayIgnoreFiles && a.hasCopyWithOtherRules(t, counted.Filter))
 	}
 	if endsCopies {
 		p.caveats = append(p.caveats,
 			"the vault's older copies of newly ignored files expire with their snapshots; pin a snapshot in the vault to keep them")
 	}
-	filter := tasks[0].Filter()
-	for i, pattern := range filter.Patterns.List() {
-		size, hasEffect := sum.ByPattern[i]
-		p.files.Rules = append(p.files.Rules, control.IgnoreRule{Pattern: pattern, Files: size.Files, Bytes: size.Bytes})
-		if !hasEffect && !p.files.Incomplete {
-			p.caveats = append(p.caveats, "the pattern "+pattern+" matches nothing now, or other patterns decide about its files")
-		}
+	patterns := tasks[0].Filter().Patterns.List()
+	for i, pattern := range patterns {
+		p.files.Rules = append(p.files.Rules, ruleOf(pattern, i, all))
 	}
-	if size := sum.ByPattern[ignore.None]; filter.Caches {
-		p.files.Rules = append(p.files.Rules, control.IgnoreRule{Files: size.Files, Bytes: size.Bytes})
+	p.caveats = append(p.caveats, rootCaveats(patterns, all)...)
+	if !p.files.Incomplete {
+		p.caveats = append(p.caveats, idleCaveats(p.files.Rules, all)...)
+	}
+	if tasks[0].IgnoreCaches {
+		p.files.Rules = append(p.files.Rules, ruleOf("", ignore.None, all))
 	}
 	return p
 }
 
-// hasCopyWithOtherRules reports whether t or its policy has made a copy of the share with other patterns, or with none.
-func (a *API) hasCopyWithOtherRules(t state.Task) bool {
+// hasCopyWithOtherRules reports whether t or its policy has made a copy of the share with another filter, or with none.
+func (a *API) hasCopyWithOtherRules(t state.Task, filter ignore.Filter) bool {
 	inv := a.svc.Inventory.Current()
 	return slices.ContainsFunc(inv.CopiesOf(t.ShareUUID), func(c inventory.Copy) bool {
 		writer, found := inv.Writer(c.Route())
 		isOwn := writer.Name == t.Name || (t.Policy != "" && writer.Policy == t.Policy)
-		hasSameRules := c.Ignored.Patterns == t.Filter().Patterns && c.Ignored.Caches == t.Filter().Caches
-		return found && isOwn && !hasSameRules
+		return found && isOwn && c.Ignored != filter
 	})
 }
 
-func (a *API) countIgnored(ctx context.Context, t state.Task) (foldersize.Ignored, error) {
+func (a *API) countIgnored(ctx context.Context, t state.Task) (ignored.Counted, error) {
 	pool, leave, err := a.Engine.Pools.Look(ctx, a.Engine.Pools.Of(t.Pool, t.PoolName))
 	if err != nil {
-		return foldersize.Ignored{}, err
+		return ignored.Counted{}, err
 	}
 	defer leave()
-	return ignored.Count(ctx, pool, t)
+	return ignored.Count(ctx, a.Store, pool, t)
 }
 
 // withIgnored adds the preview for t to its change.
@@ -107,14 +110,7 @@ func (a *API) previewIgnoredBy(ctx context.Context, c *policy.Change, set task.P
 	if !setsIgnored(set) && len(c.Demands) == 0 {
 		return ignorePreview{}
 	}
-	var tasks []state.Task
-	for _, g := range c.Goals {
-		s := g.Share
-		tasks = append(tasks, state.Task{
-			Settings: c.Settings, Policy: g.Policy, Share: s.Name, ShareUUID: s.UUID, Pool: s.Pool, PoolName: s.PoolName,
-		})
-	}
-	p := a.previewIgnored(ctx, tasks...)
+	p := a.previewIgnored(ctx, tasksOfGoals(*c)...)
 	for _, d := range c.Demands {
 		for i, share := range d.Shares {
 			d.Sizes[i] = max(d.Sizes[i]-p.bytes[share], 0)
@@ -124,4 +120,55 @@ func (a *API) previewIgnoredBy(ctx context.Context, c *policy.Change, set task.P
 		c.Placed[i].Share.Size = max(placed.Share.Size-p.bytes[placed.Share.UUID], 0)
 	}
 	return p
+}
+
+// appliedIgnoreCaveats returns the warnings about the patterns that one table of a manifest changes.
+func (a *API) appliedIgnoreCaveats(ctx context.Context, c manifest.Change, dry bool) (caveats []string) {
+	affected, err := a.tasksWithNewPatterns(ctx, c, dry)
+	if err != nil { // in a dry run, a policy may depend on an earlier table
+		return []string{"the files that policy " + c.Policy.Name + " ignores were not counted: " + control.AsError(err).Msg}
+	}
+	for len(affected) > 0 { // exceptions have their own patterns
+		filter := affected[0].Filter()
+		hasFilter := func(t state.Task) bool { return t.Filter() == filter }
+		caveats = append(caveats, a.previewIgnored(ctx, seq.Filter(affected, hasFilter)...).caveats...)
+		affected = slices.DeleteFunc(affected, hasFilter)
+	}
+	return caveats
+}
+
+func (a *API) tasksWithNewPatterns(ctx context.Context, c manifest.Change, dry bool) (affected []state.Task, _ error) {
+	switch {
+	case c.Task != nil && c.Task.Added:
+		return []state.Task{c.Task.New}, nil
+	case c.Task != nil && c.Task.Edit != nil && c.Task.Edit.Old.Ignore != c.Task.Edit.Task.Ignore:
+		return []state.Task{c.Task.Edit.Task}, nil
+	case c.Policy == nil:
+		return nil, nil
+	case c.Policy.Added && c.Policy.Settings.IgnoresFiles():
+		preview := a.svc.Policies.Edit
+		if dry {
+			preview = a.svc.Policies.Add
+		}
+		would, err := preview(ctx, c.Policy.Request, true)
+		return tasksOfGoals(would), err
+	}
+	for _, e := range c.Policy.Edits {
+		if t := e.Task; t.Ignore != e.After.Ignore {
+			t.Settings = e.After
+			affected = append(affected, t)
+		}
+	}
+	return affected, nil
+}
+
+// tasksOfGoals returns a task with the settings of a policy for each of its subvolumes.
+func tasksOfGoals(c policy.Change) (tasks []state.Task) {
+	for _, g := range c.Goals {
+		s := g.Share
+		tasks = append(tasks, state.Task{
+			Settings: c.Settings, Policy: g.Policy, Share: s.Name, ShareUUID: s.UUID, Pool: s.Pool, PoolName: s.PoolName,
+		})
+	}
+	return tasks
 }

@@ -93,11 +93,17 @@ func (a *API) AddPolicy(ctx context.Context, req control.SetPolicy) (control.Pol
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
+	bound, err := a.bindIgnored(ctx, &resolved.Set)
+	if err != nil {
+		return control.PolicyChange{}, err
+	}
 	change, err := a.svc.Policies.Add(ctx, resolved, req.DryRun)
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	return a.showPolicyChange(ctx, change, req.Set, req.Would("add policy %s", change.Name)), nil
+	shown := a.showPolicyChange(ctx, change, req.Set, req.Would("add policy %s", change.Name))
+	shown.Caveats = append(bound, shown.Caveats...)
+	return shown, nil
 }
 
 // EditPolicy changes, enables or disables a policy and its tasks.
@@ -109,14 +115,21 @@ func (a *API) EditPolicy(ctx context.Context, req control.SetPolicy) (control.Po
 	if resolved.Name, err = a.resolvePolicy(req.Name); err != nil {
 		return control.PolicyChange{}, err
 	}
+	bound, err := a.bindIgnored(ctx, &resolved.Set)
+	if err != nil {
+		return control.PolicyChange{}, err
+	}
 	change, err := a.svc.Policies.Edit(ctx, resolved, req.DryRun)
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
+	would := req.Would("edit policy %s", change.Name)
 	if change.Unchanged {
-		return a.showPolicyChange(ctx, change, req.Set, req.Would("leave policy %s as it is", change.Name)), nil
+		would = req.Would("leave policy %s as it is", change.Name)
 	}
-	return a.showPolicyChange(ctx, change, req.Set, req.Would("edit policy %s", change.Name)), nil
+	shown := a.showPolicyChange(ctx, change, req.Set, would)
+	shown.Caveats = append(bound, shown.Caveats...)
+	return shown, nil
 }
 
 // AddRecursive adds the policy that replicates a share with its nested subvolumes to one target.

@@ -25,6 +25,10 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	if err != nil {
 		return control.Protected{}, err
 	}
+	bound, err := a.bindIgnored(ctx, &resolved.Set)
+	if err != nil {
+		return control.Protected{}, err
+	}
 	sameNames, err := a.sameNameNotes(func(pool string) bool {
 		return slices.Contains(resolved.Targets, state.PolicyTarget{Appliance: a.Me, Pool: pool})
 	})
@@ -65,6 +69,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	shown := control.Protected{
 		PolicyChange: a.showPolicyChange(ctx, done.Change, req.Set, nil), Created: done.Created, Vaults: vaults,
 	}
+	shown.Caveats = append(bound, shown.Caveats...)
 	for _, t := range done.Unmet.OtherTasks {
 		shown.OtherTasks = append(shown.OtherTasks, t.Name)
 	}

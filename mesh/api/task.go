@@ -68,6 +68,10 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	if err != nil {
 		return control.TaskChange{}, err
 	}
+	bound, err := a.bindIgnored(ctx, &patch)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
 	edited, err := a.svc.Tasks.Edit(ctx, t, patch, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err
@@ -75,7 +79,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
 	change.Prunes = a.svc.View.Pruning(edited.Loss, apiview.AllTasks)
 	change.History = a.svc.View.History(edited.Loss)
-	change.Caveats = unmetByTask(t, patch.Apply(control.TaskSettings{}))
+	change.Caveats = append(unmetByTask(t, patch.Apply(control.TaskSettings{})), bound...)
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
 		change.Plan.Facts = editFacts(edited, change.Prunes)

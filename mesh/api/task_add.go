@@ -31,8 +31,16 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if pool != "" && pool != req.Pool {
 		return control.TaskChange{}, control.Usage("two target pools were given: %s and %s.", pool, req.Pool)
 	}
+	bound, err := a.bindIgnoredOf(ctx, &req.TaskSettings)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
 	change, _, err := a.addTask(ctx, req, ends, false)
-	return change, err
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	change.Caveats = append(bound, change.Caveats...)
+	return change, nil
 }
 
 // resolveEnds finds the share and the target of a new task.

@@ -154,10 +154,10 @@ func patternChanges(c control.SettingsChange) (sentences []string) {
 	added := seq.Filter(after, func(pattern string) bool { return !slices.Contains(before, pattern) })
 	ended := seq.Filter(before, func(pattern string) bool { return !slices.Contains(after, pattern) })
 	if len(added) > 0 {
-		sentences = append(sentences, "Newly ignored: "+strings.Join(added, ", ")+".")
+		sentences = append(sentences, "Newly ignored: "+patternList(added)+".")
 	}
 	if len(ended) > 0 {
-		sentences = append(sentences, "No longer ignored, and uploaded by the next run: "+strings.Join(ended, ", ")+".")
+		sentences = append(sentences, "No longer ignored, and uploaded by the next run: "+patternList(ended)+".")
 	}
 	if len(sentences) == 0 {
 		return []string{"The ignored patterns get another order."}

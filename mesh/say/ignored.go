@@ -2,6 +2,7 @@ package say
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 
@@ -9,12 +10,18 @@ import (
 	"btrmesh/mesh/control"
 )
 
+// maxIdleRules is the length of a list above which its rules that match nothing get no line each.
+const maxIdleRules = 20
+
 // IgnoredFiles has a fact for each rule. files may be nil.
 func IgnoredFiles(files *control.IgnoredFiles, size func(int64) string) (facts []control.Fact) {
 	if files == nil {
 		return nil
 	}
 	for _, rule := range files.Rules {
+		if len(rule.Shares) == 0 && rule.Files == 0 && len(files.Rules) > maxIdleRules {
+			continue
+		}
 		amount := control.Count(rule.Files, "file") + ", " + size(rule.Bytes)
 		if files.Incomplete {
 			amount = "at least " + amount
@@ -22,9 +29,33 @@ func IgnoredFiles(files *control.IgnoredFiles, size func(int64) string) (facts [
 		if strings.HasPrefix(rule.Pattern, "!") {
 			amount = "keeps " + amount
 		}
-		facts = append(facts, control.Fact{Name: "ignore", Text: cmp.Or(rule.Pattern, ignore.CachesRule) + ": " + amount})
+		text := cmp.Or(rule.Pattern, ignore.CachesRule) + ": " + amount + Prefixed(" in ", IgnoredFolders(rule))
+		facts = append(facts, control.Fact{Name: "ignore", Text: text})
 	}
 	return facts
+}
+
+// IgnoredFolders names the first few folders that a rule matches in each share, as SHARE/PATH.
+func IgnoredFolders(rule control.IgnoreRule) string {
+	const maxFolders = 3
+	var byShare []string
+	for _, in := range rule.Shares {
+		share := control.Plain(in.Share)
+		isNamesake := func(other control.IgnoredInShare) bool { return other.Share == in.Share && other.Pool != in.Pool }
+		if slices.ContainsFunc(rule.Shares, isNamesake) {
+			share = in.Pool + ":" + share
+		}
+		var names []string
+		for _, folder := range in.Folders[:min(len(in.Folders), maxFolders)] {
+			names = append(names, path.Join(share, folder))
+		}
+		text := cmp.Or(strings.Join(names, ", "), share)
+		if more := int64(len(in.Folders)-len(names)) + in.MoreFolders; more > 0 {
+			text += " and " + control.Count(more, "more folder")
+		}
+		byShare = append(byShare, text)
+	}
+	return strings.Join(byShare, "; ")
 }
 
 // LeftOutOf names the rules for the files that the newest snapshot of a copy lacks, or returns "".
@@ -63,4 +94,12 @@ func OnlyBackupOfIgnored(r control.DeletedReplica) string { return onlyBackupOf(
 
 func onlyBackupOf(rules string) string {
 	return Prefixed("some files may have no other backup, because the other copies leave out ", rules)
+}
+
+// patternList names all patterns, unless they would fill a screen.
+func patternList(patterns []string) string {
+	if all := ignore.Patterns(strings.Join(patterns, "\n")); all.IsLong() {
+		return ignore.Filter{Patterns: all}.String()
+	}
+	return strings.Join(patterns, ", ")
 }

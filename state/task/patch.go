@@ -23,8 +23,9 @@ type Patch struct {
 	WhenFull    *WhenFull  `json:"when_full,omitempty"`
 	KeepAtLeast *string    `json:"keep_at_least,omitempty"`
 
-	Ignore       *string `json:"ignore,omitempty"`
-	IgnoreCaches *bool   `json:"ignore_caches,omitempty"`
+	Ignore         *string `json:"ignore,omitempty"`
+	IgnoreCaches   *bool   `json:"ignore_caches,omitempty"`
+	IgnoreBindings *string `json:"ignore_bindings,omitempty"`
 }
 
 // fields yields each field of p with the field of s that has the same name.
@@ -39,7 +40,7 @@ func (p *Patch) fields(s *Settings) iter.Seq2[reflect.Value, reflect.Value] {
 }
 
 // Apply returns s with the changes in p. An interval replaces a schedule, and a count of source
-// snapshots replaces a policy. A time away resets its mode. It does not validate the result.
+// snapshots replaces a policy. A time away resets its mode, and other patterns their bindings. It does not validate the result.
 func (p Patch) Apply(s Settings) Settings {
 	if p.EverySeconds != nil {
 		s.Schedule = ""
@@ -49,6 +50,9 @@ func (p Patch) Apply(s Settings) Settings {
 	}
 	if p.AwaySeconds != nil {
 		s.AwayMode = ""
+	}
+	if p.Ignore != nil && *p.Ignore != s.Ignore {
+		s.IgnoreBindings = ""
 	}
 	if p.Delta != nil && p.Delta.OrDefault() == s.Delta.OrDefault() {
 		p.Delta = nil

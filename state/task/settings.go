@@ -50,6 +50,8 @@ type Settings struct {
 	// Ignore has the patterns of the files that a vault leaves out, one per line.
 	Ignore       string `cbor:"152,keyasint,omitzero" json:"ignore,omitempty"`
 	IgnoreCaches bool   `cbor:"153,keyasint,omitzero" json:"ignore_caches,omitempty"` // directories with a CACHEDIR.TAG
+	// IgnoreBindings names the shares that the full paths in Ignore lead to. The daemon sets it with Ignore. Clients treat it as opaque.
+	IgnoreBindings string `cbor:"154,keyasint,omitzero" json:"ignore_bindings,omitempty"`
 }
 
 // Filter returns the rules for the files that new copies leave out.

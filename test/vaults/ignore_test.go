@@ -1,6 +1,7 @@
 package vaults
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 	"testing"
@@ -150,5 +151,43 @@ func TestIgnore_AppliesToATaskFromTheWebForm(t *testing.T) {
 		if got, err := a.RestoredFile(control.RestoreFile{Path: "work/setup.iso"}); err == nil {
 			t.Errorf("the vault has the ignored file: %q", got)
 		}
+	})
+}
+
+func TestIgnore_WebFormShowsTheFoldersOfEachPattern(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		a.NewShare("paperless", map[string]string{"media/letter": "good", "kept": "good"})
+		a.WantSynced()
+		patterns := "/media\nphotos/dir\n" + strings.Repeat(".config/some-application/Cache\n", 500)
+		form := url.Values{"do": {"ignore"}, "task": {"photos-usb"}, "preview": {"yes"}, "ignore": {patterns}}
+		page := meshtest.Text(t, a.Browse().Post("/", form).Body.String())
+		for _, want := range []string{"in paperless/media", "in photos/dir", "meant for the machine", "the name of a share"} {
+			if !strings.Contains(page, want) {
+				t.Errorf("the preview lacks %q:\n%s", want, page)
+			}
+		}
+	})
+}
+
+func TestIgnore_LongListsDoNotBlockARecoveryFromAMember(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		meshtest.PairNodes(a, b)
+		a.NewShare("photos", map[string]string{"one": "good"})
+		a.Add("photos", b, 3600)
+		var list strings.Builder
+		for i := range 500 {
+			fmt.Fprintf(&list, ".config/application-%d/Service Worker/Cache\n", i)
+		}
+		for _, vault := range []string{"usb1", "usb2", "usb3"} {
+			a.MustAddVault(vault)
+			settings := control.TaskSettings{EverySeconds: 3600, Ignore: list.String()}
+			a.AddWith(control.AddTask{Share: "photos", To: vault, TaskSettings: settings})
+		}
+		a.WantSynced()
+		time.Sleep(time.Minute)
+		a.ReplaceDisk()
+		a.MustRecover(control.RecoveryScope{})
+		a.WantFile("photos", "one", "good")
 	})
 }

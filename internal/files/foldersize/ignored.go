@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -14,35 +15,50 @@ import (
 	"btrmesh/internal/snapshot/ignore"
 )
 
+// maxMatchedFolders limits Match.Folders.
+const maxMatchedFolders = 10
+
 // Ignored has the files that a filter decides about.
 type Ignored struct {
 	Size      // of all that it leaves out
 	KeptFiles int64
 	// ByPattern has the files that each pattern leaves out or takes back, by its index. Caches are at ignore.None.
 	// A pattern that decides about no entry is absent.
-	ByPattern map[int]Size
+	ByPattern map[int]Match
 }
 
-// Add includes the files of another subvolume.
-func (sum *Ignored) Add(other Ignored) {
-	sum.add(other.Size)
-	sum.KeptFiles += other.KeptFiles
-	for pattern, size := range other.ByPattern {
-		sum.addTo(pattern, size)
+// Match has the entries that one pattern decides about.
+type Match struct {
+	Size
+	// Folders has the first few, by name, of the folders that it matches or in which it matches a file.
+	Folders     []string
+	MoreFolders int64
+}
+
+// Add includes the entries of another pattern or subvolume. dir is the path of that subvolume.
+func (m *Match) Add(other Match, dir string) {
+	m.add(other.Size)
+	m.MoreFolders += other.MoreFolders
+	for _, folder := range other.Folders {
+		m.addFolder(path.Join(dir, folder))
 	}
 }
 
-func (sum *Ignored) addTo(pattern int, size Size) {
-	if sum.ByPattern == nil {
-		sum.ByPattern = map[int]Size{}
+func (m *Match) addFolder(folder string) {
+	at, isListed := slices.BinarySearch(m.Folders, folder)
+	if isListed {
+		return
 	}
-	size.add(sum.ByPattern[pattern])
-	sum.ByPattern[pattern] = size
+	m.Folders = slices.Insert(m.Folders, at, folder)
+	if len(m.Folders) > maxMatchedFolders {
+		m.Folders = m.Folders[:maxMatchedFolders]
+		m.MoreFolders++
+	}
 }
 
 // CountIgnored walks one subvolume, without those nested in it. With an error, it returns the sums so far.
 func CountIgnored(ctx context.Context, subvolume *os.File, filter ignore.Filter) (Ignored, error) {
-	c := ignoredCounter{filter: filter}
+	c := ignoredCounter{Ignored: Ignored{ByPattern: map[int]Match{}}, filter: filter}
 	err := c.walk(ctx, subvolume, ".", filter.Top())
 	return c.Ignored, err
 }
@@ -62,6 +78,7 @@ func (c *ignoredCounter) walk(ctx context.Context, parent *os.File, folder strin
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	isCache := c.filter.HonoursTagIn(folder) && hasCacheTag(dir)
+	var namedBy []int // the patterns that list this folder
 	return eachEntry(ctx, dir, folder, func(e entry) error {
 		at := cursor.StepInCache(e.name, isCache)
 		if at.IsIgnored() {
@@ -69,8 +86,18 @@ func (c *ignoredCounter) walk(ctx context.Context, parent *os.File, folder strin
 		} else {
 			c.KeptFiles += e.Files
 		}
-		if at.IsIgnored() || at.Pattern() != ignore.None {
-			c.addTo(at.Pattern(), e.Size)
+		if pattern := at.Pattern(); at.IsIgnored() || pattern != ignore.None {
+			match := c.ByPattern[pattern]
+			match.add(e.Size)
+			switch isInherited := pattern == cursor.Pattern() && at.IsIgnored() == cursor.IsIgnored(); {
+			case isInherited:
+			case e.isDir && pattern != ignore.None:
+				match.addFolder(path.Join(folder, e.name))
+			case !slices.Contains(namedBy, pattern):
+				namedBy = append(namedBy, pattern)
+				match.addFolder(folder)
+			}
+			c.ByPattern[pattern] = match
 		}
 		if !e.isDir || e.inode == rootInode {
 			return nil

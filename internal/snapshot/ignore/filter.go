@@ -34,10 +34,9 @@ func (f Filter) HonoursTagIn(dir string) bool { return f.Caches && (dir != "." |
 func (f Filter) Within(sharePaths ...string) Filter {
 	list := f.Patterns.List()
 	for i, pattern := range list {
-		body, _ := strings.CutPrefix(pattern, "!")
 		for _, dir := range sharePaths {
-			if rest, isInside := strings.CutPrefix(body, Literal(dir)+"/"); isInside && path.IsAbs(dir) && rest != "" {
-				list[i] = strings.TrimSuffix(pattern, body) + "/" + rest
+			if inside, isInside := RuleOf(pattern).Cut(dir); isInside {
+				list[i] = inside.String()
 			}
 		}
 	}

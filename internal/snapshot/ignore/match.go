@@ -17,6 +17,7 @@ type element struct {
 	pattern     int // its index
 	isLast      bool
 	isException bool // the pattern starts with !
+	isLiteral   bool // glob matches only itself
 }
 
 // Cursor is the state of a Filter at one path. A walk steps from each directory to its entries, and a step tries each
@@ -34,7 +35,7 @@ func (f Filter) Top() Cursor {
 		body, isException := strings.CutPrefix(pattern, "!")
 		first := len(c.elements)
 		for _, glob := range globsOf(body) {
-			c.elements = append(c.elements, element{glob: glob, pattern: i, isException: isException})
+			c.elements = append(c.elements, element{glob: glob, pattern: i, isException: isException, isLiteral: glob == Literal(glob)})
 		}
 		c.elements[len(c.elements)-1].isLast = true
 		c.expect(first)
@@ -79,7 +80,7 @@ func (c Cursor) Step(name string) Cursor {
 		switch e := &c.elements[i]; {
 		case e.glob == anyDepth:
 			next.expect(i)
-		case !matches(e.glob, name):
+		case !e.matches(name):
 		case !e.isLast:
 			next.expect(i + 1)
 		case e.pattern > next.Pattern():
@@ -89,8 +90,11 @@ func (c Cursor) Step(name string) Cursor {
 	return next
 }
 
-func matches(glob, name string) bool {
-	isMatch, _ := path.Match(glob, name) // Parse has validated it
+func (e *element) matches(name string) bool {
+	if e.isLiteral {
+		return e.glob == name
+	}
+	isMatch, _ := path.Match(e.glob, name) // Parse has validated it
 	return isMatch
 }
 

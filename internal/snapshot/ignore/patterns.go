@@ -16,7 +16,7 @@ import (
 
 // Limits. Each snapshot's record has the patterns, and their size bounds the time that matching takes.
 const (
-	MaxBytes     = 4 << 10 // of all patterns, without comments
+	MaxBytes     = 24 << 10 // of all patterns, without comments
 	MaxFileBytes = 1 << 20
 )
 

@@ -42,6 +42,9 @@ func checkIgnore(s *task.Settings) error {
 }
 
 func showIgnore(s task.Settings, _ control.Units) string {
+	if patterns := s.Filter().Patterns; patterns.IsLong() {
+		return ignore.Filter{Patterns: patterns}.String()
+	}
 	return cmp.Or(strings.ReplaceAll(s.Ignore, "\n", ", "), noPatterns)
 }
 

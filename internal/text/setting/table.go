@@ -112,7 +112,7 @@ var All = []Setting{{
 		Label: "When thinning, keep at least", Help: "For example 30 days, 1 year or daily=7,monthly=3.",
 	}},
 }, {
-	Name: "ignore", Kind: Omission, fields: []string{"Ignore"},
+	Name: "ignore", Kind: Omission, fields: []string{"Ignore", "IgnoreBindings"},
 	check: checkIgnore, show: showIgnore, Inputs: []Input{Ignore},
 }, {
 	Name: "ignore caches", Kind: Omission, fields: []string{"IgnoreCaches"},
@@ -129,5 +129,5 @@ var All = []Setting{{
 var Ignore = Input{
 	Name: "ignore", Form: List, Read: readIgnore, Text: func(s task.Settings) string { return cmp.Or(s.Ignore, noPatterns) },
 	usage: "leave files that match `PATTERN` (*.iso, /cache) out of a vault, or off; repeat it for each pattern",
-	Label: "Files to leave out", Help: "Only for vaults. *.iso matches in every folder, and /cache only at the top of a share.",
+	Label: "Files to leave out", Help: "Only for vaults. *.iso matches in every folder, /cache at the top of each share, and a full path in one share.",
 }

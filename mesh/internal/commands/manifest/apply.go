@@ -71,7 +71,8 @@ type Result struct {
 // PolicyChange is the effect of a [[policy]] table.
 type PolicyChange struct {
 	policy.Change
-	Added bool
+	Request policy.Request
+	Added   bool
 }
 
 // PartialError reports a change that failed after the whole manifest had been validated.

@@ -230,7 +230,7 @@ func (p *planner) planPolicy(ctx context.Context, table Policy, exists bool) (st
 	}
 	return step{
 		claims:    []claim{{kind: "policy", name: req.Name}},
-		unchanged: would.Unchanged, change: Change{Policy: &PolicyChange{Change: would, Added: !exists}}, edits: would.Edits,
+		unchanged: would.Unchanged, change: Change{Policy: &PolicyChange{Change: would, Request: req, Added: !exists}}, edits: would.Edits,
 		execute: func() error {
 			_, err := set(ctx, req, false)
 			return err

@@ -17,6 +17,7 @@ import (
 type TaskChange struct {
 	Name    string
 	Added   bool
+	New     state.Task    // zero unless Added
 	Edit    *tasks.Edited // nil unless settings change
 	Enabled *bool         // nil unless the task is switched on or off
 }
@@ -74,7 +75,7 @@ func (p *planner) planTask(ctx context.Context, t Task) (step, error) {
 			{kind: "task", name: added.Name},
 			{kind: "copy", name: added.TargetPool, subvolume: added.ShareUUID, appliance: added.Target},
 		},
-		change: Change{Task: &TaskChange{Name: added.Name, Added: true}},
+		change: Change{Task: &TaskChange{Name: added.Name, Added: true, New: added}},
 		execute: func() error {
 			ends.Batch = p.batch
 			_, err := p.Tasks.Add(ctx, req, ends, false)

@@ -19,6 +19,9 @@ const recordVersion = 1
 // filteredVersion is that of an unfinished reversion to a filtered snapshot. An earlier release must not resume it.
 const filteredVersion = 2
 
+// longFilterVersion is like filteredVersion for a long list of patterns, which release 1.2.0 cannot read.
+const longFilterVersion = 3
+
 // record is the content of a file in .btrmesh/records. Its name says which fields it has.
 type record struct {
 	Version int `json:"version"`
@@ -69,6 +72,9 @@ const (
 func (r record) version() int {
 	reversion := cmp.Or(r.Reversion, r.FolderReversion)
 	isFiltered := func(part model.RevertedPart) bool { return !part.Ignored.IsZero() }
+	if reversion != nil && !reversion.Finished && reversion.HasLongPatterns() {
+		return longFilterVersion
+	}
 	if reversion != nil && !reversion.Finished && slices.ContainsFunc(reversion.Parts, isFiltered) {
 		return filteredVersion
 	}
@@ -126,7 +132,7 @@ func (p *Pool) readRecord(name string) (record, error) {
 	}
 	var r record
 	r.err = json.Unmarshal(content, &r)
-	if r.err == nil && r.Version != recordVersion && r.Version != filteredVersion {
+	if r.err == nil && (r.Version < recordVersion || r.Version > longFilterVersion) {
 		r.err = fmt.Errorf("its version is %d, want %d", r.Version, recordVersion)
 	}
 	if r.err != nil {

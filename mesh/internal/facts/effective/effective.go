@@ -123,6 +123,9 @@ func (e Settings) Repaired() Settings {
 			s.Copy(&e.Settings, e.Policy)
 		}
 	}
+	if e.Ignore == e.Policy.Ignore && !slices.Contains(e.Overridden, setting.Ignore.Name) {
+		e.IgnoreBindings = e.Policy.IgnoreBindings
+	}
 	return e
 }
 

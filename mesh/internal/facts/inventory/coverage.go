@@ -104,7 +104,7 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 		return err
 	}
 	var inPool coverage.Machine
-	if inPool.Shares, err = report.describeShares(ctx, pool, at, listed); err != nil {
+	if inPool.Shares, err = report.describeShares(ctx, svc.Store, pool, at, listed); err != nil {
 		return err
 	}
 	m.Shares = append(m.Shares, inPool.Shares...)
@@ -122,7 +122,9 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 }
 
 // describeShares adds the facts from the tasks and policies in r to the shares of the pool at a location.
-func (r Report) describeShares(ctx context.Context, pool *pools.Pool, at mounts.Location, listed []btrfs.Share) ([]coverage.Share, error) {
+func (r Report) describeShares(
+	ctx context.Context, store *state.Store, pool *pools.Pool, at mounts.Location, listed []btrfs.Share,
+) ([]coverage.Share, error) {
 	copying := map[btrfs.UUID][]Task{}
 	for _, t := range r.Tasks {
 		if t.Kind == lifecycle.Replicate && t.Phase.Runs() {
@@ -134,7 +136,7 @@ func (r Report) describeShares(ctx context.Context, pool *pools.Pool, at mounts.
 		tasks, isCopied := copying[share.UUID]
 		s := coverage.Share{Share: share, PoolName: pool.Name, At: at.Join(share.Name), IsCopied: isCopied}
 		for _, t := range tasks {
-			filter, err := shares.FilterOf(ctx, pool, t.Settings, share)
+			filter, err := shares.FilterOf(ctx, store, pool, t.Settings, share)
 			if err != nil {
 				return nil, err
 			}

@@ -66,7 +66,7 @@ func (svc *Service) measure(ctx context.Context, m measurement, flush bool) (int
 		}
 	}
 	if model.IsVault(m.task.TargetPool) {
-		return ignored.BytesToRead(ctx, pool, m.task, found.Subvolume, m.parent)
+		return ignored.BytesToRead(ctx, svc.Store, pool, m.task, found.Subvolume, m.parent)
 	}
 	return pool.Estimate(ctx, found.Subvolume, m.parent)
 }

@@ -50,7 +50,7 @@ func (svc *Service) HasPresentState(ctx context.Context, task string, filtered [
 		return false, nil
 	}
 	if len(filtered) > 0 {
-		return takeAllChanges(ctx, pool, share, snapshots[i], t, filtered)
+		return svc.takeAllChanges(ctx, pool, share, snapshots[i], t, filtered)
 	}
 	changed, err := pool.Generation(ctx, share)
 	if err != nil {
@@ -69,7 +69,7 @@ func (svc *Service) isBaseInDoubt(t state.Task) bool {
 }
 
 // takeAllChanges reports whether each file that t would send after base passes the patterns of one of the filtered tasks.
-func takeAllChanges(
+func (svc *Service) takeAllChanges(
 	ctx context.Context, pool *pools.Pool, share btrfs.Share, base btrfs.Snapshot, t state.Task, filtered []state.Task,
 ) (bool, error) {
 	left, count, err := pool.Changed(ctx, share, base, maxMatchedFiles)
@@ -77,14 +77,14 @@ func takeAllChanges(
 		return false, err
 	}
 	for _, other := range filtered {
-		filter, err := shares.FilterOf(ctx, pool, other.Settings, share)
+		filter, err := shares.FilterOf(ctx, svc.Store, pool, other.Settings, share)
 		if err != nil {
 			return false, err
 		}
 		top := filter.Top()
 		left = slices.DeleteFunc(left, func(f btrfs.ChangedFile) bool { return f.Path == "" || !top.At(f.Path).IsIgnored() })
 	}
-	own, err := shares.FilterOf(ctx, pool, t.Settings, share)
+	own, err := shares.FilterOf(ctx, svc.Store, pool, t.Settings, share)
 	if err != nil {
 		return false, err
 	}

@@ -25,7 +25,7 @@ type toVault struct {
 }
 
 func (v *toVault) ask(ctx context.Context, _ []state.Run) (have wire.Have, err error) {
-	if v.filter, err = shares.FilterOf(ctx, v.pool, v.task.Settings, v.share); err != nil {
+	if v.filter, err = shares.FilterOf(ctx, v.svc.Store, v.pool, v.task.Settings, v.share); err != nil {
 		return wire.Have{}, err
 	}
 	if v.session, err = v.svc.VaultJobs.Begin(ctx, v.task); err != nil {
@@ -124,7 +124,7 @@ func (v *toVault) estimate(ctx context.Context, d plan.Decision) int64 {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*estimateWait)
 	defer cancel()
-	bytes, err := ignored.BytesToRead(ctx, v.pool, v.task, v.share, btrfs.UUID{})
+	bytes, err := ignored.BytesToRead(ctx, v.svc.Store, v.pool, v.task, v.share, btrfs.UUID{})
 	if err != nil {
 		v.svc.Log.Debug("first copy not estimated", "task", v.task.Name, "err", err)
 		return 0

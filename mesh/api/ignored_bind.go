@@ -1,0 +1,104 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/text/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/commands/manifest"
+	"btrmesh/mesh/internal/facts/ignored"
+	"btrmesh/state/task"
+)
+
+// bindIgnored binds the patterns of a request to their shares, and returns the caveats about their paths.
+func (a *API) bindIgnored(ctx context.Context, set *task.Patch) (caveats []string, _ error) {
+	set.IgnoreBindings = nil // only the daemon sets them
+	if set.Ignore == nil {
+		return nil, nil
+	}
+	patterns, err := ignore.Parse(*set.Ignore)
+	if err != nil {
+		return nil, control.Usage("cannot ignore these files: %v.", err)
+	}
+	bound, err := ignored.Bind(ctx, a.Store, a.Engine.Pools, patterns)
+	if err != nil {
+		return nil, err
+	}
+	if size := len(bound.Patterns) + len(bound.Bindings); size > ignored.MaxBoundBytes {
+		return nil, control.Usage("cannot ignore these files: the patterns name too many shares.").
+			Fact("a wildcard names several at once, as in /tank/*/cache")
+	}
+	set.Ignore = new(string(bound.Patterns))
+	set.IgnoreBindings = &bound.Bindings
+	for _, f := range bound.Findings {
+		caveats = append(caveats, describeFinding(f))
+	}
+	return caveats, nil
+}
+
+// bindIgnoredOf is like bindIgnored for the settings of a new task.
+func (a *API) bindIgnoredOf(ctx context.Context, s *task.Settings) (caveats []string, _ error) {
+	set := task.Patch{Ignore: &s.Ignore}
+	caveats, err := a.bindIgnored(ctx, &set)
+	if err != nil {
+		return nil, err
+	}
+	s.Ignore = *set.Ignore
+	s.IgnoreBindings = *set.IgnoreBindings
+	return caveats, nil
+}
+
+// bindIgnoredIn is like bindIgnored for all tables of a manifest. It adds the caveats to its warnings.
+func (a *API) bindIgnoredIn(ctx context.Context, m *manifest.Manifest) error {
+	type table struct {
+		line int
+		set  *task.Patch
+	}
+	var tables []table
+	for i, t := range m.Tasks {
+		tables = append(tables, table{t.Line, &m.Tasks[i].Set})
+	}
+	for i, p := range m.Policies {
+		tables = append(tables, table{p.Line, &m.Policies[i].Set})
+	}
+	for i, e := range m.Exceptions {
+		tables = append(tables, table{e.Line, &m.Exceptions[i].Set})
+	}
+	for _, t := range tables {
+		caveats, err := a.bindIgnored(ctx, t.set)
+		if err != nil {
+			return manifest.At(t.line, err)
+		}
+		for _, caveat := range caveats {
+			m.Warnings = append(m.Warnings, fmt.Sprintf("line %d: %s", t.line, caveat))
+		}
+	}
+	return nil
+}
+
+func describeFinding(f ignored.Finding) string {
+	others := control.Plain(strings.Join(f.Others, ", "))
+	effect := "leaves out"
+	if ignore.RuleOf(f.Pattern).IsException {
+		effect = "keeps"
+	}
+	subject := "the pattern " + f.Pattern
+	switch f.Kind {
+	case ignored.Replaced:
+		return subject + " leads into a share, so it is stored as " + others + " and " + effect + " those files"
+	case ignored.Extended:
+		return subject + " begins with the name of a share, so " + others + " is added and " + effect + " those files"
+	case ignored.Widened:
+		return subject + " is stored as " + others + ", which keeps those files in every share"
+	case ignored.WholeShare:
+		return subject + " names a whole share and leaves nothing out; " + shell.Command("use --exclude %s instead", f.Others[0])
+	case ignored.LeadsElsewhere:
+		return subject + " passes a link or mount in a share, and does not apply behind it; for those files, write " + others
+	case ignored.Namesakes:
+		return subject + " keeps files only in its own share, and not in " + others
+	}
+	return subject
+}
