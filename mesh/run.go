@@ -75,7 +75,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(api.LagInterval, "lags", n.services.Warnings.NoteLags),
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),
 		n.periodic(time.Minute, "reports", n.alerts.Report),
-		n.periodic(time.Minute, "verification", n.services.Verify.StartDue),
+		n.periodic(time.Minute, "verification", n.services.Verify.StartDue), n.services.Verify.FollowInherited,
 		n.periodic(time.Minute, "patterns", n.services.Tasks.FollowPatterns),
 		n.atOnceAndPeriodic(time.Minute, "guard", n.services.Guard.CatchUp),
 		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs), n.services.Space.ServeRecent, n.services.Space.ServeReliefs,

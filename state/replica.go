@@ -39,6 +39,8 @@ type Replica struct {
 	// FirstReceived is the commit time of the snapshot with which this record was first written. It is zero if that snapshot
 	// continued the copy of another tool, whose data has an unknown age.
 	FirstReceived time.Time `cbor:"21,keyasint,omitzero"`
+	// VerifiedForeign is the receive.Subject.Foreign of the snapshot that was last compared with its source.
+	VerifiedForeign btrfs.UUID `cbor:"156,keyasint,omitzero"`
 	// Repairable means that the damage consists only of unreadable files.
 	Repairable bool `cbor:"70,keyasint,omitzero"`
 	// Heir may read a relayed replica, because it replaces the appliance whose share that is.

@@ -36,6 +36,10 @@ type Subject struct {
 	// Guarded means that the target compares the snapshot with its predecessor before it prunes either.
 	Guarded bool `json:"guarded,omitempty"`
 
+	// Foreign is the origin of a snapshot that another tool has received, and whose data this one shares. It is zero if there
+	// is none, or if that data had been verified when this snapshot arrived.
+	Foreign btrfs.UUID `json:"foreign,omitzero"`
+
 	// Set identifies the nested subvolumes that are snapshotted together, and SetPath is the name that
 	// this one had. Both are zero for a share on its own.
 	Set     btrfs.UUID `json:"set,omitzero"`

@@ -44,6 +44,9 @@ type Copy struct {
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 	OldestAt   time.Time `json:"oldest_at,omitzero"` // of its oldest intact snapshot; earlier releases do not report it
 
+	// Unverified means that it continues the copy of another tool, and that no verification has read that data yet.
+	Unverified bool `json:"unverified,omitempty"`
+
 	// The files that its newest snapshot leaves out, as in TaskSettings.
 	Ignore       string `json:"ignore,omitempty"`
 	IgnoreCaches bool   `json:"ignore_caches,omitempty"`

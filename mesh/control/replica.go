@@ -29,7 +29,8 @@ type Replica struct {
 	EstimatedBytes int64     `json:"estimated_bytes,omitempty"` // space of all snapshots together
 	Progress       *Run      `json:"progress,omitempty"`        // the active run
 
-	Relayed bool `json:"relayed,omitempty"` // its source forwards a replica
+	Relayed    bool `json:"relayed,omitempty"`    // its source forwards a replica
+	Unverified bool `json:"unverified,omitempty"` // as in Copy
 
 	MassChange   MassChange `json:"mass_change,omitzero"`    // the earliest that is not acknowledged
 	Guard        string     `json:"guard,omitempty"`         // as in SetGuard; empty if its grant decides

@@ -11,7 +11,7 @@ import (
 )
 
 // CopyNote describes a copy apart from its place and age. It is empty for an
-// intact, current copy that was never verified.
+// intact, current copy that was never verified, unless it continues that of another tool.
 func CopyNote(c control.Copy, now time.Time) string {
 	var notes []string
 	if c.State != control.CopyIntact {
@@ -24,7 +24,9 @@ func CopyNote(c control.Copy, now time.Time) string {
 	} else if c.Offline {
 		notes = append(notes, "offline, last seen "+control.Ago(now.Sub(c.SeenAt)))
 	}
-	if c.State == control.CopyIntact && !c.VerifiedAt.IsZero() {
+	if c.Unverified {
+		notes = append(notes, "not verified yet")
+	} else if c.State == control.CopyIntact && !c.VerifiedAt.IsZero() {
 		notes = append(notes, "verified "+control.Ago(now.Sub(c.VerifiedAt)))
 	}
 	return strings.Join(notes, ", ")

@@ -192,6 +192,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
 		Catalog: s.Catalog, Runs: a.Runs, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
 		Expected: expected, Guard: s.Guard, Gate: gate, Inventory: s.Inventory, Ended: a.Ended,
+		Inherited: func() { s.Verify.NoteInherited() }, // it is built later
 	})
 	s.Holders = places.New(places.Deps{
 		Limits: a.Limits, StartReturn: s.Source.StartReturn, ForecastInPool: s.Target.Forecast, ForecastInVault: s.VaultJobs.Forecast,

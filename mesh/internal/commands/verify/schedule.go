@@ -30,6 +30,10 @@ func (svc *Service) StartDue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(all.Items, svc.isInheritedAndDue) { // as after a restart
+		svc.NoteInherited()
+		return nil
+	}
 	due := seq.Filter(all.Items, svc.isDue)
 	if len(due) == 0 {
 		svc.waitingSince = time.Time{}

@@ -66,13 +66,17 @@ type Service struct {
 
 	reading atomic.Int64 // snapshots being read for targets
 
+	inherited chan struct{} // see NoteInherited
+
 	// Used only by StartDue.
 	waitingSince time.Time                         // since when a verification has been due
 	recheckedAt  map[inventory.ReplicaID]time.Time // when a damaged source was last checked for recovery
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d, recheckedAt: map[inventory.ReplicaID]time.Time{}} }
+func New(d Deps) *Service {
+	return &Service{Deps: d, inherited: make(chan struct{}, 1), recheckedAt: map[inventory.ReplicaID]time.Time{}}
+}
 
 // Start starts to compare a replica and its parts with their source. If restored is set, it compares
 // temporary restores instead.
@@ -397,6 +401,7 @@ func (svc *Service) record(r inventory.Replica, found []digest.Difference, resto
 		} else if record.MayBeDamaged(committed) {
 			record.DamagedUntil = committed.Add(-time.Microsecond)
 		}
+		record.VerifiedForeign = r.Newest().Foreign
 		record.Repairable = repairUnreadable.canRepair(found)
 		if onSource > 0 {
 			record.DamagedSource = r.Newest().ShareUUID

@@ -59,6 +59,7 @@ type Copy struct {
 	SourceDamaged bool          `json:"source_damaged,omitempty"` // verification could not read the source
 	Inherited     bool          `json:"inherited,omitempty"`      // its source was replaced and has sent nothing since
 	Archived      bool          `json:"archived,omitempty"`       // it is Inherited, and the replaced source had archived its task
+	Unverified    bool          `json:"unverified,omitempty"`     // see Replica.IsUnverified
 	Promotion     Promotion     `json:"promotion,omitzero"`
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
 

@@ -37,6 +37,12 @@ type Replica struct {
 // Newest returns the snapshot that was committed last.
 func (r Replica) Newest() receive.Received { return r.Snapshots[len(r.Snapshots)-1] }
 
+// IsUnverified reports whether the newest snapshot has data from another tool's copy that no verification has read.
+func (r Replica) IsUnverified() bool {
+	foreign := r.Newest().Foreign
+	return !foreign.IsZero() && foreign != r.Record.VerifiedForeign && r.Promoted == nil
+}
+
 // ShareName returns the present name of the share, as of the last run.
 func (r Replica) ShareName() string { return cmp.Or(r.Label.Name, r.Newest().SetPath, r.Share) }
 
@@ -234,6 +240,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: r.Alarms, MassChange: r.MassChange, Repairable: r.Record.Repairable, StoredOn: r.Pool.StoredOn,
+		Unverified: r.IsUnverified(),
 	}
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setNewest(newest.Snapshot)

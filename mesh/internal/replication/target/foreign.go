@@ -55,6 +55,32 @@ func (r *receiving) buildsOnForeign() bool {
 	return slices.ContainsFunc(r.own, func(s btrfs.Snapshot) bool { return s.Foreign && s.Origin == r.begin.Parent })
 }
 
+// unverifiedForeign returns the receive.Subject.Foreign of the run. It is committed with the snapshot, so no crash can lose it.
+func (r *receiving) unverifiedForeign() (btrfs.UUID, error) {
+	if r.isExpected() { // the replica of a restore is temporary
+		return btrfs.UUID{}, nil
+	}
+	if r.buildsOnForeign() {
+		return r.begin.Parent, nil
+	}
+	var inherited btrfs.UUID
+	for _, s := range r.replica.Snapshots {
+		if s.Snapshot == r.begin.Parent {
+			inherited = s.Foreign
+		}
+	}
+	if inherited.IsZero() {
+		return inherited, nil
+	}
+	return state.Read(r.svc.Store, func(tx *state.Tx) (btrfs.UUID, error) {
+		known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+		if known.VerifiedForeign == inherited {
+			return btrfs.UUID{}, err
+		}
+		return inherited, err
+	})
+}
+
 // mayBuildOn reports whether the source may use a snapshot of another replica as a parent. That lets it
 // read the snapshot, so it must be the source's own, or of a share that its owner also sends to the source.
 func (r *receiving) mayBuildOn(replica receive.Replica, s receive.Received) bool {

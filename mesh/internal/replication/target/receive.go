@@ -42,6 +42,7 @@ type receiving struct {
 	begin   wire.Begin          // zero before it is known
 	from    sendstream.Position // where the source begins its stream
 	room    pools.Room          // the space available when the run was accepted
+	foreign btrfs.UUID          // the receive.Subject.Foreign of the received snapshot
 
 	relatives []relative // see findRelatives
 }
@@ -77,6 +78,9 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 		if err := r.prune(ctx); err != nil { // after Ended, so that the next run need not wait
 			svc.Log.Warn("replica not pruned", "task", r.offer.Task, "share", r.offer.Share, "err", err)
 		}
+	}
+	if err == nil && !r.foreign.IsZero() {
+		svc.Inherited()
 	}
 }
 
@@ -301,10 +305,15 @@ func (r *receiving) receive(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { r.interrupt(ctx) })()
 	b := r.begin
 	data := io.MultiReader(r.in, atEnd(r.run.AllSent)) // marks the start of the commit
+	foreign, err := r.unverifiedForeign()
+	if err != nil {
+		return err
+	}
+	r.foreign = foreign
 	about := receive.Subject{
 		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
 		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
-		Lineage: r.offer.Lineage, Guarded: !r.isExpected(),
+		Lineage: r.offer.Lineage, Guarded: !r.isExpected(), Foreign: foreign,
 		Set: r.offer.Set, SetPath: r.offer.SetPath, Provenance: b.Provenance, Arrived: r.svc.Now(),
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
@@ -385,7 +394,7 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
 		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
 		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt,
-		RestoredAt: known.RestoredAt, FirstReceived: known.FirstReceived,
+		RestoredAt: known.RestoredAt, FirstReceived: known.FirstReceived, VerifiedForeign: known.VerifiedForeign,
 		Damaged: damaged, Repairable: damaged && known.Repairable, DamagedUntil: known.DamagedUntil,
 		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
 	})

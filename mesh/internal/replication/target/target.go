@@ -45,6 +45,8 @@ type Deps struct {
 	Inventory *inventory.Service
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
+	// Inherited is called after a run has left data of another tool in a replica, and the guard has reviewed it.
+	Inherited func()
 }
 
 // Service receives the runs of other appliances. It is safe for concurrent use.

@@ -107,6 +107,7 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 			Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Replica: c.Address, State: string(c.State),
 			Late: c.Lateness != health.OK, Offline: c.Offline, SeenAt: c.ObservedAt, VerifiedAt: c.VerifiedAt, OldestAt: c.OldestAt,
 			Stopped: c.Stopped, Ignore: string(c.Ignored.Patterns), IgnoreCaches: c.Ignored.Caches, IgnoredUncopied: c.IgnoredUncopied,
+			Unverified: c.Unverified,
 		}
 		if c.Away {
 			one.Away = true

@@ -32,7 +32,7 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget, EstimatedBytes: r.Usage(),
 		LastReceivedAt: newest.Received, VerifiedAt: r.Record.VerifiedAt, RestoredAt: r.Record.RestoredAt,
 		MassChange: control.MassChange(r.MassChange), Relayed: writer.Kind == lifecycle.Relay,
-		RoutineFiles: r.Routine.Limit(),
+		RoutineFiles: r.Routine.Limit(), Unverified: c.Unverified,
 	}
 	if r.ID.Source == svc.Me {
 		shown.RoutineFiles = writer.Routine.Limit()
