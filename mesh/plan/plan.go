@@ -27,7 +27,7 @@ type View struct {
 	ServiceOn  bool           // replication is enabled on this appliance
 	Tasks      []Task         // names are unique
 	MaxRunning int            // runs at once; 0: no limit
-	MaxPerPeer int            // runs at once to one appliance; 0: no limit
+	MaxPerPeer int            // runs at once to one appliance or local place; 0: no limit
 	MaxPerPool int            // runs at once from one pool; 0: no limit
 	Zone       *time.Location // time zone of windows and calendars; nil means UTC
 }

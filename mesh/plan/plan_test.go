@@ -196,7 +196,8 @@ func (v View) sharing(t Task) map[int]func(Task) bool {
 	}
 }
 
-// A start may exceed a limit only by one, and only if it is short and all other runs are long.
+// A start may exceed a limit only if it is short and all other runs are long, or if its place is idle and slow runs hold all
+// slots. A place exceeds its own limit by at most one, and the others exceed twice theirs by at most one.
 func TestPlan_RespectsLimits(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := views().Draw(rt, "view")
@@ -206,18 +207,27 @@ func TestPlan_RespectsLimits(t *testing.T) {
 				continue
 			}
 			task := v.named(s.Task)
-			for limit, counts := range v.sharing(task) {
-				limit %= 1000
-				n, long := 0, 0
+			for key, counts := range v.sharing(task) {
+				limit := key % 1000
+				ceiling := 2 * limit
+				if isOfPlace := key/1000 == 1; isOfPlace {
+					ceiling = limit
+				}
+				n, long, slow := 0, 0, 0
 				for _, o := range running {
 					if counts(o) {
 						n++
 						if o.long(noon) {
 							long++
 						}
+						if o.Running && noon.Sub(o.LastStart) > LongRun {
+							slow++
+						}
 					}
 				}
-				if limit > 0 && n >= limit && (task.long(noon) || n > limit || long < n) {
+				isPlaceIdle := !slices.ContainsFunc(running, func(o Task) bool { return o.Peer == task.Peer })
+				isExempt := isPlaceIdle && slow >= limit && n < ceiling
+				if limit > 0 && n >= limit && !isExempt && (task.long(noon) || n > ceiling || long < n) {
 					rt.Errorf("starts %s beside %d runs, %d of them long, where %d are allowed", s.Task, n, long, limit)
 				}
 			}

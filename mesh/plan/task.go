@@ -24,6 +24,7 @@ type Task struct {
 	ShareUUID             btrfs.UUID
 	Peer                  certs.ID
 	PeerName              string
+	LocalPlace            string // the target pool or vault, if it belongs to this appliance; it then has slots of its own
 	Every                 time.Duration
 	Enabled               bool
 	Running               bool   // a run is in progress

@@ -15,8 +15,8 @@ import (
 	"btrmesh/state"
 )
 
-// Limits on concurrent runs: in total, to one target, and from one pool. plan.Plan allows one
-// more short run for each.
+// Limits on concurrent runs: in total, to one place, and from one pool. plan.Plan allows one
+// more short run for each, and one run for a place that waits for slow ones.
 const (
 	maxRunning = 4
 	MaxPerPeer = 2
@@ -164,6 +164,9 @@ func (svc *Service) view(tasks *roster) (plan.View, error) {
 		}
 		t := entry.task
 		t.PeerName, t.PeerRemoved, t.PeerBack, t.PoolProblem = r.peerName, r.peerRemoved, r.peerBack, r.obstacle
+		if entry.route.target == svc.Me {
+			t.LocalPlace = entry.route.targetPool
+		}
 		t.PeerOffline = r.peerOffline
 		t.Away = r.away
 		t.Stuck = r.obstacle != "" || r.away || r.silent || waiting[t.Name]
