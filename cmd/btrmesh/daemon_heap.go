@@ -15,6 +15,9 @@ const (
 	largeHeapBytes   = 80 << 20
 	smallHeapPercent = 100
 	largeHeapPercent = 40
+
+	hugeHeapBytes   = 160 << 20 // of several runs to vaults
+	hugeHeapPercent = 15
 )
 
 // limitHeapGrowth adjusts the collector's target after each collection, until ctx is done. GOGC takes precedence.
@@ -23,7 +26,10 @@ func limitHeapGrowth(ctx context.Context) {
 		return
 	}
 	percent := smallHeapPercent
-	if readGCMetric("/gc/heap/live:bytes") >= largeHeapBytes {
+	switch live := readGCMetric("/gc/heap/live:bytes"); {
+	case live >= hugeHeapBytes:
+		percent = hugeHeapPercent
+	case live >= largeHeapBytes:
 		percent = largeHeapPercent
 	}
 	if readGCMetric("/gc/gogc:percent") != uint64(percent) { // a change stops all goroutines briefly

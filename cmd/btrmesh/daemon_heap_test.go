@@ -23,6 +23,9 @@ func TestLimitHeapGrowth_FollowsTheLiveHeap(t *testing.T) {
 	limitHeapGrowth(t.Context())
 	buffer := make([]byte, largeHeapBytes)
 	wantPercent(largeHeapPercent)
+	more := make([]byte, hugeHeapBytes)
+	wantPercent(hugeHeapPercent)
+	runtime.KeepAlive(more)
 	runtime.KeepAlive(buffer)
 	wantPercent(smallHeapPercent)
 }

@@ -25,10 +25,19 @@ var buffers sync.Pool
 func bufferOf(size int) *[]byte {
 	buf, isReused := buffers.Get().(*[]byte)
 	if !isReused || cap(*buf) < size {
-		return new(make([]byte, size))
+		return new(make([]byte, size, roomFor(size)))
 	}
 	*buf = (*buf)[:size]
 	return buf
+}
+
+// roomFor returns the capacity of a buffer. Full packs differ in size, and must all fit the same one.
+func roomFor(size int) int {
+	const packRoom = 16 << 20
+	if size > packRoom/2 {
+		return max(size, packRoom)
+	}
+	return size
 }
 
 // Run calls work, which makes system calls on the disk. After an error, work may still be running.

@@ -60,6 +60,7 @@ type Repository struct {
 	snapshots snapshotMemo
 	options   Options
 	rounds    rounds
+	transit   transit
 	strays    atomic.Pointer[strays] // the last that a session has read
 }
 
@@ -76,6 +77,7 @@ func newRepository(
 	id.save(local)
 	health := loadHealth(local, key)
 	return &Repository{
+		transit:  make(transit, parallelUploads),
 		store:    store,
 		identity: id,
 		password: password,

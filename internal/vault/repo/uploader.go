@@ -45,7 +45,7 @@ type uploader struct {
 
 func newUploader(s *Reader) *uploader {
 	return &uploader{
-		session: s, queue: make(chan *outgoingPack), buffers: make(bufferPool, parallelUploads),
+		session: s, queue: make(chan *outgoingPack), buffers: make(bufferPool, 1),
 		window: semaphore.NewWeighted(maxUnindexedBytes), turn: newTurn(),
 	}
 }
@@ -85,6 +85,7 @@ func (u *uploader) serve(ctx context.Context) {
 		select {
 		case pack := <-u.queue:
 			stored, err := u.upload(ctx, pack)
+			u.session.repo.transit.leave(&pack.packer)
 			if err != nil {
 				u.finish(ctx, pack, err)
 				continue
@@ -112,16 +113,43 @@ func (u *uploader) newPack(ctx context.Context, kind format.BlobType) *outgoingP
 }
 
 func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
+	transit := u.session.repo.transit
+	if isLarge(&pack.packer) {
+		if err := offer(ctx, u, transit, struct{}{}); err != nil {
+			return err
+		}
+	}
+	if err := offer(ctx, u, u.queue, pack); err != nil {
+		transit.leave(&pack.packer)
+		return err
+	}
+	u.hasBegun = true
+	u.sent = append(slices.DeleteFunc(u.sent, (*outgoingPack).hasEnded), pack)
+	return nil
+}
+
+// offer sends a value, unless ctx or the session of u ends first.
+func offer[T any](ctx context.Context, u *uploader, to chan<- T, value T) error {
 	select {
-	case u.queue <- pack:
+	case to <- value:
+		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-u.session.done:
 		return u.stopped()
 	}
-	u.hasBegun = true
-	u.sent = append(slices.DeleteFunc(u.sent, (*outgoingPack).hasEnded), pack)
-	return nil
+}
+
+// transit has an element for each large pack that any Writer of a repository is uploading. They share one disk or link, so
+// further uploads would only take memory.
+type transit chan struct{}
+
+func isLarge(p *packer) bool { return p.size > smallBuffer }
+
+func (t transit) leave(p *packer) {
+	if isLarge(p) {
+		<-t
+	}
 }
 
 func (p *outgoingPack) hasEnded() bool {
