@@ -34,6 +34,11 @@ type appliance struct {
 func (g *workspace) startAppliance(
 	ctx context.Context, name, program string, at endpoint, pool *volume,
 ) (*appliance, error) {
+	return g.startApplianceAt(ctx, name, program, at, pool.pool.Path())
+}
+
+// startApplianceAt is like startAppliance for the mount point of a pool.
+func (g *workspace) startApplianceAt(ctx context.Context, name, program string, at endpoint, pool string) (*appliance, error) {
 	dir, err := os.MkdirTemp(g.dir, name+"-")
 	if err != nil {
 		return nil, err
@@ -43,7 +48,7 @@ func (g *workspace) startAppliance(
 		Name:    name,
 		Dir:     dir,
 		Listen:  at.address + ":7945",
-		Pools:   []string{poolName + "=" + pool.pool.Path()},
+		Pools:   []string{poolName + "=" + pool},
 		Flags:   []string{"--discover", "off"},
 		Wrapper: at.netns.wrapper(),
 	}
@@ -52,7 +57,7 @@ func (g *workspace) startAppliance(
 		return nil, err
 	}
 	client := control.NewClient(config.Socket(), time.Minute)
-	return &appliance{name: name, endpoint: at, pool: pool.pool.Path(), config: config, process: process, client: client}, nil
+	return &appliance{name: name, endpoint: at, pool: pool, config: config, process: process, client: client}, nil
 }
 
 func (a *appliance) pid() int { return a.process.PID() }

@@ -66,6 +66,11 @@ func TestWANFanoutAndRound_CleanUp(t *testing.T) {
 	wantRows(t, "round -runs 1 -scale 0.04", "\nbtrbk ", "\nbtrmesh sync ")
 }
 
+//test:long
+func TestDisks_CleansUp(t *testing.T) {
+	wantRows(t, "disks -runs 1 -scale 0.01 -only household", " of restic", " of scrub", " of one after the other", "longest read")
+}
+
 // wantRows runs a benchmark and checks that it prints the rows and cleans up.
 func wantRows(t *testing.T, line string, rows ...string) {
 	t.Helper()

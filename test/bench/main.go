@@ -6,6 +6,7 @@
 //	sudo go run ./test/bench round       50 shares of which 5 changed, versus btrbk
 //	sudo go run ./test/bench wan         the same over a lossy, high-latency link
 //	sudo go run ./test/bench vault       a vault on a server with 50 ms per request, versus restic
+//	sudo go run ./test/bench disks       copies and verification on modelled spinning disks, versus restic and scrub
 //	sudo go run ./test/bench delta       traffic for rewritten files, versus rsync
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
 //	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
@@ -36,7 +37,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|vault|wan|delta|fanout|growth|large|policy|idle|starve " +
+		const synopsis = "usage: bench receive|transfer|round|vault|disks|wan|delta|fanout|growth|large|policy|idle|starve " +
 			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
@@ -75,6 +76,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchTransfer
 	case "vault":
 		return benchVault
+	case "disks":
+		return benchDisks
 	case "round":
 		return benchRound
 	case "wan":
@@ -119,7 +122,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f := flag.NewFlagSet("bench "+args[0], flag.ContinueOnError)
 	f.SetOutput(stderr)
 	runs := 5
-	if args[0] == "large" {
+	if args[0] == "large" || args[0] == "disks" {
 		runs = 3
 	}
 	f.IntVar(&o.runs, "runs", runs, "measure everything `N` times")
@@ -127,7 +130,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: GOROOT)")
-	if !slices.Contains([]string{"receive", "growth", "large", "delta", "round", "vault", "policy", "idle", "starve"}, args[0]) {
+	if !slices.Contains([]string{"receive", "growth", "large", "delta", "round", "vault", "disks", "policy", "idle", "starve"}, args[0]) {
 		f.BoolVar(&o.ssh, "ssh", true, "also measure ssh")
 	}
 	if args[0] == "transfer" || args[0] == "round" {
@@ -135,6 +138,9 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	}
 	if args[0] == "transfer" {
 		f.StringVar(&o.release, "release", "", "also measure the btrmesh of `COMMIT`")
+	}
+	if args[0] == "disks" {
+		f.StringVar(&o.release, "release", "", "measure the btrmesh of `COMMIT` instead")
 	}
 	if args[0] == "idle" {
 		o.idle.register(f)
