@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"os"
 	"sync"
 	"time"
@@ -12,42 +11,23 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/internal/snapshot/readahead"
 )
 
-// readahead loads file data into the page cache ahead of a send and evicts it afterwards. It
-// follows tree order, as the send does. A wrong prediction only costs time, because the send reads
-// any uncached data itself.
-//
-// SEND reads synchronously on one thread. On its own, it never queues two disk requests, and it
-// sleeps once for every small file. It uses the snapshot's page cache, which readers of the share
-// do not fill.
-type readahead struct {
-	snapshot *os.File
-	tree     uint64 // subvolume ID of snapshot
-	since    uint64 // first transaction after the parent; 0 for a full send
-	sent     *progress
+// SEND reads synchronously on one thread. On its own, it never queues two disk requests, and it sleeps once for every small
+// file. So its data is loaded ahead of it, in tree order, and evicted behind it. It uses the snapshot's page cache, which
+// readers of the share do not fill.
 
-	queue []fileRange // prefetched ranges that are not yet sent
-	bytes int64       // total length of the ranges in queue
-
-	path  string // last path seen in an incremental stream
-	inode uint64 // inode at path; 0 if the snapshot has no such path
-}
-
-// fileRange is a byte range of a file. Consecutive ranges of one file share a descriptor.
+// fileRange is a byte range of a file.
 type fileRange struct {
 	inode          uint64
 	created        uint64 // transaction that created the inode
 	offset, length int64
-	fd             int
 }
 
-// Readahead limits.
-const (
-	maxAheadBytes  = 32 << 20
-	maxAheadRanges = 512
-	maxRangeBytes  = 1 << 20 // bytes read at once
-)
+// sendJobBytes is the amount of a large file that is evicted at once.
+const sendJobBytes = 1 << 20
 
 // dataFinder picks the ranges that SEND reads through the page cache from tree items, which must come in key order.
 type dataFinder struct {
@@ -77,12 +57,19 @@ func (f *dataFinder) next(it item) (fileRange, bool) {
 // prefetchesFromSurvey reports whether the survey is likely to be short enough to wait for.
 func (s *sendPlan) prefetchesFromSurvey() bool { return s.parent.ID != 0 && s.surveyFollowsChange() }
 
-// prefetch stays ahead of the send until ctx is cancelled, which the caller must do when the send ends.
+// prefetch stays ahead of the send until ctx is cancelled, which the caller must do when the send ends. A failure only costs
+// time, because the send reads any uncached data itself.
 func (s *sendPlan) prefetch(ctx context.Context, sent *progress) {
-	ahead := &readahead{snapshot: s.snapshot, tree: s.sub.ID, since: s.since(), sent: sent}
-	defer ahead.close()
-	_ = s.eachExtent(ctx, func(extent fileRange) error { return ahead.add(ctx, extent) }) // a failure only costs time
-	<-ctx.Done()                                                                          // keep the prefetched data
+	at := &sendPosition{snapshot: s.snapshot, since: s.since(), sent: sent}
+	options := readahead.ByInode()
+	options.TrustsCache = true
+	_ = readahead.Run(ctx, options, func(ctx context.Context, queue *readahead.Queue[descriptor]) error {
+		ahead := &sendAhead{plan: s, queue: queue, position: at}
+		if err := s.eachExtent(ctx, func(extent fileRange) error { return ahead.add(ctx, extent) }); err != nil {
+			return err
+		}
+		return ahead.submit(ctx, false)
+	})
 }
 
 // eachExtent visits the ranges that SEND will read, in its order.
@@ -111,82 +98,111 @@ func (s *sendPlan) eachExtent(ctx context.Context, visit func(fileRange) error) 
 	return nil
 }
 
-// add prefetches an extent, blocking while the queue is full.
-func (r *readahead) add(ctx context.Context, extent fileRange) error {
-	for end := extent.offset + extent.length; extent.offset < end; extent.offset += maxRangeBytes {
-		extent.length = min(maxRangeBytes, end-extent.offset)
-		if err := r.read(ctx, extent); err != nil {
-			return err
+// sendAhead turns extents into jobs, each of which lasts until the send has passed its data.
+type sendAhead struct {
+	plan     *sendPlan
+	queue    *readahead.Queue[descriptor]
+	position *sendPosition
+
+	file   fileRange // any extent of the file that ranges belong to
+	ranges []inodes.Range
+	bytes  int64
+}
+
+func (a *sendAhead) add(ctx context.Context, extent fileRange) error {
+	end := extent.offset + extent.length
+	for at := extent.offset; at < end; at += sendJobBytes {
+		isSameFile := extent.inode == a.file.inode
+		if !isSameFile || a.bytes >= sendJobBytes {
+			if err := a.submit(ctx, isSameFile); err != nil {
+				return err
+			}
 		}
+		piece := inodes.Range{Start: at, End: min(at+sendJobBytes, end)}
+		a.file = extent
+		a.ranges = inodes.Append(a.ranges, piece)
+		a.bytes += piece.Len()
 	}
 	return nil
 }
 
-func (r *readahead) read(ctx context.Context, p fileRange) error {
-	const pollEvery, pollDelay = 16, 5 * time.Millisecond // a poll costs about as much as a small file
-	if len(r.queue)%pollEvery == 0 {
-		r.evictBefore(r.position())
+// submit queues the collected ranges.
+func (a *sendAhead) submit(ctx context.Context, isContinued bool) error {
+	if len(a.ranges) == 0 {
+		return nil
 	}
-	for r.bytes >= maxAheadBytes || len(r.queue) >= maxAheadRanges {
+	file := a.file
+	end := a.ranges[len(a.ranges)-1].End
+	job := readahead.Job[descriptor]{
+		Inode: file.inode, Ranges: a.ranges, IsContinued: isContinued,
+		Open: func() (descriptor, error) {
+			fd, err := openInode(a.plan.snapshot, a.plan.sub.ID, file.inode, file.created, unix.O_RDONLY)
+			return descriptor(fd), err
+		},
+		Do: func(func() (descriptor, error)) error { return a.position.await(ctx, file.inode, end) },
+	}
+	a.ranges = nil
+	a.bytes = 0
+	return a.queue.Add(ctx, job)
+}
+
+// descriptor is a file that only receives advice. It is cheaper than an os.File.
+type descriptor int
+
+func (d descriptor) Fd() uintptr  { return uintptr(d) }
+func (d descriptor) Close() error { return unix.Close(int(d)) }
+
+// sendPosition follows a send through the files of its snapshot. It is for one goroutine.
+type sendPosition struct {
+	snapshot *os.File
+	since    uint64 // first transaction after the parent; 0 for a full send
+	sent     *progress
+
+	inode  uint64 // the last result of poll
+	offset int64
+
+	path        string // last path seen in an incremental stream
+	inodeOfPath uint64 // 0 if the snapshot has no such path
+}
+
+// await blocks until the send has passed an offset of an inode.
+func (p *sendPosition) await(ctx context.Context, inode uint64, offset int64) error {
+	const pollDelay = 5 * time.Millisecond
+	hasPassed := func() bool { return p.inode > inode || (p.inode == inode && p.offset >= offset) }
+	for !hasPassed() { // a poll costs about as much as a small file
+		p.inode, p.offset = p.poll()
+		if hasPassed() {
+			break
+		}
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(pollDelay):
-			r.evictBefore(r.position())
 		}
 	}
-	if n := len(r.queue); n > 0 && r.queue[n-1].inode == p.inode {
-		p.fd = r.queue[n-1].fd
-	} else {
-		var err error
-		if p.fd, err = openInode(r.snapshot, r.tree, p.inode, p.created, unix.O_RDONLY); err != nil {
-			return err
-		}
-	}
-	_ = unix.Fadvise(p.fd, p.offset, p.length, unix.FADV_WILLNEED) // asynchronous
-	r.queue, r.bytes = append(r.queue, p), r.bytes+p.length
 	return nil
 }
 
-// position returns the inode and offset that the send has reached. The stream has inode numbers
+// poll returns the inode and offset that the send has reached. The stream has inode numbers
 // only for new files. Other files are looked up by their path on the receiver, which may not match
 // the snapshot until later renames; the inode is then 0.
-func (r *readahead) position() (inode uint64, offset int64) {
-	created, path, end := r.sent.last()
-	if r.since == 0 || path == "" {
+func (p *sendPosition) poll() (inode uint64, offset int64) {
+	created, path, end := p.sent.last()
+	if p.since == 0 || path == "" {
 		return created, end
 	}
-	if path != r.path {
-		r.path, r.inode = path, 0
-		if f, err := openBeneath(r.snapshot, path, unix.O_PATH, 0); err == nil {
+	if path != p.path {
+		p.path = path
+		p.inodeOfPath = 0
+		if f, err := openBeneath(p.snapshot, path, unix.O_PATH, 0); err == nil {
 			var st unix.Stat_t
 			_ = unix.Fstat(int(f.Fd()), &st) // cannot fail for an open file
-			r.inode = st.Ino
+			p.inodeOfPath = st.Ino
 			_ = f.Close()
 		}
 	}
-	return r.inode, end
+	return p.inodeOfPath, end
 }
-
-// evictBefore evicts the queued ranges that precede the given inode and offset.
-func (r *readahead) evictBefore(inode uint64, offset int64) {
-	for len(r.queue) > 0 {
-		p := r.queue[0]
-		if p.inode > inode || p.inode == inode && p.offset+p.length > offset {
-			return
-		}
-		r.queue, r.bytes = r.queue[1:], r.bytes-p.length
-		if len(r.queue) > 0 && r.queue[0].fd == p.fd {
-			_ = unix.Fadvise(p.fd, p.offset, p.length, unix.FADV_DONTNEED)
-			continue
-		}
-		_ = unix.Fadvise(p.fd, 0, 0, unix.FADV_DONTNEED) // includes the kernel's own readahead
-		_ = unix.Close(p.fd)
-	}
-}
-
-// close evicts all queued ranges. Pages with reads in flight may stay cached.
-func (r *readahead) close() { r.evictBefore(math.MaxUint64, 0) }
 
 // progress tracks the position of a send by observing its stream. SEND visits inodes, and the data
 // within each, in ascending order. progress is safe for concurrent use.

@@ -85,6 +85,7 @@ func (s *inodeSource) List(dir uint64) ([]inodes.Entry, error) {
 type inlineFile struct{ *bytes.Reader }
 
 func (inlineFile) Close() error { return nil }
+func (inlineFile) Fd() uintptr  { return inodes.NoDescriptor }
 
 func (s *inodeSource) Open(file inodes.Inode) (inodes.File, error) {
 	if file.Inline != nil {
@@ -95,7 +96,6 @@ func (s *inodeSource) Open(file inodes.Inode) (inodes.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = unix.Fadvise(int(opened.Fd()), 0, 0, unix.FADV_DONTNEED) // only advice
 	return opened, nil
 }
 

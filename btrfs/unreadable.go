@@ -31,7 +31,7 @@ func (e *UnreadableError) Unwrap() error { return unix.EIO }
 // stream's data from the position reached, where the first extent is usually the damaged one. Renames
 // can make that position wrong, so the search wraps around.
 func (s *sendPlan) explainEIO(ctx context.Context, sent *progress) error {
-	inode, _ := (&readahead{snapshot: s.snapshot, since: s.since(), sent: sent}).position()
+	inode, _ := (&sendPosition{snapshot: s.snapshot, since: s.since(), sent: sent}).poll()
 	err := s.readFiles(ctx, inode, lastFreeID)
 	if err == nil {
 		err = s.readFiles(ctx, 0, inode)

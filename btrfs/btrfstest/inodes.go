@@ -142,6 +142,7 @@ func (s *fakeSource) List(dir uint64) ([]inodes.Entry, error) {
 type fakeReader struct{ *strings.Reader }
 
 func (fakeReader) Close() error { return nil }
+func (fakeReader) Fd() uintptr  { return inodes.NoDescriptor }
 
 func (s *fakeSource) Open(file inodes.Inode) (inodes.File, error) {
 	return fakeReader{strings.NewReader(s.now.files[file.Number].content)}, nil

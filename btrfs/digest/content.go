@@ -12,15 +12,15 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sys/unix"
 
-	"btrmesh/btrfs"
 	"btrmesh/btrfs/internal/property"
 )
 
-// content returns the hash of a file's data or of a symlink's target, or a device's number.
-func (t *Tree) content(ctx context.Context, dir *os.File, name string, st *unix.Stat_t, buf []byte) (uint64, error) {
+// statBlockSize is the unit of Stat_t.Blocks, in bytes.
+const statBlockSize = 512
+
+// specialContent returns the hash of a symlink's target, or a device's number.
+func specialContent(dir *os.File, name string, st *unix.Stat_t) (uint64, error) {
 	switch st.Mode & unix.S_IFMT {
-	case unix.S_IFREG:
-		return t.file(ctx, dir, name, st, buf)
 	case unix.S_IFLNK:
 		text := make([]byte, unix.PathMax)
 		n, err := unix.Readlinkat(int(dir.Fd()), name, text)
@@ -33,21 +33,9 @@ func (t *Tree) content(ctx context.Context, dir *os.File, name string, st *unix.
 
 // file sums the hashes of a file's pieces, each combined with its offset. All-zero pieces add
 // nothing to the sum, so holes need not be read.
-func (t *Tree) file(ctx context.Context, dir *os.File, name string, st *unix.Stat_t, buf []byte) (uint64, error) {
-	if st.Size == 0 {
-		return 0, nil
-	}
-	f, err := btrfs.OpenBeneath(dir, name, unix.O_RDONLY|unix.O_NOFOLLOW)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close() //nolint:errcheck // opened for reading
-	// Pages that are still cached from the transfer would hide damage on the disk.
-	if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
-		return 0, err
-	}
+func (t *Tree) file(ctx context.Context, f *os.File, size, allocated int64, buf []byte) (uint64, error) {
 	var sum uint64
-	for at, err := range dataPieces(f, st) {
+	for at, err := range dataPieces(f, size, allocated) {
 		var n uint64
 		if err == nil {
 			n, err = t.piece(ctx, f, buf, at)
@@ -57,15 +45,14 @@ func (t *Tree) file(ctx context.Context, dir *os.File, name string, st *unix.Sta
 		}
 		sum += n
 	}
-	return sumOf(uint64(st.Size), sum), nil
+	return sumOf(uint64(size), sum), nil
 }
 
 // dataPieces yields the offsets of the pieces of f, skipping holes. It stops after an error.
-func dataPieces(f *os.File, st *unix.Stat_t) iter.Seq2[int64, error] {
-	const statBlockSize = 512
-	hasHoles := st.Blocks*statBlockSize < st.Size
+func dataPieces(f *os.File, size, allocated int64) iter.Seq2[int64, error] {
+	hasHoles := allocated < size
 	return func(yield func(int64, error) bool) {
-		for n := int64(0); n <= (st.Size-1)/piece; n++ {
+		for n := int64(0); n <= (size-1)/piece; n++ {
 			if hasHoles {
 				data, err := unix.Seek(int(f.Fd()), n*piece, unix.SEEK_DATA)
 				if errors.Is(err, unix.ENXIO) { // only a hole follows
@@ -84,14 +71,16 @@ func dataPieces(f *os.File, st *unix.Stat_t) iter.Seq2[int64, error] {
 	}
 }
 
-// piece hashes up to len(buf) bytes at the given offset and evicts them from the page cache.
+// piece hashes up to len(buf) bytes at the given offset.
 func (t *Tree) piece(ctx context.Context, f *os.File, buf []byte, at int64) (uint64, error) {
 	n, err := f.ReadAt(buf, at)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
 	}
-	_ = unix.Fadvise(int(f.Fd()), at, int64(n), unix.FADV_DONTNEED)
-	t.read.Add(int64(n))
+	if n == len(buf) { // a large file must not fill the cache before its job ends
+		_ = unix.Fadvise(int(f.Fd()), at, int64(n), unix.FADV_DONTNEED)
+	}
+	t.bytes.Add(int64(n))
 	if isZero(buf[:n]) {
 		return 0, t.limit.WaitN(ctx, n)
 	}

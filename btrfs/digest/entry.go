@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/internal/snapshot/readahead"
 )
 
 // Entry is the digest of one directory entry. A directory's metadata is in its own "." entry; its
@@ -52,53 +54,87 @@ func sumOf(a, b uint64) uint64 {
 	return xxhash.Sum64(buf[:])
 }
 
-// entry digests the named entry of dir, whose path is at, using buf for reads. It returns nil for
-// the stub of a nested subvolume.
-func (t *Tree) entry(ctx context.Context, dir *os.File, at, name string, buf []byte) (*Entry, error) {
-	e := &Entry{Name: name}
+// plan arranges to pass the digest of the named entry of dir, whose path is at, to done. The stub of a nested
+// subvolume has none.
+func (r *reading) plan(ctx context.Context, dir *os.File, at, name string, done func(Entry)) error {
+	e := Entry{Name: name}
 	var st unix.Stat_t
 	err := unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW)
-	if err == nil && t.isStub(&st) {
-		return nil, nil
+	if err == nil && r.isStub(&st) {
+		return nil
 	}
+	var hasData bool
 	if err == nil {
-		err = t.aspects(ctx, dir, path.Join(at, name), e, &st, buf)
+		hasData, err = r.aspects(dir, path.Join(at, name), &e, &st)
 	}
-	switch {
-	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
-	case isDamage(err):
-		e.Damaged = true
-	case err != nil:
-		return nil, fmt.Errorf("digest %q: %w", path.Join(at, name), err)
+	finish := func(err error) error {
+		if err != nil && !isDamage(err) {
+			return fmt.Errorf("digest %q: %w", path.Join(at, name), err)
+		}
+		e.Damaged = err != nil
+		done(e)
+		return nil
 	}
-	return e, nil
+	if !hasData {
+		return r.then(ctx, func() error { return finish(err) })
+	}
+	size := st.Size
+	allocated := st.Blocks * statBlockSize
+	return r.add(ctx, readahead.Job[*os.File]{
+		Inode: st.Ino, Ranges: []inodes.Range{{End: min(size, allocated)}},
+		Open: func() (*os.File, error) { return r.openFile(at, name) },
+		Do: func(open func() (*os.File, error)) error {
+			file, err := open()
+			if err == nil {
+				e.Aspects[content], err = r.file(ctx, file, size, allocated, r.buf)
+			}
+			return finish(err)
+		},
+	})
 }
 
-func (t *Tree) aspects(ctx context.Context, dir *os.File, at string, e *Entry, st *unix.Stat_t, buf []byte) (err error) {
+// openFile opens a regular file, even if only its directory has a path of a length that the kernel accepts.
+func (t *Tree) openFile(at, name string) (*os.File, error) {
+	const flags = unix.O_RDONLY | unix.O_NOFOLLOW
+	if joined := at + "/" + name; len(joined) < unix.PathMax {
+		return btrfs.OpenBeneath(t.root, joined, flags)
+	}
+	dir, err := t.openDir(at)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	return btrfs.OpenBeneath(dir, name, flags)
+}
+
+// aspects fills e, and reports whether the data of a regular file remains to be read.
+func (t *Tree) aspects(dir *os.File, at string, e *Entry, st *unix.Stat_t) (hasData bool, err error) {
 	sums := &e.Aspects
 	sums[kind] = uint64(st.Mode & unix.S_IFMT)
 	if sums[kind] == unix.S_IFDIR && e.Name != "." {
-		return nil
+		return false, nil
 	}
 	sums[mode] = uint64(st.Mode &^ unix.S_IFMT)
 	sums[owner] = uint64(st.Uid)<<32 | uint64(st.Gid)
 	sums[changed] = sumOf(uint64(st.Mtim.Sec), uint64(st.Mtim.Nsec))
 	if sums[attributes], err = sumAttributes(dir, e.Name); err != nil {
-		return err
+		return false, err
 	}
 	if st.Nlink > 1 && sums[kind] != unix.S_IFDIR {
 		first, err := t.names.of(t.root, st.Ino)
 		if err != nil {
-			return err
+			return false, err
 		}
 		sums[links] = xxhash.Sum64String(first)
 		if first != at {
-			return nil
+			return false, nil
 		}
 	}
-	sums[content], err = t.content(ctx, dir, e.Name, st, buf)
-	return err
+	if sums[kind] == unix.S_IFREG {
+		return st.Size > 0, nil
+	}
+	sums[content], err = specialContent(dir, e.Name, st)
+	return false, err
 }
 
 // maxNames is the capacity of the firstNames cache.

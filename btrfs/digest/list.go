@@ -7,9 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
@@ -34,40 +32,17 @@ func (t *Tree) Entries(ctx context.Context, at, from string, maxEntries int) ([]
 	if err != nil {
 		return nil, err
 	}
-	var mu sync.Mutex
 	var entries []Entry
-	g, ctx := errgroup.WithContext(ctx)
-	for _, name := range names.names() {
-		err := t.start(ctx, g, dir, at, name, func(e *Entry) {
-			mu.Lock()
-			defer mu.Unlock()
-			entries = append(entries, *e)
-		})
-		if err != nil {
-			break
+	err = t.read(ctx, func(ctx context.Context, r *reading) error {
+		for _, name := range names.names() {
+			if err := r.plan(ctx, dir, at, name, func(e Entry) { entries = append(entries, e) }); err != nil {
+				return err
+			}
 		}
-	}
-	err = g.Wait()
+		return nil
+	})
 	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return entries, err
-}
-
-// start waits for a free buffer, then digests the named entry in g and passes the result to done.
-func (t *Tree) start(ctx context.Context, g *errgroup.Group, dir *os.File, at, name string, done func(*Entry)) error {
-	select {
-	case buf := <-t.buffers:
-		g.Go(func() error {
-			defer func() { t.buffers <- buf }()
-			e, err := t.entry(ctx, dir, at, name, buf)
-			if e != nil {
-				done(e)
-			}
-			return err
-		})
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 func (t *Tree) openDir(at string) (*os.File, error) {

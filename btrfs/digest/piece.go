@@ -85,7 +85,7 @@ func (f *File) Piece(offset int64) (Piece, error) {
 // Pieces yields the pieces that are not holes. It stops after an error.
 func (f *File) Pieces(ctx context.Context) iter.Seq2[Piece, error] {
 	return func(yield func(Piece, error) bool) {
-		for offset, err := range dataPieces(f.file, &f.stat) {
+		for offset, err := range dataPieces(f.file, f.stat.Size, f.stat.Blocks*statBlockSize) {
 			var p Piece
 			if err = errors.Join(err, context.Cause(ctx)); err == nil {
 				p, err = f.Piece(offset)

@@ -11,33 +11,22 @@ import (
 	"btrmesh/btrfs"
 )
 
-const (
-	piece           = 256 << 10 // bytes of a file read at a time
-	concurrentReads = 16        // maximum number of entries being read at once
-)
+const piece = 256 << 10 // bytes of a file read at a time
 
 // Tree is a read-only subvolume to digest. It is safe for concurrent use.
 type Tree struct {
-	root    *os.File
-	stubs   uint64
-	limit   *rate.Limiter
-	buffers chan []byte // free read buffers, which limit concurrency
-	read    atomic.Int64
-	names   firstNames
+	root  *os.File
+	stubs uint64
+	limit *rate.Limiter
+	bytes atomic.Int64
+	names firstNames
 }
 
 // New returns a Tree for the subvolume root, which must stay open while the Tree is in use. For a
 // replica, stubs is the value recorded in its [btrmesh/btrfs/receive.Sidecar]. For a snapshot taken
 // locally it is 0.
 func New(root *os.File, stubs uint64) *Tree {
-	t := &Tree{
-		root: root, stubs: stubs, limit: rate.NewLimiter(rate.Inf, piece),
-		buffers: make(chan []byte, concurrentReads),
-	}
-	for range concurrentReads {
-		t.buffers <- make([]byte, piece)
-	}
-	return t
+	return &Tree{root: root, stubs: stubs, limit: rate.NewLimiter(rate.Inf, piece)}
 }
 
 // SetLimit limits the rate at which file content is read. Zero means no limit.
@@ -50,7 +39,7 @@ func (t *Tree) SetLimit(bytesPerSecond int64) {
 }
 
 // Read returns how many bytes of content were read so far. Holes are not read.
-func (t *Tree) Read() int64 { return t.read.Load() }
+func (t *Tree) Read() int64 { return t.bytes.Load() }
 
 // isStub reports whether st describes the placeholder directory of a nested subvolume.
 func (t *Tree) isStub(st *unix.Stat_t) bool {

@@ -2,18 +2,14 @@ package digest
 
 import (
 	"context"
+	"errors"
 	"iter"
-	"os"
 	"path"
 	"slices"
 	"strings"
-	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 )
-
-const readAheadDirs = 64 // how far the walk may run ahead of the oldest unfinished directory
 
 // Directory is the digest of a directory and its immediate entries.
 type Directory struct {
@@ -39,69 +35,35 @@ func splitPath(at string) []string {
 // other error, or cancellation of ctx, ends it.
 func (t *Tree) Directories(ctx context.Context, from string) iter.Seq2[Directory, error] {
 	return func(yield func(Directory, error) bool) {
-		ctx, stop := context.WithCancelCause(ctx)
-		w := walk{t, make(chan *pendingDir, readAheadDirs)}
-		go func() {
-			defer close(w.found)
-			if err := w.visit(ctx, ".", splitPath(from)); err != nil {
-				stop(err)
+		errUnwanted := errors.New("the iteration has ended")
+		found := func(d Directory) error {
+			if !yield(d, nil) {
+				return errUnwanted
 			}
-		}()
-		wanted := true
-		for r := range w.found {
-			if err := r.wait(); err != nil {
-				stop(err)
-			}
-			if ctx.Err() == nil && !yield(r.directory(), nil) {
-				wanted = false
-				stop(nil)
-			}
+			return nil
 		}
-		if wanted && ctx.Err() != nil {
-			yield(Directory{}, context.Cause(ctx))
+		err := t.read(ctx, func(ctx context.Context, r *reading) error { return (&walk{r, found}).visit(ctx, ".", splitPath(from)) })
+		if err != nil && !errors.Is(err, errUnwanted) {
+			yield(Directory{}, err)
 		}
-		stop(nil)
 	}
 }
 
-// walk traverses a tree. It sends a directory to found once the reads of all its entries have
-// started.
+// walk traverses a tree. It passes a directory to found once all its entries have been read.
 type walk struct {
-	tree  *Tree
-	found chan *pendingDir
+	*reading
+	found func(Directory) error
 }
 
-// pendingDir is a directory whose entries are being read.
-type pendingDir struct {
-	path    string
-	dir     *os.File // nil if the directory could not be opened
-	entries errgroup.Group
-	sum     atomic.Uint64
-	damaged atomic.Bool
-}
-
-func (r *pendingDir) add(e *Entry) {
-	r.sum.Add(e.sum())
-	if e.Damaged {
-		r.damaged.Store(true)
-	}
-}
-
-// wait waits until all entries have been read and closes the directory.
-func (r *pendingDir) wait() error {
-	err := r.entries.Wait()
-	_ = r.dir.Close()
-	return err
-}
-
-func (r *pendingDir) directory() Directory {
-	return Directory{Path: r.path, Sum: r.sum.Load(), Damaged: r.damaged.Load()}
+func (d *Directory) add(e Entry) {
+	d.Sum += e.sum()
+	d.Damaged = d.Damaged || e.Damaged
 }
 
 // visit reads a directory recursively. If from is not empty, it holds the path components of a
 // descendant, and visit skips everything that precedes that descendant.
 func (w *walk) visit(ctx context.Context, at string, from []string) error {
-	names, err := w.read(ctx, at, len(from) > 0)
+	names, err := w.list(ctx, at, len(from) > 0)
 	if err != nil {
 		return err
 	}
@@ -121,37 +83,36 @@ func (w *walk) visit(ctx context.Context, at string, from []string) error {
 	return nil
 }
 
-// read returns the names of a directory's subdirectories. Unless listOnly is set, it also starts
-// digesting the entries.
-func (w *walk) read(ctx context.Context, at string, listOnly bool) (names []string, err error) {
-	r := &pendingDir{path: at}
-	if r.dir, err = w.tree.openDir(at); err == nil {
+// list returns the names of a directory's subdirectories. Unless listOnly is set, it also plans to
+// digest the entries.
+func (w *walk) list(ctx context.Context, at string, listOnly bool) (names []string, err error) {
+	result := &Directory{Path: at} // only jobs use it
+	dir, err := w.openDir(at)
+	if err == nil {
+		defer dir.Close() //nolint:errcheck // opened for reading
 		var st unix.Stat_t
-		if err := unix.Fstat(int(r.dir.Fd()), &st); err == nil && w.tree.isStub(&st) {
-			return nil, r.dir.Close()
+		if err := unix.Fstat(int(dir.Fd()), &st); err == nil && w.isStub(&st) {
+			return nil, nil
 		}
-		err = list(r.dir, func(name string, isDir bool) error {
+		err = list(dir, func(name string, isDir bool) error {
 			if isDir && name != "." {
 				names = append(names, name)
 			}
 			if listOnly {
 				return nil
 			}
-			return w.tree.start(ctx, &r.entries, r.dir, at, name, r.add)
+			return w.plan(ctx, dir, at, name, result.add)
 		})
 	}
-	if isDamage(err) {
-		r.damaged.Store(true)
-		err = nil
+	isDamaged := isDamage(err)
+	if err != nil && !isDamaged {
+		return nil, err
 	}
-	if err == nil && !listOnly {
-		select {
-		case w.found <- r:
-			return names, nil
-		case <-ctx.Done():
-			err = context.Cause(ctx)
-		}
+	if listOnly {
+		return names, nil
 	}
-	_ = r.wait()
-	return names, err
+	return names, w.then(ctx, func() error {
+		result.Damaged = result.Damaged || isDamaged
+		return w.found(*result)
+	})
 }

@@ -6,6 +6,9 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/internal/snapshot/readahead"
 )
 
 // chunkSize is a multiple of every block size, so that chunks can be cloned.
@@ -67,29 +70,36 @@ func (t *Tree) Send(ctx context.Context, name string, from Position, sink Sink) 
 		return err
 	}
 	defer release(n.dir)
-	s := sender{sink: sink, from: from, firstNames: map[uint64]string{}}
-	if err := s.send(ctx, Item{Path: name, node: n}); err != nil {
-		return err
-	}
-	// The walk includes the omitted entries, because later ones may be hard links to them.
-	visit := func(item Item) error { return s.send(ctx, item) }
-	return t.walk(ctx, Range{Dir: name, Recursive: true}, visit, func(item Item) error {
-		st, err := item.node.stat()
-		if err != nil || !t.isStub(st) {
+	return readahead.Run(ctx, readahead.ByPath(), func(ctx context.Context, queue *readahead.Queue[*os.File]) error {
+		s := sender{tree: t, queue: queue, sink: sink, from: from, firstNames: map[uint64]string{}}
+		if err := s.plan(ctx, Item{Path: name, node: n}); err != nil {
 			return err
 		}
-		return ReportStub(sink, item.Path)
+		// The walk includes the omitted entries, because later ones may be hard links to them.
+		visit := func(item Item) error { return s.plan(ctx, item) }
+		return t.walk(ctx, Range{Dir: name, Recursive: true}, visit, func(item Item) error {
+			st, err := item.node.stat()
+			if err != nil || !t.isStub(st) {
+				return err
+			}
+			return queue.Then(ctx, func() error { return ReportStub(sink, item.Path) })
+		})
 	})
 }
 
 type sender struct {
-	sink       Sink
+	tree       *Tree
+	queue      *readahead.Queue[*os.File]
 	from       Position
 	firstNames map[uint64]string // of the inodes that have several names
-	buffer     []byte
+
+	// Only the jobs in queue use these.
+	sink   Sink
+	buffer []byte
 }
 
-func (s *sender) send(ctx context.Context, item Item) error {
+// plan queues the job that sends an item.
+func (s *sender) plan(ctx context.Context, item Item) error {
 	e, err := item.node.describe(item.Path)
 	if err != nil {
 		return err
@@ -98,39 +108,49 @@ func (s *sender) send(ctx context.Context, item Item) error {
 	if e.Linked && e.HardLink == "" {
 		s.firstNames[e.Stamp.Inode] = e.Path
 	}
-	var offset int64
 	order := Compare(e.Path, s.from.Path)
+	isResumed := order == 0 // the sink has the entry, and some of its data
+	rest := inodes.Range{End: e.Size}
+	if isResumed {
+		rest.Start = s.from.Offset
+	}
+	hasData := e.hasData() && rest.Len() > 0
 	switch {
-	case order < 0:
+	case order < 0, isResumed && !hasData:
 		return nil
-	case order == 0:
-		offset = s.from.Offset
+	case !hasData:
+		return s.queue.Then(ctx, func() error { return s.sink.Entry(e) })
 	}
-	var file *os.File
-	if e.hasData() && offset < e.Size {
-		// In a live share, the file may have become a FIFO, which must not block the open.
-		file, err = openBeneath(item.node.dir, item.node.name, unix.O_RDONLY|unix.O_NONBLOCK)
-		if err != nil {
-			return err
-		}
-		defer release(file)
-	}
-	if order > 0 {
-		if err := s.sendEntry(e, file); err != nil {
-			return err
-		}
-	}
-	if file == nil {
-		return nil
-	}
-	return s.sendData(ctx, file, offset, e.Size)
+	return s.queue.Add(ctx, readahead.Job[*os.File]{
+		Inode: e.Stamp.Inode, Ranges: []inodes.Range{rest},
+		Open: func() (*os.File, error) { return s.tree.openData(e.Path) },
+		Do: func(open func() (*os.File, error)) error {
+			file, err := open()
+			if err == nil && !isResumed {
+				err = s.sendEntry(e, file)
+			}
+			if err != nil {
+				return err
+			}
+			return s.sendData(ctx, file, rest.Start, rest.End)
+		},
+	})
 }
 
-// sendEntry sends an entry with the holes of its file, which is nil if it has no data.
-func (s *sender) sendEntry(e Entry, file *os.File) (err error) {
-	if file != nil {
-		e.Holes, err = findHoles(file, e.Size)
+// openData opens a regular file for reading.
+func (t *Tree) openData(name string) (*os.File, error) {
+	n, err := t.find(name)
+	if err != nil {
+		return nil, err
 	}
+	defer release(n.dir)
+	// In a live share, the file may have become a FIFO, which must not block the open.
+	return openBeneath(n.dir, n.name, unix.O_RDONLY|unix.O_NONBLOCK)
+}
+
+// sendEntry sends an entry with the holes of its file.
+func (s *sender) sendEntry(e Entry, file *os.File) (err error) {
+	e.Holes, err = findHoles(file, e.Size)
 	if err != nil {
 		return err
 	}
@@ -139,7 +159,6 @@ func (s *sender) sendEntry(e Entry, file *os.File) (err error) {
 
 // sendData reads all data, even if the sink clones it, because reading verifies the checksums.
 func (s *sender) sendData(ctx context.Context, file *os.File, offset, size int64) error {
-	_ = unix.Fadvise(fd(file), 0, 0, unix.FADV_DONTNEED) // cached pages could hide damage on the disk
 	if need := min(size, chunkSize); int64(len(s.buffer)) < need {
 		s.buffer = make([]byte, need)
 	}

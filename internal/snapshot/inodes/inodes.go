@@ -14,7 +14,8 @@ const (
 )
 
 // Source is an open snapshot and, optionally, its parent. It resolves no paths, so it never follows a symbolic link.
-// It changes no access time. An error caused by damage on the disk wraps EIO. It is not safe for concurrent use.
+// It changes no access time. An error caused by damage on the disk wraps EIO. One goroutine may call Open and UUIDs
+// while another uses the rest.
 type Source interface {
 	// UUIDs identifies both subvolumes. parent is zero if there is no usable one.
 	UUIDs() (snapshot, parent [16]byte)
@@ -22,7 +23,7 @@ type Source interface {
 	Inode(number uint64) (Inode, error)
 	// List returns the entries of a directory, in any order.
 	List(dir uint64) ([]Entry, error)
-	// Open opens a regular file. Reads come from the disk rather than from a cache, which could hide damage.
+	// Open opens a regular file. Its cached pages could hide damage; package readahead drops them.
 	Open(file Inode) (File, error)
 	// Holes returns the ranges of a regular file that have no data, in ascending order. Adjacent ones are joined.
 	Holes(ctx context.Context, file Inode) ([]Range, error)
@@ -44,7 +45,12 @@ type Source interface {
 type File interface {
 	io.ReaderAt
 	io.Closer
+	// Fd returns the descriptor, or NoDescriptor for data in memory.
+	Fd() uintptr
 }
+
+// NoDescriptor is an invalid file descriptor, as of a closed os.File.
+const NoDescriptor = ^uintptr(0)
 
 // Entry is a name in a directory.
 type Entry struct {

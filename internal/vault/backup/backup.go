@@ -3,8 +3,8 @@
 // A run lets btrfs say what changed since a parent snapshot. It visits only the directories above changed inodes, and
 // reads only the blobs whose extents differ. Without a parent it reads everything.
 //
-// One goroutine walks the snapshot and reads it, so that a disk sees sequential requests. Others hash, compress and
-// encrypt the blobs, and one more stores each directory once its blobs have their IDs.
+// One goroutine walks the snapshot and has the new data read ahead, and a second cuts it into blobs. Others hash, compress
+// and encrypt those, and one more stores each directory once its blobs have their IDs.
 package backup
 
 import (
@@ -70,10 +70,7 @@ func Write(ctx context.Context, to *repo.Writer, r Request) (Result, error) {
 	}
 	w.polynomial = to.Polynomial()
 	var root tree.Node
-	err = runPipeline(ctx, to, func(ctx context.Context, p *pipeline) error {
-		w.pipeline = p
-		return w.visitRoot(ctx, &root, old)
-	})
+	err = w.walk(ctx, to, &root, old)
 	if err != nil {
 		return Result{}, err
 	}

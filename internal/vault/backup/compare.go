@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/snapshot/ignore"
 	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/internal/snapshot/readahead"
 	"btrmesh/internal/vault/repo"
 	"btrmesh/internal/vault/tree"
 )
@@ -41,7 +42,11 @@ func Compare(ctx context.Context, from *repo.Reader, source Source, with Parent,
 	if err != nil {
 		return Differences{}, fmt.Errorf("read the stored snapshot: %w", err)
 	}
-	if err := c.compare(ctx, ".", inodes.Entry{Number: inodes.Root, IsDir: true}, top, with.Ignored.Top()); err != nil {
+	err = readahead.Run(ctx, readahead.ByPath(), func(ctx context.Context, reads *readQueue) error {
+		c.reads = reads
+		return c.compare(ctx, ".", inodes.Entry{Number: inodes.Root, IsDir: true}, top, with.Ignored.Top())
+	})
+	if err != nil {
 		return Differences{}, err
 	}
 	return c.found, nil
@@ -53,9 +58,11 @@ type comparer struct {
 	sieve  sieve
 	index  tree.Sizer
 	stored *storedTrees
-	meter  *meter
-	found  Differences
+	reads  *readQueue
 
+	// Only the jobs in reads use these.
+	meter    *meter
+	found    Differences
 	storedOf map[uint64]linkedNode // for the hard-linked inodes of the source whose first name was found equal
 	isPaired map[uint64]bool       // the stored inode numbers in storedOf
 }
@@ -66,11 +73,30 @@ type linkedNode struct {
 	stamp  filetree.Stamp
 }
 
-func (c *comparer) differs(at string) {
+// note records the result for one entry. It returns any error other than damage in the source.
+func (c *comparer) note(at string, isEqual bool, err error) error {
+	if _, isUnreadable := errors.AsType[*btrfs.UnreadableError](err); isUnreadable {
+		if len(c.found.Unreadable) < maxListed {
+			c.found.Unreadable = append(c.found.Unreadable, at)
+		}
+		return nil
+	}
+	if err != nil || isEqual {
+		return err
+	}
 	c.found.Count++
 	if len(c.found.Paths) < maxListed {
 		c.found.Paths = append(c.found.Paths, at)
 	}
+	return nil
+}
+
+// noteInTurn is like note, but waits for the files before the entry, so that the lists are in order.
+func (c *comparer) noteInTurn(ctx context.Context, at string, isEqual bool, err error) error {
+	if isEqual && err == nil {
+		return nil
+	}
+	return c.reads.Then(ctx, func() error { return c.note(at, isEqual, err) })
 }
 
 // compare records the differences at and below one entry. stored may be nil.
@@ -78,42 +104,56 @@ func (c *comparer) compare(ctx context.Context, at string, entry inodes.Entry, s
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	isEqual, err := c.isEqual(ctx, at, entry, stored, cursor)
-	if _, isUnreadable := errors.AsType[*btrfs.UnreadableError](err); isUnreadable {
-		if len(c.found.Unreadable) < maxListed {
-			c.found.Unreadable = append(c.found.Unreadable, at)
-		}
-		return nil
-	}
-	if err == nil && !isEqual {
-		c.differs(at)
-	}
-	return err
-}
-
-// isEqual compares one entry. For a directory it also records the differences below.
-func (c *comparer) isEqual(ctx context.Context, at string, entry inodes.Entry, stored *tree.Node, cursor ignore.Cursor) (bool, error) {
 	if stored == nil {
-		return false, nil
+		return c.noteInTurn(ctx, at, false, nil)
 	}
 	if stored.IsStub || entry.Number == inodes.Stub {
-		return c.isEqualStub(at, entry, stored)
+		isEqual, err := c.isEqualStub(at, entry, stored)
+		return c.noteInTurn(ctx, at, isEqual, err)
 	}
 	inode, err := c.source.Inode(entry.Number)
 	if err != nil {
-		return false, readError(c.source, at, 0, err)
+		return c.noteInTurn(ctx, at, false, readError(c.source, at, 0, err))
 	}
 	node := nodeOf(inode, entry.Name)
 	switch {
 	case node.IsDir() && stored.IsDir():
 		isIntact, err := c.compareEntries(ctx, at, entry.Number, stored, cursor)
-		return isIntact && sameAttributes(&node, stored), err
+		return c.noteInTurn(ctx, at, isIntact && sameAttributes(&node, stored), err)
 	case !sameAttributes(&node, stored):
-		return false, nil
-	case inode.Links > 1:
-		return c.isEqualLink(ctx, at, inode, stored)
+		return c.noteInTurn(ctx, at, false, nil)
 	}
-	return c.sameContent(ctx, at, inode, stored)
+	return c.compareContent(ctx, at, inode, stored)
+}
+
+// compareContent plans the comparison of a file whose attributes are equal.
+func (c *comparer) compareContent(ctx context.Context, at string, inode inodes.Inode, stored *tree.Node) error {
+	var holes []inodes.Range
+	if stored.IsRegular() {
+		var err error
+		holes, err = c.source.Holes(ctx, inode)
+		if err != nil {
+			return c.noteInTurn(ctx, at, false, readError(c.source, at, 0, err))
+		}
+	}
+	isSame := c.sameContent
+	if inode.Links > 1 {
+		isSame = c.isEqualLink
+	}
+	file := comparedFile{&fileReader{source: c.source, meter: c.meter, path: at, inode: inode}, holes, stored}
+	job := file.job(uncovered(holes, inodes.Range{End: inode.Size}), func() error {
+		isEqual, err := isSame(ctx, file)
+		return c.note(at, isEqual, err)
+	})
+	job.Weight += (len(stored.Content) + len(holes)) / spansPerEntry
+	return c.reads.Add(ctx, job)
+}
+
+// comparedFile is a file of the source with its stored node.
+type comparedFile struct {
+	*fileReader
+	holes  []inodes.Range
+	stored *tree.Node
 }
 
 // isEqualStub accepts an empty directory for a stored placeholder, because a restored copy has one there.
@@ -144,8 +184,8 @@ func (c *comparer) compareEntries(ctx context.Context, at string, dir uint64, st
 	rest := listed.nodes
 	for _, entry := range kept.entries {
 		for ; len(rest) > 0 && rest[0].Name <= entry.Name; rest = rest[1:] {
-			if rest[0].Name != entry.Name {
-				c.differs(path.Join(at, rest[0].Name))
+			if err := c.noteInTurn(ctx, path.Join(at, rest[0].Name), rest[0].Name == entry.Name, nil); err != nil {
+				return false, err
 			}
 		}
 		if err := c.compare(ctx, path.Join(at, entry.Name), entry, listed.decode(entry.Name), kept.cursorAt(entry.Name)); err != nil {
@@ -153,24 +193,26 @@ func (c *comparer) compareEntries(ctx context.Context, at string, dir uint64, st
 		}
 	}
 	for _, extra := range rest {
-		c.differs(path.Join(at, extra.Name))
+		if err := c.noteInTurn(ctx, path.Join(at, extra.Name), false, nil); err != nil {
+			return false, err
+		}
 	}
 	return true, nil
 }
 
 // isEqualLink compares a file with several names. The same names must share an inode on both sides.
-func (c *comparer) isEqualLink(ctx context.Context, at string, inode inodes.Inode, stored *tree.Node) (bool, error) {
-	this := linkedNode{number: stored.Inode, stamp: stored.Entry(at).Stamp}
-	first, isKnown := c.storedOf[inode.Number]
+func (c *comparer) isEqualLink(ctx context.Context, f comparedFile) (bool, error) {
+	this := linkedNode{number: f.stored.Inode, stamp: f.stored.Entry(f.path).Stamp}
+	first, isKnown := c.storedOf[f.inode.Number]
 	switch {
 	case first == this:
 		return true, nil
 	case isKnown && first.number != this.number, !isKnown && c.isPaired[this.number]:
 		return false, nil
 	}
-	isEqual, err := c.sameContent(ctx, at, inode, stored)
+	isEqual, err := c.sameContent(ctx, f)
 	if isEqual {
-		c.storedOf[inode.Number] = this
+		c.storedOf[f.inode.Number] = this
 		c.isPaired[this.number] = true
 	}
 	return isEqual, err
@@ -186,43 +228,34 @@ func sameAttributes(a, b *tree.Node) bool {
 }
 
 // sameContent hashes each blob's range of a file. A lost blob counts as a difference.
-func (c *comparer) sameContent(ctx context.Context, at string, inode inodes.Inode, stored *tree.Node) (bool, error) {
-	if !stored.IsRegular() {
+func (c *comparer) sameContent(ctx context.Context, f comparedFile) (bool, error) {
+	if !f.stored.IsRegular() {
 		return true, nil
 	}
 	c.found.Files++
-	c.found.Bytes += inode.Size
-	spans, err := stored.Spans(c.index)
+	c.found.Bytes += f.inode.Size
+	spans, err := f.stored.Spans(c.index)
 	if err != nil {
 		return false, nil // the file cannot be restored, which is the finding
 	}
-	reader := &fileReader{source: c.source, meter: c.meter, path: at, inode: inode}
-	defer reader.close()
 	for _, span := range spans {
 		if span.IsHole {
 			continue
 		}
-		holds, err := reader.holds(ctx, rangeOf(span.Extent), span.Blob)
+		holds, err := f.holds(ctx, rangeOf(span.Extent), span.Blob)
 		if err != nil || !holds {
 			return false, err
 		}
 	}
-	return isZeroIn(ctx, reader, stored.Holes)
+	return f.isZeroIn(ctx, f.stored.Holes)
 }
 
-// isZeroIn reports whether a file has only zeros in the given ranges. It reads only the parts that are not holes.
-func isZeroIn(ctx context.Context, reader *fileReader, ranges []filetree.Extent) (bool, error) {
-	if len(ranges) == 0 {
-		return true, nil
-	}
-	holes, err := reader.source.Holes(ctx, reader.inode)
-	if err != nil {
-		return false, readError(reader.source, reader.path, 0, err)
-	}
+// isZeroIn reports whether the file has only zeros in the given ranges. It reads only the parts that are not holes.
+func (f comparedFile) isZeroIn(ctx context.Context, ranges []filetree.Extent) (bool, error) {
 	isZero := true
 	for _, r := range ranges {
-		for _, data := range uncovered(holes, rangeOf(r)) {
-			err := reader.scan(ctx, data, func(piece []byte) { isZero = isZero && bytes.Count(piece, []byte{0}) == len(piece) })
+		for _, data := range uncovered(f.holes, rangeOf(r)) {
+			err := f.scan(ctx, data, func(piece []byte) { isZero = isZero && bytes.Count(piece, []byte{0}) == len(piece) })
 			if err != nil || !isZero {
 				return false, err
 			}

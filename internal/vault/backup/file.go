@@ -15,6 +15,9 @@ const (
 	missInterval  = 16
 )
 
+// spansPerEntry is the number of spans or ranges that take about as much memory as a directory entry.
+const spansPerEntry = 8
+
 // fileWriter divides one regular file into holes, old blobs and new blobs, from its start to its end.
 type fileWriter struct {
 	*walker
@@ -28,14 +31,13 @@ type fileWriter struct {
 	misses      int            // consecutive old blobs that were not kept
 }
 
-// storeFile hands the new blobs of a file to the pipeline and returns its layout.
+// storeFile plans to hand the new blobs of a file to the pipeline. The layout that it returns is filled by then.
 func (w *walker) storeFile(ctx context.Context, at string, inode inodes.Inode, old version) (*content, error) {
 	if inode.Size > maxFileSize {
 		return nil, fmt.Errorf("store %.200q: %w", at, ErrFileTooLarge)
 	}
 	reader := &fileReader{source: w.source, meter: w.meter, path: at, inode: inode}
-	defer reader.close()
-	f := fileWriter{walker: w, reader: reader, content: &content{}, sizes: blobSizesFor(inode.Size)}
+	f := &fileWriter{walker: w, reader: reader, content: &content{}, sizes: blobSizesFor(inode.Size)}
 	if err := f.compareWith(ctx, old); err != nil {
 		return nil, readError(w.source, at, 0, err)
 	}
@@ -43,19 +45,31 @@ func (w *walker) storeFile(ctx context.Context, at string, inode inodes.Inode, o
 	if err != nil {
 		return nil, readError(w.source, at, 0, err)
 	}
+	holes = largestHoles(holes)
 	if w.tally != nil {
-		w.tally.bytes.Add(f.newBytes(largestHoles(holes)))
+		w.tally.bytes.Add(f.newBytes(holes))
 		return f.content, nil
 	}
+	var newData []inodes.Range
+	for _, changed := range f.differences {
+		newData = append(newData, uncovered(holes, changed)...)
+	}
+	job := reader.job(newData, func() error { return f.store(ctx, holes) })
+	job.Weight += (len(f.old) + len(holes) + len(newData)) / spansPerEntry
+	return f.content, w.reads.Add(ctx, job)
+}
+
+// store reads the file, and hands its new blobs to the pipeline.
+func (f *fileWriter) store(ctx context.Context, holes []inodes.Range) error {
 	var next int64
-	for _, hole := range largestHoles(holes) {
+	for _, hole := range holes {
 		if err := f.storeData(ctx, inodes.Range{Start: next, End: hole.Start}); err != nil {
-			return nil, err
+			return err
 		}
 		f.content.add(tree.Span{Extent: extentOf(hole), IsHole: true})
 		next = hole.End
 	}
-	return f.content, f.storeData(ctx, inodes.Range{Start: next, End: inode.Size})
+	return f.storeData(ctx, inodes.Range{Start: next, End: f.reader.inode.Size})
 }
 
 // compareWith finds the blobs of the earlier version and the ranges that differ from it.

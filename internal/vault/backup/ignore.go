@@ -58,10 +58,14 @@ func (s sieve) isCache(ctx context.Context, at string, entries []inodes.Entry) (
 	if node := nodeOf(tag, ignore.CacheTag); !node.IsRegular() || tag.Size < signature.End {
 		return false, nil
 	}
-	reader := &fileReader{source: s.source, meter: new(meter), path: name, inode: tag}
-	defer reader.close()
-	var start []byte
-	err = reader.scan(ctx, signature, func(piece []byte) { start = append(start, piece...) })
+	file, err := s.source.Open(tag)
+	if err != nil {
+		return false, readError(s.source, name, 0, err)
+	}
+	defer file.Close() //nolint:errcheck // opened for reading
+	reader := &fileReader{source: s.source, path: name, inode: tag, open: func() (inodes.File, error) { return file, nil }}
+	start := make([]byte, signature.Len())
+	err = reader.readAt(ctx, start, 0)
 	return string(start) == ignore.CacheSignature, err
 }
 

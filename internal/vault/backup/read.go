@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/internal/snapshot/readahead"
 	"btrmesh/internal/vault/format"
 )
 
@@ -30,18 +31,31 @@ func (m *meter) add(bytes int64) {
 	}
 }
 
+// readQueue has the steps of a walk that read files, and those that must wait for them.
+type readQueue = readahead.Queue[inodes.File]
+
 // fileReader reads one regular file. It opens the file only when data is needed.
 type fileReader struct {
 	source Source
 	meter  *meter
 	path   string
 	inode  inodes.Inode
-	file   inodes.File
+	open   func() (inodes.File, error) // set while its job runs
 }
 
-func (r *fileReader) close() {
-	if r.file != nil {
-		_ = r.file.Close() // opened for reading
+// job returns a job that calls read. ranges are those that it expects to read.
+func (r *fileReader) job(ranges []inodes.Range, read func() error) readahead.Job[inodes.File] {
+	const bytesPerEntry = 512
+	if r.inode.Inline != nil {
+		ranges = nil
+	}
+	return readahead.Job[inodes.File]{
+		Inode: r.inode.Number, Ranges: ranges, Weight: len(r.inode.Inline) / bytesPerEntry,
+		Open: func() (inodes.File, error) { return r.source.Open(r.inode) },
+		Do: func(open func() (inodes.File, error)) error {
+			r.open = open
+			return read()
+		},
 	}
 }
 
@@ -50,14 +64,11 @@ func (r *fileReader) readAt(ctx context.Context, buffer []byte, offset int64) er
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if r.file == nil {
-		file, err := r.source.Open(r.inode)
-		if err != nil {
-			return readError(r.source, r.path, offset, err)
-		}
-		r.file = file
+	file, err := r.open()
+	if err != nil {
+		return readError(r.source, r.path, offset, err)
 	}
-	n, err := r.file.ReadAt(buffer, offset)
+	n, err := file.ReadAt(buffer, offset)
 	if n < len(buffer) {
 		return readError(r.source, r.path, offset+int64(n), err)
 	}

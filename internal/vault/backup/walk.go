@@ -11,6 +11,7 @@ import (
 	"github.com/restic/chunker"
 
 	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/internal/snapshot/readahead"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/tree"
 )
@@ -23,7 +24,8 @@ type walker struct {
 	source     Source
 	index      tree.Sizer
 	stored     *storedTrees
-	pipeline   *pipeline
+	reads      *readQueue
+	pipeline   *pipeline // only the jobs in reads feed it
 	meter      *meter
 	polynomial chunker.Pol
 	sieve      sieve
@@ -55,6 +57,17 @@ type oldDir struct {
 type linkedFile struct {
 	content   *content
 	namesLeft uint64
+}
+
+// walk visits the snapshot, and returns once everything in it is saved.
+func (w *walker) walk(ctx context.Context, saver tree.Saver, root *tree.Node, old version) error {
+	return runPipeline(ctx, saver, func(ctx context.Context, p *pipeline) error {
+		w.pipeline = p
+		return readahead.Run(ctx, readahead.ByPath(), func(ctx context.Context, reads *readQueue) error {
+			w.reads = reads
+			return w.visitRoot(ctx, root, old)
+		})
+	})
 }
 
 func (w *walker) visitRoot(ctx context.Context, root *tree.Node, old version) error {
@@ -103,7 +116,8 @@ func (w *walker) visitDir(ctx context.Context, at string, node *tree.Node, was v
 			return err
 		}
 	}
-	return w.pipeline.saveDirectory(ctx, dir)
+	save := func(func() (inodes.File, error)) error { return w.pipeline.saveDirectory(ctx, dir) }
+	return w.reads.Add(ctx, readahead.Job[inodes.File]{Do: save, Weight: len(entries) - len(pending)})
 }
 
 // visit makes the node of one directory entry.

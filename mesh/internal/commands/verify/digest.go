@@ -17,7 +17,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// maxReaders limits the snapshots that are read for targets at once. Each takes 4 MiB of
+// maxReaders limits the snapshots that are read for targets at once. Each takes up to 10 MiB of
 // memory.
 const maxReaders = 12
 
