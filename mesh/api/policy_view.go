@@ -154,7 +154,7 @@ func (a *API) withoutNestedByProducts(shares []control.Share) []control.Share {
 			noted[name{s.PoolName, s.Name}] = true
 		}
 	}
-	for _, s := range a.svc.Policies.Withheld() {
+	for _, s := range a.svc.Policies.Unwanted() { // the owner has excluded it, or it has a note of its own
 		noted[name{s.Share.PoolName, s.Share.Name}] = true
 	}
 	shares = slices.Clone(shares)

@@ -59,9 +59,7 @@ func TestFailback_PlaceholderNeverReplacesData(t *testing.T) {
 				f.Advance(11 * time.Minute)
 				b.WantQuiet()
 				for _, warning := range a.Overview().Warnings {
-					if warning.Code != "share.left_out" { // the note about the exclusion
-						a.T.Errorf("nas-a reports %+v", warning)
-					}
+					a.T.Errorf("nas-a reports %+v", warning)
 				}
 				if way != "protected meanwhile" {
 					a.WantTasks("photos-nas-b")

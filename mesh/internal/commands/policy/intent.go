@@ -42,9 +42,14 @@ var withheldReasons = []placement.SkipReason{placement.System, placement.OwnStat
 
 // Withheld returns the shares that the last reconciliation left without a copy for one of the withheldReasons.
 func (svc *Service) Withheld() []placement.Skipped {
+	return seq.Filter(svc.Unwanted(), func(s placement.Skipped) bool { return slices.Contains(withheldReasons, s.Reason) })
+}
+
+// Unwanted returns the shares that the last reconciliation left without a copy on purpose, including the excluded ones.
+func (svc *Service) Unwanted() []placement.Skipped {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	return slices.Clone(svc.withheld)
+	return slices.Clone(svc.unwanted)
 }
 
 // publish makes the result of a reconciliation known to status and to other members.
@@ -63,7 +68,7 @@ func (svc *Service) publish(r records, result placement.Result) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.byProducts = byProducts(r, skipped, svc.byProducts)
-	svc.withheld = seq.Filter(skipped, func(s placement.Skipped) bool { return slices.Contains(withheldReasons, s.Reason) })
+	svc.unwanted = skipped
 	svc.untrusted = nil
 	for _, g := range result.Goals {
 		if g.Shortage.Cause == placement.Untrusted && !slices.Contains(svc.untrusted, g.Shortage.Holder) {

@@ -70,7 +70,7 @@ type Service struct {
 	connectedSince time.Time // zero while this appliance is cut off
 	sizes          map[btrfs.UUID]measuredSize
 	byProducts     []ByProduct
-	withheld       []placement.Skipped
+	unwanted       []placement.Skipped
 	untrusted      []certs.ID
 }
 
