@@ -73,7 +73,13 @@ func TestRestore_NamesAPartThatChangedWhilePaused(t *testing.T) {
 	a.WantInPool("beside/raw/r", "1")
 	pasteFolderRestore(t, b, "replica", "restore", "photos@nas-a", "--snapshot", paused, "--as", "there")
 	b.WantInPool("there/raw/r", "1")
-	wantOutput(t, a, "raw is not restored", "restore", "photos", "--at", paused, "--to", a.Pool.Path()+"/files")
+	_, warnings, _ := a.Run("restore", "photos", "--at", paused, "--to", a.Pool.Path()+"/files")
+	at := regexp.MustCompile(`raw is not restored.* --at (\S+Z)`).FindStringSubmatch(warnings)
+	if at == nil {
+		t.Fatalf("the restore of files must name a time for the part:\n%s", warnings)
+	}
+	a.Must("restore", "photos/raw", "--at", at[1], "--to", a.Pool.Path()+"/files/raw")
+	a.WantInPool("files/raw/r", "1")
 	wantOutput(t, b, "raw is left empty", "replica", "restore", "photos@nas-a", "--snapshot", paused, "--test")
 
 	stdout, stderr, code := a.Run("rollback", "photos", "--to", paused, "--yes")
