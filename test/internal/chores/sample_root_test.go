@@ -146,7 +146,13 @@ func TestSampleChanges_CountsASmallAttack(t *testing.T) {
 
 //test:full
 func TestSampleChanges_InEveryModeOfComparison(t *testing.T) {
-	const scrambleAll = `put() { head -c $(stat -c %s $1) /dev/urandom >../new; }; cd dept00/project1; for f in *0.*; do put $f; `
+	// Fresh random bytes would now and then begin like a known format.
+	noise := make([]byte, 8<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // it cannot fail
+	noiseFile := filepath.Join(t.TempDir(), "noise")
+	must(t, os.WriteFile(noiseFile, noise, 0o600))
+	scrambleAll := fmt.Sprintf(`exec 3<%q; `, noiseFile) +
+		`put() { head -c $(stat -c %s $1) <&3 >../new; }; cd dept00/project1; for f in *0.*; do put $f; `
 	d := newDisk(t)
 	base := d.subvolume(t, "", false)
 	_, err := chores.Fill(base, 200)
