@@ -267,7 +267,7 @@ var owners = map[string][]string{
 		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/files/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
 		"internal/vault/backend", "internal/vault/repo", "internal/testkit/ptytest", "btrfs/internal/alias", "internal/files/foldersize",
-		"internal/machine/blockdev",
+		"internal/machine/blockdev", "internal/snapshot/readahead",
 	},
 }
 

@@ -91,12 +91,19 @@ func (costs diskCosts) print(t *table, name string) {
 		against []string // the jobs with whose total time it is compared
 		label   string
 	}{
-		{job: resticFirst}, {vaultFirst, []string{resticFirst}, "restic"},
-		{job: resticIncrement}, {vaultIncrement, []string{resticIncrement}, "restic"},
-		{job: nasFirst}, {job: nasIncrement},
-		{job: scrubJob}, {verifyJob, []string{scrubJob}, "scrub"},
+		{job: resticFirst},
+		{vaultFirst, []string{resticFirst}, "restic"},
+		{job: resticIncrement},
+		{vaultIncrement, []string{resticIncrement}, "restic"},
+		{job: nasFirst},
+		{job: nasIncrement},
+		{job: scrubJob},
+		{verifyJob, []string{scrubJob}, "scrub"},
 		{bothFirst, []string{nasFirst, vaultFirst}, "one after the other"},
-		{job: vaultFirst + withViewer}, {job: nasFirst + withViewer}, {job: verifyJob + withViewer}, {job: bothFirst + withViewer},
+		{job: vaultFirst + withViewer},
+		{job: nasFirst + withViewer},
+		{job: verifyJob + withViewer},
+		{job: bothFirst + withViewer},
 	} {
 		var other spread
 		for _, job := range row.against {

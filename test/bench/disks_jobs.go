@@ -28,8 +28,13 @@ type diskCase struct {
 
 func diskCases() []diskCase {
 	return []diskCase{
-		{run: (*diskRig).copyWithRestic}, {run: (*diskRig).copyToVault}, {run: (*diskRig).copyToNAS}, {run: (*diskRig).copyToBoth},
-		{(*diskRig).copyToVault, true}, {(*diskRig).copyToNAS, true}, {(*diskRig).copyToBoth, true},
+		{run: (*diskRig).copyWithRestic},
+		{run: (*diskRig).copyToVault},
+		{run: (*diskRig).copyToNAS},
+		{run: (*diskRig).copyToBoth},
+		{(*diskRig).copyToVault, true},
+		{(*diskRig).copyToNAS, true},
+		{(*diskRig).copyToBoth, true},
 	}
 }
 

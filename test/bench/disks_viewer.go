@@ -44,7 +44,10 @@ func watch(ctx context.Context, path string) (viewing, error) {
 			return viewing{}, err
 		}
 		total += int64(n)
-		time.Sleep(time.Until(began.Add(time.Duration(total) * (time.Second / viewerBytesPerSecond))))
+		select {
+		case <-time.After(time.Until(began.Add(time.Duration(total) * (time.Second / viewerBytesPerSecond)))):
+		case <-ctx.Done():
+		}
 	}
 	result.bytesPerSecond = float64(total) / time.Since(began).Seconds()
 	return result, nil

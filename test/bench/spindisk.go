@@ -105,7 +105,7 @@ func (d *spindle) spin() {
 		owed += cost
 		if owed > time.Millisecond {
 			began := time.Now()
-			time.Sleep(owed)
+			time.Sleep(owed) //nolint:forbidigo // milliseconds, which a disk cannot cancel either
 			owed = max(owed-time.Since(began), -maxCredit)
 		}
 		d.finish(r)

@@ -79,7 +79,7 @@ func whileBusy(remove func() error) error {
 	const patience = 30 * time.Second
 	err := remove()
 	for began := time.Now(); errors.Is(err, unix.EBUSY) && time.Since(began) < patience; err = remove() {
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond) //nolint:forbidigo // the removal must outlast a cancellation
 	}
 	return err
 }

@@ -236,7 +236,7 @@ func (c *comparer) sameContent(ctx context.Context, f comparedFile) (bool, error
 	c.found.Bytes += f.inode.Size
 	spans, err := f.stored.Spans(c.index)
 	if err != nil {
-		return false, nil // the file cannot be restored, which is the finding
+		return false, nil //nolint:nilerr // the file cannot be restored, which is the finding
 	}
 	for _, span := range spans {
 		if span.IsHole {
