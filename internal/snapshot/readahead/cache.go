@@ -1,6 +1,10 @@
 package readahead
 
-import "golang.org/x/sys/unix"
+import (
+	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/snapshot/inodes"
+)
 
 const (
 	maxRequest = 1 << 20  // bytes; the kernel shortens a request to the read-ahead size of the device
@@ -74,5 +78,7 @@ func (e *entry[F]) evict() {
 }
 
 func advise(file File, offset, length int64, advice int) {
-	_ = unix.Fadvise(int(file.Fd()), offset, length, advice) // it fails only for a descriptor that is not of a regular file
+	if fd := file.Fd(); fd != inodes.NoDescriptor {
+		_ = unix.Fadvise(int(fd), offset, length, advice) // it cannot fail for a regular file
+	}
 }

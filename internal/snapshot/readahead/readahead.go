@@ -16,7 +16,7 @@ import (
 	"btrmesh/internal/snapshot/inodes"
 )
 
-// File is an open regular file. Advice about an invalid descriptor has no effect.
+// File is an open regular file. Its descriptor is inodes.NoDescriptor if its data is in memory.
 type File interface {
 	io.Closer
 	Fd() uintptr

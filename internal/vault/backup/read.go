@@ -45,7 +45,7 @@ type fileReader struct {
 
 // job returns a job that calls read. ranges are those that it expects to read.
 func (r *fileReader) job(ranges []inodes.Range, read func() error) readahead.Job[inodes.File] {
-	const bytesPerEntry = 512
+	const bytesPerEntry = 128 // less than an entry takes: inline data needs no read-ahead, and gains from small batches
 	if r.inode.Inline != nil {
 		ranges = nil
 	}
