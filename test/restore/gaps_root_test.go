@@ -73,7 +73,7 @@ func TestRestore_NamesAPartThatChangedWhilePaused(t *testing.T) {
 	a.WantInPool("beside/raw/r", "1")
 	pasteFolderRestore(t, b, "replica", "restore", "photos@nas-a", "--snapshot", paused, "--as", "there")
 	b.WantInPool("there/raw/r", "1")
-	_, warnings, _ := a.Run("restore", "photos", "--at", paused, "--to", a.Pool.Path()+"/files")
+	warnings := a.Must("restore", "photos", "--at", paused, "--to", a.Pool.Path()+"/files")
 	at := regexp.MustCompile(`raw is not restored.* --at (\S+Z)`).FindStringSubmatch(warnings)
 	if at == nil {
 		t.Fatalf("the restore of files must name a time for the part:\n%s", warnings)
