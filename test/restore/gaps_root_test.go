@@ -74,9 +74,9 @@ func TestRestore_NamesAPartThatChangedWhilePaused(t *testing.T) {
 	pasteFolderRestore(t, b, "replica", "restore", "photos@nas-a", "--snapshot", paused, "--as", "there")
 	b.WantInPool("there/raw/r", "1")
 	warnings := a.Must("restore", "photos", "--at", paused, "--to", a.Pool.Path()+"/files")
-	at := regexp.MustCompile(`raw is not restored.* --at (\S+Z)`).FindStringSubmatch(warnings)
+	at := regexp.MustCompile(`raw is not restored.* --at (\d{8}T[\d.]+Z)`).FindStringSubmatch(warnings)
 	if at == nil {
-		t.Fatalf("the restore of files must name a time for the part:\n%s", warnings)
+		t.Fatalf("the restore of files must name a snapshot of the part:\n%s", warnings)
 	}
 	a.Must("restore", "photos/raw", "--at", at[1], "--to", a.Pool.Path()+"/files/raw")
 	a.WantInPool("files/raw/r", "1")

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"time"
 
 	"btrmesh/internal/files/filetree"
 	"btrmesh/internal/snapshot/nesting"
@@ -73,8 +72,11 @@ func (r *restoring) warnOfGap(ctx context.Context, p *part) {
 	name := control.EscapePath(p.Path)
 	switch p.Gap() {
 	case nesting.PartPaused:
-		r.warn("the nested subvolume " + name + " is not restored, because its tasks were disabled at that time; " +
-			"for its last copy before, restore it by its own name with --at " + r.root.snapshot.record.Taken.UTC().Format(time.RFC3339))
+		text := "the nested subvolume " + name + " is not restored, because its tasks were disabled at that time"
+		if nearest, found := nesting.Nearest(r.history.library, r.root.snapshot.record, p.Record); found {
+			text += "; for its nearest copy, restore it by its own name with --at " + nearest.Name
+		}
+		r.warn(text)
 	case nesting.PartExcluded:
 		r.warn("the nested subvolume " + name + " is not restored, because it was excluded from the copies")
 	case nesting.PartOfTool:

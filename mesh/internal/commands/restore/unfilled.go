@@ -6,7 +6,6 @@ import (
 
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
-	"btrmesh/internal/support/seq"
 	"btrmesh/state"
 )
 
@@ -48,17 +47,9 @@ func (o *Order) nearestCopy(c Choice, part nesting.Part) EarlierFiles {
 	if !isListed || recorded.Share.IsZero() || !part.HasExactPath() {
 		return EarlierFiles{}
 	}
-	history := seq.Filter(o.Finder.History(outer.Snapshot, recorded), func(s model.Snapshot) bool {
-		return s.Share == recorded.Share && s.IsIntact() && !s.Provenance.Unfinished
-	})
-	if len(history) == 0 {
+	nearest, found := nesting.Nearest(o.Finder, outer.Snapshot, recorded)
+	if !found {
 		return EarlierFiles{}
-	}
-	nearest := history[0]
-	for _, s := range history {
-		if !s.Taken.After(outer.Snapshot.Taken) {
-			nearest = s
-		}
 	}
 	return o.earlierFiles(part.Path, nearest)
 }
