@@ -27,9 +27,9 @@ var styleSheet = sync.OnceValues(func() ([]byte, error) {
 	return all, nil
 })
 
-// handleAssets serves the style sheet, the script and the icon, which need no login.
+// handleAssets serves the style sheet, the script and the icons, which need no login.
 func handleAssets(mux *http.ServeMux) {
-	for _, name := range []string{"/live.js", "/icon.svg"} {
+	for _, name := range []string{"/live.js", "/icon.svg", noPreviewPath} {
 		mux.HandleFunc("GET "+name, func(w http.ResponseWriter, r *http.Request) {
 			http.ServeFileFS(w, r, files, "files"+name)
 		})

@@ -40,6 +40,9 @@ func (l location) URL(page string) string {
 // BrowseURL returns the address of l on the page of its share.
 func (l location) BrowseURL() string { return link(shareURL(l.Share), "path", l.Path, "at", l.At) }
 
+// VersionsURL returns the page that lists the versions of l.
+func (l location) VersionsURL() string { return l.In(l.Path, "").URL("/files/versions") }
+
 // Name returns the last element of the path.
 func (l location) Name() string {
 	if l.Path == "" {
@@ -80,25 +83,35 @@ type versionsPage struct {
 
 type shownVersion struct {
 	control.FileVersion
-	At         location
-	RestoreURL string
+	At       location
+	Restores restoreChoices
 }
 
 func (s *Server) versions(r *http.Request) (any, error) {
-	of, err := s.subjectNamed(r.Context(), param(r, "share"))
+	ctx := r.Context()
+	of, err := s.subjectNamed(ctx, param(r, "share"))
 	if err != nil {
 		return nil, err
 	}
-	shown := versionsPage{Share: of, File: location{Share: of.Address}.In(r.FormValue("path"), "")}
-	versions, err := s.API.FileVersions(r.Context(), control.FileRequest{Path: shown.File.address()})
-	for _, v := range versions {
-		query := []string{"share", of.Address, "path", shown.File.Path, "do", "restore-file", "snapshot", v.Snapshot}
-		if of.Path != "" && v.Type != control.FileDirectory {
-			query = append(query, "overwrite", "yes")
-		}
-		shown.Versions = append(shown.Versions, shownVersion{v, shown.File.In(shown.File.Path, v.Snapshot), link("/files/versions", query...)})
+	file := location{Share: of.Address}.In(r.FormValue("path"), "")
+	versions, err := s.API.FileVersions(ctx, control.FileRequest{Path: file.address()})
+	if err != nil {
+		return nil, err
 	}
-	return shown, err
+	list, err := s.API.ListFiles(ctx, control.ListFiles{Path: file.address(), Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	live, err := s.liveFileAt(ctx, file, list)
+	if err != nil {
+		return nil, err
+	}
+	shown := versionsPage{Share: of, File: file}
+	for _, v := range versions {
+		restores := s.locale().restoreChoices(file.VersionsURL(), v.File, v.FileSnapshot, live)
+		shown.Versions = append(shown.Versions, shownVersion{v, file.In(file.Path, v.Snapshot), restores})
+	}
+	return shown, nil
 }
 
 // changesPage lists the differences between two times.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/files/preview"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
 )
@@ -41,6 +42,8 @@ func (s *Server) routes() http.Handler {
 	open.HandleFunc("POST /login", s.login)
 	open.Handle("/", s.loggedIn(closed))
 	closed.HandleFunc("GET /files/download", s.download)
+	closed.HandleFunc("GET "+thumbnailPath, s.picture(preview.Thumbnail))
+	closed.HandleFunc("GET "+picturePath, s.picture(preview.Screen))
 	closed.HandleFunc("GET /export", s.export)
 	closed.HandleFunc("GET /events", s.events)
 	closed.HandleFunc("POST /logout", s.logout)

@@ -41,6 +41,7 @@ var views = []view{
 	{path: "/snapshots", name: "snapshots", tab: "/shares", data: (*Server).snapshots},
 	{path: "/files", name: "share", tab: "/shares", data: (*Server).share, live: true},
 	{path: "/files/versions", name: "versions", tab: "/shares", data: (*Server).versions},
+	{path: viewPath, name: "viewer", tab: "/shares", data: (*Server).viewer},
 	{path: "/files/changes", name: "changes", tab: "/shares", data: (*Server).changes},
 	{path: "/files/samba", name: "samba", tab: "/shares", data: (*Server).samba},
 	{path: "/places", name: "places", tab: "/places", data: (*Server).places, live: true},

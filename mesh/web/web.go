@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
+	"btrmesh/internal/files/preview"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
@@ -65,6 +66,7 @@ type Server struct {
 	pages     http.Handler // the views alone, for live updates
 	sessions  sessions
 	jobs      jobs
+	previews  *preview.Renderer
 	moves     chan chan error // asks Run to apply a new listen address and reply with the result
 	started   chan struct{}   // closed after the first attempt to listen
 
@@ -80,7 +82,7 @@ type Server struct {
 func New(c Config) *Server {
 	s := &Server{
 		Config: c, sessions: sessions{now: c.API.Now, store: c.API.Store}, jobs: jobs{now: c.API.Now, store: c.API.Store, log: c.Log},
-		moves: make(chan chan error), started: make(chan struct{}),
+		previews: preview.NewRenderer(), moves: make(chan chan error), started: make(chan struct{}),
 	}
 	s.templates = sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath, s.webRoot, s.plain) })
 	stored, err := state.Read(c.API.Store, (*state.Tx).Web)

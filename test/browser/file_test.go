@@ -84,7 +84,7 @@ func (l lab) restoreFiles() {
 	page.open("/files?share=tank:photos")
 	page.click("Versions of note")
 	page.checkLayout("versions")
-	page.clickIn(lastRow, "Restore note")
+	page.clickIn(lastRow, "Replace note")
 	page.toggle("Overwrite existing files") // the link has ticked it
 	page.click("Restore")
 	page.wantError("Restore to", "already exists")

@@ -1,0 +1,126 @@
+// Package preview shows what a stored file contains: a small upright copy of a picture, or the start of a text.
+//
+// Files are untrusted and may come from a slow place. A preview reads no more than it needs, has limits on bytes, memory
+// and time, and never touches a disk. Pictures are always encoded anew, so none of their own bytes reaches a browser.
+package preview
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"image/png"
+	"io"
+	"runtime"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// Limits of a Renderer.
+const (
+	maxFileBytes   = 64 << 20  // of a picture that must be read in full
+	maxMemoryBytes = 192 << 20 // for all decoders together; fits a progressive JPEG of 24 megapixels
+	maxOpenFiles   = 4
+	maxDuration    = 2 * time.Minute // of one preview, from the opening of its file
+
+	// collectAfterBytes is the size from which a decoded picture is collected before the next one may take its memory.
+	collectAfterBytes = 16 << 20
+)
+
+const jpegQuality = 82
+
+// The reasons for which a readable file has no preview.
+var (
+	ErrFormat   = errors.New("unknown or broken format")
+	ErrTooLarge = errors.New("too large for a preview")
+)
+
+// Size is the length in pixels of the longer side of a preview. Smaller pictures are not enlarged.
+type Size int
+
+// The sizes of previews.
+const (
+	Thumbnail Size = 320
+	Screen    Size = 1600
+)
+
+// Picture is an encoded preview.
+type Picture struct {
+	ContentType string // image/jpeg, or image/png if it has transparent pixels
+	Data        []byte
+}
+
+// Renderer makes previews within common limits. It is safe for concurrent use.
+type Renderer struct {
+	files  *semaphore.Weighted
+	memory *semaphore.Weighted
+}
+
+// NewRenderer returns an idle Renderer.
+func NewRenderer() *Renderer {
+	return &Renderer{files: semaphore.NewWeighted(maxOpenFiles), memory: semaphore.NewWeighted(maxMemoryBytes)}
+}
+
+// Picture returns a preview of a JPEG, PNG, GIF or WebP file. It waits while other previews use up the limits.
+func (r *Renderer) Picture(ctx context.Context, source Source, size Size) (Picture, error) {
+	if err := r.files.Acquire(ctx, 1); err != nil {
+		return Picture{}, err
+	}
+	defer r.files.Release(1)
+	ctx, cancel := context.WithTimeout(ctx, maxDuration)
+	defer cancel()
+	f, err := open(ctx, source)
+	if err != nil {
+		return Picture{}, err
+	}
+	defer f.close()
+	small, err := r.reduce(ctx, f, size)
+	if err != nil {
+		return Picture{}, f.explain(err)
+	}
+	return encode(small)
+}
+
+// reduce returns the picture in f, upright and at most of the given size.
+func (r *Renderer) reduce(ctx context.Context, f *file, size Size) (*image.RGBA, error) {
+	var head bytes.Buffer
+	h, err := readHeader(io.TeeReader(io.LimitReader(f, maxHeaderBytes), &head))
+	if err != nil {
+		return nil, err
+	}
+	if size == Thumbnail {
+		if embedded, area, ok := h.embeddedThumbnail(); ok {
+			return shrink(ctx, embedded, area, size, h.orientation)
+		}
+	}
+	memory := h.memoryFor(f.size)
+	if f.size > maxFileBytes || memory > maxMemoryBytes {
+		return nil, ErrTooLarge
+	}
+	if err := r.memory.Acquire(ctx, memory); err != nil {
+		return nil, err
+	}
+	defer r.memory.Release(memory)
+	if memory >= collectAfterBytes {
+		defer runtime.GC()
+	}
+	whole, err := h.decode(io.MultiReader(&head, f))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+	}
+	return shrink(ctx, whole, whole.Bounds(), size, h.orientation)
+}
+
+func encode(picture *image.RGBA) (Picture, error) {
+	var data bytes.Buffer
+	if picture.Opaque() {
+		err := jpeg.Encode(&data, picture, &jpeg.Options{Quality: jpegQuality})
+		return Picture{ContentType: "image/jpeg", Data: data.Bytes()}, err
+	}
+	encoder := png.Encoder{CompressionLevel: png.BestSpeed}
+	err := encoder.Encode(&data, picture)
+	return Picture{ContentType: "image/png", Data: data.Bytes()}, err
+}
