@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/snapshot/model"
 	"btrmesh/internal/snapshot/nesting"
-	"btrmesh/internal/support/stall"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/facts/coverage"
 	"btrmesh/mesh/internal/facts/sharetree"
@@ -224,17 +222,4 @@ func (a *API) unselectableParts(ctx context.Context, p control.Policy) (sentence
 		}
 	}
 	return sentences
-}
-
-// folderNotes returns the note about the plain folders at the top of a local pool.
-func (a *API) folderNotes(ctx context.Context, p control.Pool, tasks []control.Task) []control.Condition {
-	names, _ := stall.Try(a.Engine.Pools.Mounts.At(p.Path), func() []string { return btrfs.Folders(p.Path) })
-	pool, _ := a.Engine.Pools.Named(p.Name)
-	return warning.Folders(p.Name, p.Path, names, a.vaultDirectories(), tasks, func(dir string) *control.Error {
-		refusal, isExplained := errors.AsType[*control.Error](a.svc.Conversions.Check(ctx, pool, dir))
-		if !isExplained || refusal.Code != control.CodeNotConvertible { // the command reports any other error
-			return nil
-		}
-		return refusal
-	})
 }

@@ -77,7 +77,7 @@ func (a *API) withFirstStep(ctx context.Context, e *control.Error) *control.Erro
 	}
 	notes := a.noPoolNotes(true)
 	if len(notes) == 0 {
-		return a.withDestinations(ctx, e)
+		return a.withFolderNote(ctx, a.withDestinations(ctx, e))
 	}
 	explained := control.Errorf(e.Code, "%s", notes[0].Text)
 	explained.Hints = notes[0].Hints

@@ -178,12 +178,8 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
 		a.frozenNotes(ctx), a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), noHistory, returned,
 		a.leftVaultNotes(ctx, st.FoundVaults), a.doubledVaultNotes(policies, tasks))
-	awaitsShares := len(policies) > 0 && len(st.Send) == 0
 	for _, p := range here { // some conditions are detected only by reading the pool
-		isSource := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name })
-		if isSource || (awaitsShares && p.Path != "/") {
-			st.Warnings = append(st.Warnings, a.folderNotes(ctx, p, st.Send)...)
-		}
+		st.Warnings = append(st.Warnings, a.folderNotes(ctx, p, st.Send, len(policies) > 0)...)
 		isNew := func(c control.Condition) bool {
 			return !slices.ContainsFunc(checked.Conditions, func(w control.Condition) bool {
 				return warning.SameCondition(w, c)

@@ -14,7 +14,8 @@ const setupPath = "/setup"
 
 // setupProgress is the state of the guided set-up.
 type setupProgress struct {
-	Steps []setupStep
+	Steps   []setupStep
+	HasCopy bool // without one, the set-up is not complete even if no step remains
 }
 
 // Open counts the steps that remain.
@@ -30,7 +31,7 @@ func (p setupProgress) Skipped() int {
 	return len(seq.Filter(p.Steps, func(s setupStep) bool { return s.State == stepSkipped }))
 }
 
-// Current returns the first open step, or nil.
+// Current returns the next open step, or nil.
 func (p setupProgress) Current() *setupStep {
 	if i := slices.IndexFunc(p.Steps, func(s setupStep) bool { return s.IsCurrent }); i >= 0 {
 		return &p.Steps[i]
@@ -57,9 +58,10 @@ func (s *Server) setupProgress(ctx context.Context, st control.Status) (setupPro
 		return setupProgress{}, err
 	}
 	facts := setupFacts{
-		locale: s.locale(), status: st, vaults: vaults, channels: alerts.Channels, restored: restored, skipped: stored.SetupSkipped,
+		locale: s.locale(), status: st, folders: s.API.PlainFolders(st), vaults: vaults,
+		channels: alerts.Channels, restored: restored, skipped: stored.SetupSkipped,
 	}
-	return setupProgress{Steps: facts.steps()}, nil
+	return setupProgress{Steps: facts.steps(), HasCopy: facts.hasCopy()}, nil
 }
 
 // unfinishedSetup returns the set-up if the owner has started and not finished it, and otherwise nil. It logs errors,

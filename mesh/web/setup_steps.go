@@ -14,6 +14,7 @@ import (
 type stepName string
 
 const (
+	dataStep    stepName = "data"
 	pairStep    stepName = "pair"
 	poolStep    stepName = "pool"
 	protectStep stepName = "protect"
@@ -21,7 +22,7 @@ const (
 	restoreStep stepName = "restore"
 )
 
-var stepNames = []stepName{pairStep, poolStep, protectStep, alertStep, restoreStep}
+var stepNames = []stepName{dataStep, pairStep, poolStep, protectStep, alertStep, restoreStep}
 
 // stepState is the word for the state of a step.
 type stepState string
@@ -51,9 +52,10 @@ type setupStep struct {
 	Title, Icon string
 	State       stepState
 	Text        string
-	Problem     string // may be empty
+	Problem     string   // may be empty
+	Folders     []string // the paths of plain folders, which the step offers to convert
 	Actions     []stepAction
-	IsCurrent   bool // the first open step
+	IsCurrent   bool // the first open step that needs the owner
 }
 
 // stepAction is a button of a step. It has either Do or URL.
@@ -69,6 +71,7 @@ type stepAction struct {
 type setupFacts struct {
 	locale
 	status   control.Status
+	folders  []string // paths
 	vaults   []control.Vault
 	channels []control.AlertChannel
 	restored control.RestoreTest
@@ -77,14 +80,22 @@ type setupFacts struct {
 
 // steps returns all steps in order.
 func (f setupFacts) steps() []setupStep {
-	steps := []setupStep{f.pair(), f.pool(), f.protect(), f.alert(), f.restore()}
+	steps := []setupStep{f.data(), f.pair(), f.pool(), f.protect(), f.alert(), f.restore()}
 	for i := range steps {
 		if steps[i].State.IsOpen() && slices.Contains(f.skipped, string(steps[i].Name)) {
 			steps[i].State = stepSkipped
 		}
 	}
-	if i := slices.IndexFunc(steps, func(s setupStep) bool { return s.State.IsOpen() }); i >= 0 {
-		steps[i].IsCurrent = true
+	isNext := func(s setupStep) bool {
+		isCopying := s.Name == protectStep && len(f.copying()) > 0 // that can take days, and needs nobody
+		return s.State.IsOpen() && !isCopying
+	}
+	current := slices.IndexFunc(steps, isNext)
+	if current < 0 {
+		current = slices.IndexFunc(steps, func(s setupStep) bool { return s.State.IsOpen() })
+	}
+	if current >= 0 {
+		steps[current].IsCurrent = true
 	}
 	return steps
 }
@@ -96,10 +107,6 @@ func (f setupFacts) others() []control.Appliance {
 // copying returns the tasks that copy a share to another place.
 func (f setupFacts) copying() []control.Task {
 	return seq.Filter(f.status.Send, func(t control.Task) bool { return t.Enabled && !t.LocalOnly })
-}
-
-func (f setupFacts) hasShares() bool {
-	return len(f.status.Verdict.WithoutTask) > 0 || len(f.copying()) > 0
 }
 
 func (f setupFacts) pair() setupStep {
@@ -147,7 +154,7 @@ func (f setupFacts) pair() setupStep {
 	return step
 }
 
-// isAlone reports whether the first step has yet to provide a place for copies.
+// isAlone reports whether the set-up has yet to provide a place for copies.
 func (f setupFacts) isAlone() bool {
 	return len(f.others()) == 0 && len(f.vaults) == 0 && len(f.copying()) == 0 && !slices.Contains(f.skipped, string(pairStep))
 }
@@ -203,9 +210,14 @@ func (f setupFacts) pool() setupStep {
 	return step
 }
 
+// ownShares returns the shares of this appliance that have a task or policy, with their parts.
+func (f setupFacts) ownShares() []control.Protection {
+	return seq.Filter(f.status.Protection, func(p control.Protection) bool { return p.Appliance == f.status.Node.Appliance })
+}
+
 // ownCopies counts the shares of this appliance that have a task or policy, and those of them that have an intact copy.
 func (f setupFacts) ownCopies() (shares, copied int64) {
-	own := seq.Filter(f.status.Protection, func(p control.Protection) bool { return p.Appliance == f.status.Node.Appliance })
+	own := f.ownShares()
 	uncopied := sharesWhere(own, func(p control.Protection) bool { return p.IntactCopies == 0 })
 	return countShares(own), countShares(own) - int64(len(uncopied))
 }
@@ -215,21 +227,27 @@ func (f setupFacts) protect() setupStep {
 	unprotected := int64(len(sharecount.WithoutTask(f.status.Verdict)))
 	shares, copied := f.ownCopies()
 	switch {
-	case !f.hasShares():
+	case f.onlyHoldsCopies():
 		step.State = stepNotNeeded
 		step.Text = "This appliance has no shares of its own."
+	case !f.hasShares():
+		step.State = stepWaiting
+		step.Text = "There is no share to protect yet."
 	case len(f.copying()) == 0 && shares > 0:
 		step.State = stepWaiting
 		step.Text = "The shares are chosen, but nothing copies them yet."
 		step.Actions = []stepAction{{Label: "See the policies", URL: "/policies"}}
 	case len(f.copying()) == 0 && f.isAlone():
 		step.State = stepWaiting
-		step.Text = "After the first step, choose the shares to copy and how long to keep their restore points."
+		step.Text = "Once there is a place for the copies, choose the shares to copy and how long to keep their restore points."
 	case len(f.copying()) == 0:
 		step.Text = "Choose how often to copy " + f.Count(unprotected, "share") + ", and how long to keep the restore points."
 		step.Actions = []stepAction{{Label: "Protect shares…", Do: "add-policy"}}
 	default:
 		step.State = stepDone
+		if copied == 0 {
+			step.State = stepWaiting
+		}
 		step.Text = fmt.Sprintf("First copy complete for %d of %s.", copied, f.Count(shares, "share"))
 		if unprotected > 0 {
 			step.Text += " Not protected: " + someNames(f.status.Verdict.WithoutTask) + "."
@@ -277,7 +295,7 @@ func (f setupFacts) restore() setupStep {
 	case !f.restored.TestedAt.IsZero():
 		step.State = stepDone
 		step.Text = f.describeRestoreTest(f.restored)
-	case !f.hasShares():
+	case f.onlyHoldsCopies():
 		step.State = stepNotNeeded
 		step.Text = "Test this on the appliance that has the shares."
 	case len(f.copying()) == 0 && slices.Contains(f.skipped, string(protectStep)):

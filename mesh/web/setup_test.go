@@ -14,6 +14,8 @@ func TestSetupSteps(t *testing.T) {
 	type change func(*setupFacts)
 	var (
 		share  change = func(f *setupFacts) { f.status.Verdict.WithoutTask = []string{"tank:photos"} }
+		folder change = func(f *setupFacts) { f.folders = []string{"/tank/music"} }
+		noPool change = func(f *setupFacts) { f.status.Pools = nil }
 		paired change = func(f *setupFacts) { f.status.Appliances = []control.Appliance{{Name: "nas-b"}} }
 		grants change = func(f *setupFacts) {
 			f.status.Pools = append(f.status.Pools, control.Pool{Appliance: "nas-a", Self: true, ReceivesFrom: []control.Grant{{Appliance: "nas-b"}}})
@@ -31,25 +33,31 @@ func TestSetupSteps(t *testing.T) {
 		changes []change
 		want    string
 	}{
-		"new":                    {[]change{share}, "[*To do Waiting Waiting To do Waiting]"},
-		"only receives":          {[]change{paired}, "[Done *To do Not needed To do Not needed]"},
-		"receives, with a pool":  {[]change{paired, grants}, "[Done Done Not needed *To do Not needed]"},
-		"no pool for its shares": {[]change{share, paired, grants}, "[Done *Waiting To do To do Waiting]"},
-		"first copy runs":        {[]change{paired, granted, task, skip("alert")}, "[Done Done Done Skipped *Waiting]"},
+		"new":                         {[]change{share}, "[Done *To do Waiting Waiting To do Waiting]"},
+		"no pool":                     {[]change{noPool}, "[*To do To do Waiting Waiting To do Waiting]"},
+		"no data":                     {nil, "[Not needed *To do Waiting Waiting To do Waiting]"},
+		"only folders":                {[]change{folder, paired, granted}, "[*To do Done Done Waiting To do Waiting]"},
+		"a share and a folder":        {[]change{share, folder, paired, granted}, "[*To do Done Done To do To do Waiting]"},
+		"only the first copy remains": {[]change{paired, granted, task, skip("alert", "restore")}, "[Done Done Done *Waiting Skipped Skipped]"},
+		"only receives":               {[]change{paired}, "[Not needed Done *To do Not needed To do Not needed]"},
+		"receives, with a pool":       {[]change{paired, grants}, "[Not needed Done Done Not needed *To do Not needed]"},
+		"no pool for its shares":      {[]change{share, paired, grants}, "[Done Done *Waiting To do To do Waiting]"},
+		"first copy runs":             {[]change{paired, granted, task, skip("alert")}, "[Done Done Done Waiting Skipped *Waiting]"},
 		"only a heartbeat": {
-			[]change{paired, granted, task, copied, channel(control.AlertChannel{Kind: "heartbeat", TestedAt: now})}, "[Done Done Done *To do To do]",
+			[]change{paired, granted, task, copied, channel(control.AlertChannel{Kind: "heartbeat", TestedAt: now})}, "[Done Done Done Done *To do To do]",
 		},
 		"channel fails since its test": {
-			[]change{paired, granted, task, copied, channel(control.AlertChannel{TestedAt: now, Problem: "refused"})}, "[Done Done Done *To do To do]",
+			[]change{paired, granted, task, copied, channel(control.AlertChannel{TestedAt: now, Problem: "refused"})}, "[Done Done Done Done *To do To do]",
 		},
 		"done after skipping": {
 			[]change{paired, granted, task, copied, tested, channel(control.AlertChannel{TestedAt: now}), skip("alert", "restore")},
-			"[Done Done Done Done Done]",
+			"[Done Done Done Done Done Done]",
 		},
-		"skipped steps block nothing": {[]change{share, skip("pair", "protect", "alert")}, "[Skipped Not needed Skipped Skipped Not needed]"},
+		"skipped steps block nothing": {[]change{share, skip("pair", "protect", "alert")}, "[Done Skipped Not needed Skipped Skipped Not needed]"},
 	} {
 		f := setupFacts{locale: locale{Style: say.Style{Zone: time.UTC}, Now: now}}
 		f.status.Node.Appliance = "nas-a"
+		f.status.Pools = []control.Pool{{Appliance: "nas-a", Self: true, Name: "tank", State: control.PoolOpen}}
 		for _, apply := range c.changes {
 			apply(&f)
 		}

@@ -60,7 +60,7 @@ func playFirstSetUp(t *testing.T, checkPage pageCheck) {
 	holder.waitForText("This appliance accepts copies from nas-a in tank")
 	holder.wantStep("protect", "Not needed")
 	holder.submit("Skip: Hear about problems")
-	holder.waitForText("nas-b is set up")
+	holder.waitForText("Nothing has a copy yet")
 
 	source.open("/setup")
 	source.waitForText("Your copies can go to tank on nas-b")
@@ -83,6 +83,7 @@ func playFirstSetUp(t *testing.T, checkPage pageCheck) {
 	source.wantStep("alert", "Done")
 
 	source.waitForText("First copy complete for 1 of 1 share")
+	holder.waitForText("nas-b is set up")
 	b.wantFile(t, b.copyOf(t, "documents")+"/letter.txt", letter)
 	a.write(t, "documents/2026/letter.txt", "edited since")
 	source.click("Restore a test file…")
@@ -97,6 +98,40 @@ func playFirstSetUp(t *testing.T, checkPage pageCheck) {
 	a.wantFile(t, "documents/2026/letter.restore-test-2.txt", letter)
 	a.wantFile(t, "documents/2026/letter.txt", "edited since")
 	checkPage(source, "setup-done")
+}
+
+//test:full
+func TestJourney_SetUpFromPlainFolders(t *testing.T) {
+	playSetUpFromFolders(t, (*tab).checkLinksAndWidths)
+}
+
+//test:long
+func TestAccessibility_SetUpFromPlainFolders(t *testing.T) {
+	playSetUpFromFolders(t, (*tab).checkLayout)
+}
+
+//nolint:thelper // a failure must name the line of its step
+func playSetUpFromFolders(t *testing.T, checkPage pageCheck) {
+	a := start(t, "nas-a")
+	for _, folder := range []string{"Family photos & videos", "downloads"} {
+		command(t, "mkdir", filepath.Join(a.pool, folder))
+		a.write(t, folder+"/list.txt", folder)
+	}
+	photos := filepath.Join(a.pool, "Family photos & videos")
+	owner := openBrowser(t, a)
+
+	owner.click("Set up btrmesh")
+	owner.waitForText("Found 2 plain folders")
+	owner.wantStep("protect", "Waiting")
+	checkPage(owner, "setup-folders")
+	owner.click("Turn into a share: " + photos)
+	owner.submit("Convert")
+	owner.waitForText("Found 1 share: Family photos & videos. Found 1 plain folder.")
+	command(t, "btrfs", "subvolume", "show", photos)
+	a.wantFile(t, "Family photos & videos/list.txt", "Family photos & videos")
+
+	owner.submit("Skip: Check your data")
+	owner.wantStep("pair", "Next")
 }
 
 // copyOf returns the path in the pool of the newest copy of a share.

@@ -41,3 +41,17 @@ func TestWeb_ConvertsTheFolderOfANote(t *testing.T) {
 	a.Eventually(lab.Patience, "the folder is a share", func() bool { return strings.Contains(a.Must("share", "list"), "my music") })
 	a.WantInPool("my music/song", "song")
 }
+
+//test:full
+func TestStatus_NamesPlainFoldersBeforeAnyPolicy(t *testing.T) {
+	t.Parallel()
+	a := lab.New(t, "nas-a").Nodes[0]
+	a.InPool("mkdir music; echo song > music/song")
+	a.Start()
+	hint := "share convert " + filepath.Join(a.Pool.Path(), "music")
+	for _, command := range []string{"status", "sync"} {
+		if stdout, stderr, _ := a.Run(command); !strings.Contains(stdout+stderr, hint) {
+			t.Errorf("%s does not hint %q:\n%s%s", command, hint, stdout, stderr)
+		}
+	}
+}

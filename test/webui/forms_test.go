@@ -46,10 +46,11 @@ func TestWeb_OverviewChangesNothing(t *testing.T) {
 		}
 		user := a.Browse()
 		user.Does("/setup", "skip-step", url.Values{"step": {"pair"}})
+		user.Does("/setup", "skip-step", url.Values{"step": {"protect"}})
 		if _, err := a.Daemon.Web.TestAlerts(a.Ctx(), control.None{}); err != nil {
 			a.T.Fatal(err)
 		}
-		user.WantText("/setup", "is set up")
+		user.WantText("/setup", "Nothing has a copy yet")
 		user.Get("/")
 		if !isStarted() {
 			a.T.Error("a GET has changed the store")

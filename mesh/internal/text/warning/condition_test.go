@@ -118,8 +118,8 @@ func TestFolders_NamesPlainDirectories(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got := Folders("tank", pool, btrfs.Folders(pool), []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"}, nil,
-		func(string) *control.Error { return nil })
+	names := DataFolders("tank", pool, btrfs.Folders(pool), []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"}, nil)
+	got := Folders("tank", pool, names, func(string) *control.Error { return nil })
 	if len(got) != 1 || got[0].Text != "these folders are not subvolumes and cannot be replicated: Scans (pool tank)." {
 		t.Errorf("%+v", got)
 	}

@@ -49,17 +49,20 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 // CodeFolders is the code of the note from Folders.
 const CodeFolders = "pool.folders"
 
-// Folders returns a note about the plain directories at the top of a pool, which cannot be
-// replicated. It omits those that hold one of the directories in vaults, and those in the place of
-// the share of an enabled task, which no conversion brings back. refusal returns why a folder
-// cannot be converted, or nil.
-func Folders(pool, path string, names, vaults []string, tasks []control.Task, refusal func(dir string) *control.Error) []control.Condition {
+// DataFolders returns those plain directories at the top of a pool that have the owner's data. It omits those that hold one of the
+// directories in vaults, and those in the place of the share of an enabled task, which no conversion brings back.
+func DataFolders(pool, path string, names, vaults []string, tasks []control.Task) []string {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return slices.ContainsFunc(vaults, func(vault string) bool { return strings.HasPrefix(vault+"/", filepath.Join(path, name)+"/") })
 	})
-	names = slices.DeleteFunc(names, func(name string) bool {
+	return slices.DeleteFunc(names, func(name string) bool {
 		return slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Enabled && !t.Relay && t.Pool == pool && t.Share == name })
 	})
+}
+
+// Folders returns a note about plain directories at the top of a pool, which cannot be replicated. refusal returns why a folder
+// cannot be converted, or nil.
+func Folders(pool, path string, names []string, refusal func(dir string) *control.Error) []control.Condition {
 	if len(names) == 0 {
 		return nil
 	}
