@@ -112,7 +112,7 @@ func group(name string, leaves ...leaf) *cli.Command {
 // leaf describes a runnable command. Its help text is in commandDocs.
 type leaf struct {
 	name  string
-	args  []string // argument names; optional ones come last, in brackets; the last may end in "..."
+	args  []string // argument names; optional ones are in brackets; the last may end in "..."
 	flags []cli.Flag
 	needs []namedFlag              // flags that must be given
 	dry   bool                     // it has --dry-run
@@ -200,14 +200,11 @@ func (l leaf) argName(i int) string {
 
 // checkArgs rejects missing, extra or empty arguments and missing required flags.
 func (l leaf) checkArgs(c *cli.Context) error {
-	least := len(l.args)
-	for least > 0 && l.args[least-1][0] == '[' {
-		least--
-	}
+	required := leaf{args: slices.DeleteFunc(slices.Clone(l.args), func(name string) bool { return name[0] == '[' })}
 	given := c.Args().Slice()
 	switch {
-	case len(given) < least:
-		return withUsage(c, control.Usage("%s needs %s.", commandPath(c), l.argName(len(given))))
+	case len(given) < len(required.args):
+		return withUsage(c, control.Usage("%s needs %s.", commandPath(c), required.argName(len(given))))
 	case len(given) > len(l.args) && l.takesSecret:
 		return withUsage(c, control.Usage("%s has too many arguments.", commandPath(c)))
 	case len(given) > len(l.args) && !l.isVariadic():

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"syscall"
@@ -12,7 +11,6 @@ import (
 
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -23,10 +21,10 @@ func fileTimeFlag() cli.Flag {
 func fileCommand() *cli.Command {
 	return group("file",
 		leaf{name: "versions", args: []string{"PATH"}, long: true, run: runFileVersions, from: true},
-		leaf{name: "ls", args: []string{"DIR"}, long: true, from: true, run: runFileList, flags: []cli.Flag{
+		leaf{name: "ls", args: []string{"[DIR]"}, long: true, from: true, check: checkFileList, run: runFileList, flags: []cli.Flag{
 			fileTimeFlag(), flagDeleted.define("list the entries that no longer exist"),
 		}},
-		leaf{name: "find", args: []string{"SHARE", "PATTERN"}, long: true, run: runFileFind, from: true},
+		leaf{name: "find", args: []string{"[SHARE]", "WORD..."}, long: true, run: runFileFind, from: true},
 		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true, run: runFileRestore, flags: fileRestoreFlags()},
 		fileTestLeaf())
 }
@@ -65,9 +63,20 @@ func runFileVersions(s *session) error {
 	}), "No versions.")
 }
 
+// checkFileList lets only the recent deletions do without a directory.
+func checkFileList(c *cli.Context) error {
+	if c.NArg() == 0 && (!flagDeleted.value(c) || c.IsSet(flagAt.name())) {
+		return withUsage(c, control.Usage("%s needs DIR.", commandPath(c)))
+	}
+	return nil
+}
+
 func runFileList(s *session) error {
 	if err := s.rejectEmpty(flagAt); err != nil {
 		return err
+	}
+	if s.arg(0) == "" {
+		return s.listRecentDeletions()
 	}
 	req := control.ListFiles{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), Deleted: s.has(flagDeleted), Limit: control.MaxFilePage,
@@ -94,30 +103,16 @@ func runFileList(s *session) error {
 	return s.listFiles(a.Head, a.Raw, t, none, notes...)
 }
 
-func runFileFind(s *session) error {
-	req := control.FindFiles{Path: apiPath(s.arg(0)), Cwd: workingDir(), Pattern: apiPath(s.arg(1)), Limit: control.MaxFilePage}
-	a, err := allPages(func(previous control.FileList) (control.Answer[control.FileList], error) {
-		req.After = previous.Next
-		return callOrBrowse(s, control.RouteFileFind, (*browse.Browser).Find, req)
-	}, appendEntries)
-	if err != nil {
-		return err
-	}
-	t := newTable([]string{"=PATH", ">SIZE", "=MODIFIED", "=SNAPSHOT"}, a.Value.Entries, func(e control.FileEntry) row {
-		return s.entryRow(path.Join(a.Value.Share, e.Path), e)
-	})
-	var notes []string
-	if other := a.Value.Namesake; other != "" {
-		notes = append(notes, shell.Command("To search another share of the same name: sudo btrmesh file find %s %s", other, req.Pattern))
-	}
-	return s.listFiles(a.Head, a.Raw, t, "No matching files.", notes...)
-}
-
 // listFiles is like list, but fails afterwards if a place that was not searched may change the result.
 func (s *session) listFiles(h control.Head, raw []byte, t *table, none string, notes ...string) error {
 	if err := s.list(h, raw, t, none, notes...); err != nil {
 		return err
 	}
+	return checkComplete(h)
+}
+
+// checkComplete fails if a place that was not searched may change an answer.
+func checkComplete(h control.Head) error {
 	var places []string
 	for _, gap := range h.Silent {
 		if place := gap.Appliance + ":" + gap.Pool; gap.Incomplete && !slices.Contains(places, place) {

@@ -21,12 +21,14 @@ import (
 func restoreCommand() *cli.Command {
 	return leaf{
 		name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true,
-		flags: append(fileRestoreFlags(), flagSinceTime.define("in a folder, restore only the files that were deleted since `TIME`")),
+		flags: append(fileRestoreFlags(),
+			flagSinceTime.define("in a folder, restore only the files that were deleted since `TIME`"),
+			flagSkipMoved.define("in a folder, leave out the files that were only moved or renamed")),
 		run: func(s *session) error {
 			if err := s.rejectEmpty(flagSinceTime); err != nil {
 				return err
 			}
-			return s.restorePath(control.RestoreFile{Missing: true, Undoable: true, Since: s.text(flagSinceTime)})
+			return s.restorePath(control.RestoreFile{Missing: true, Undoable: true, Since: s.text(flagSinceTime), SkipMoved: s.has(flagSkipMoved)})
 		},
 	}.command()
 }
@@ -42,7 +44,7 @@ func fileRestoreFlags() []cli.Flag {
 
 func runFileRestore(s *session) error { return s.restorePath(control.RestoreFile{}) }
 
-// restorePath restores the path that the command line names, with the Missing, Since and Undoable of mode.
+// restorePath restores the path that the command line names, with the Missing, Since, SkipMoved and Undoable of mode.
 func (s *session) restorePath(mode control.RestoreFile) error {
 	if err := s.rejectEmpty(flagAt, flagTo); err != nil {
 		return err
@@ -50,7 +52,7 @@ func (s *session) restorePath(mode control.RestoreFile) error {
 	req := control.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
 		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
-		Dry: s.dry, Missing: mode.Missing, Since: mode.Since, Undoable: mode.Undoable,
+		Dry: s.dry, Missing: mode.Missing, Since: mode.Since, SkipMoved: mode.SkipMoved, Undoable: mode.Undoable,
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"
@@ -133,9 +135,21 @@ func (s *session) missingLines(r control.FileRestore) []string {
 	}
 	mayBeParsed := !s.out.terminal && r.SinceAt.IsZero()
 	if mayBeParsed || len(r.Deletions) == 0 {
-		return slices.Concat(lines, pathLines("  ", r.Missing, r.MissingPaths), restoreNotes(r))
+		return slices.Concat(lines, pathLines("  ", r.Missing, r.MissingPaths), movedLines(r), restoreNotes(r))
 	}
-	return slices.Concat(lines, s.deletionLines(r), restoreNotes(r))
+	return slices.Concat(lines, s.deletionLines(r), movedLines(r), restoreNotes(r))
+}
+
+// movedLines lists the missing paths that have only moved.
+func movedLines(r control.FileRestore) []string {
+	if r.MovedPaths == 0 {
+		return nil
+	}
+	lines := append([]string{"  " + say.PathsMoved(r) + ":"}, pathLines("    ", say.Moves(r), r.MovedPaths)...)
+	if !r.SkippedMoved {
+		lines = append(lines, detail("note", "--skip-moved leaves them out"))
+	}
+	return lines
 }
 
 // deletionLines lists the missing paths by the time of their deletion.

@@ -39,6 +39,7 @@ const (
 	flagNow            boolFlag = "now"
 	flagAllowMissing   boolFlag = "allow-missing"
 	flagNoLimit        boolFlag = "no-bwlimit"
+	flagSkipMoved      boolFlag = "skip-moved"
 	flagSkipDamaged    boolFlag = "skip-damaged"
 	flagOverwrite      boolFlag = "overwrite"
 	flagQuiet          boolFlag = "quiet"

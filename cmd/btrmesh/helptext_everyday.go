@@ -32,7 +32,7 @@ var everydayDocs = map[string]commandDoc{
 			"With --since, earlier deletions stay deleted. It saves the present state first and prints how to undo. " +
 			"To return a whole folder or share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
 		examples: []string{
-			"sudo btrmesh restore /tank/photos --since yesterday",
+			"sudo btrmesh restore /tank/photos --since yesterday --skip-moved",
 			"sudo btrmesh restore /tank/photos/2026",
 			"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
 			"sudo btrmesh restore photos --from /mnt/usb/vault --to rescued",

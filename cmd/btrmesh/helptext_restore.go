@@ -93,17 +93,18 @@ var restoreDocs = map[string]commandDoc{
 	},
 	"file ls": {
 		summary: "List a directory as it was, or its deleted entries",
-		details: pathSyntax + " " + timeSyntax,
+		details: "Without DIR, --deleted lists the deletions of the last 30 days in all shares. " + pathSyntax + " " + timeSyntax,
 		examples: []string{
-			"sudo btrmesh file ls photos/2026 --at yesterday", "sudo btrmesh file ls photos --deleted",
+			"sudo btrmesh file ls photos/2026 --at yesterday", "sudo btrmesh file ls photos --deleted", "sudo btrmesh file ls --deleted",
 			"sudo btrmesh file ls photos --from /mnt/usb/vault",
 		},
 	},
 	"file find": {
-		summary: "Search all snapshots for a name",
-		details: "PATTERN is part of a name or a quoted shell pattern; case is ignored. " +
-			"Give SHARE/DIR to search only that directory.",
-		examples: []string{"sudo btrmesh file find photos beach"},
+		summary: "Search all shares and snapshots for a name",
+		details: "Each WORD is part of a name or a quoted shell pattern; order and case are ignored. One must match the file's name, " +
+			"and the others may match its folders. If the first of two arguments is a share or SHARE/DIR, only that is searched, " +
+			"for the second as a whole.",
+		examples: []string{"sudo btrmesh file find tax 2025", "sudo btrmesh file find photos beach"},
 	},
 	"file test": {
 		summary: "Restore one file from a copy and compare it with the original",

@@ -55,18 +55,29 @@ func (t *table) withHead() []row {
 
 // text formats the table in columns two spaces apart, measured in runes and truncated to fit the screen.
 func (t *table) text(s screen, header bool) string {
-	rows, widths := t.withHead(), make([]int, len(t.titles))
-	for _, r := range rows {
-		for i, c := range r.cells {
-			widths[i] = max(widths[i], utf8.RuneCountInString(c.text))
-		}
-	}
+	widths := t.widths()
 	if s.width > 0 {
 		t.omitOptional(widths, s.width)
 		t.shrink(widths, s.width)
 	}
-	if !header {
-		rows = t.rows
+	return t.lines(s, widths, header)
+}
+
+// widths returns the width of the longest text in each column.
+func (t *table) widths() []int {
+	widths := make([]int, len(t.titles))
+	for _, r := range t.withHead() {
+		for i, c := range r.cells {
+			widths[i] = max(widths[i], utf8.RuneCountInString(c.text))
+		}
+	}
+	return widths
+}
+
+func (t *table) lines(s screen, widths []int, header bool) string {
+	rows := t.rows
+	if header {
+		rows = t.withHead()
 	}
 	var b strings.Builder
 	for _, r := range rows {

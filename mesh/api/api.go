@@ -191,6 +191,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteFileVersions, a.FileVersions)
 	control.Handle(s, control.RouteFileList, a.ListFiles)
 	control.Handle(s, control.RouteFileFind, a.FindFiles)
+	control.HandleStream(s, control.RouteFileSearch, a.SearchFiles)
+	control.HandleStream(s, control.RouteFileDeletions, a.RecentDeletions)
 	control.HandleStream(s, control.RouteFileRestore, a.RestoreFile)
 	control.Handle(s, control.RouteFileTest, a.TestRestore)
 	control.HandleDownload(s, control.RouteFileDownload, a.DownloadFile)

@@ -30,6 +30,16 @@ func (a *API) FindFiles(ctx context.Context, req control.FindFiles) (control.Fil
 	return askBrowser(ctx, a, (*browse.Browser).Find, req)
 }
 
+// SearchFiles finds words in all snapshots of all shares, and sends the matches of each share as they are found.
+func (a *API) SearchFiles(ctx context.Context, req control.SearchFiles, send func(control.FoundFiles) error) error {
+	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.Search(ctx, req, send) })
+}
+
+// RecentDeletions is like SearchFiles for the paths that were recently deleted or moved.
+func (a *API) RecentDeletions(ctx context.Context, req control.ListDeletions, send func(control.FoundFiles) error) error {
+	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.RecentDeletions(ctx, req, send) })
+}
+
 // DiffSnapshots returns one page of the changes between two snapshots.
 func (a *API) DiffSnapshots(ctx context.Context, req control.DiffSnapshots) (control.SnapshotDiff, error) {
 	return askBrowser(ctx, a, (*browse.Browser).Diff, req)

@@ -33,6 +33,8 @@ type ListFiles struct {
 	// Recursive extends Deleted to all directories and subvolumes below Path. It omits the content of a deleted directory, and
 	// without At the states that a rollback has rejected.
 	Recursive bool `query:"recursive"`
+	// Moves extends Recursive: it sets MovedTo, and lists the contents of a directory instead of it if only some have moved.
+	Moves bool `query:"moves"`
 }
 
 // FindFiles requests one page of the matching names below Path in all snapshots.
@@ -42,6 +44,9 @@ type FindFiles struct {
 	Pattern string `query:"pattern"` // a glob or part of a name; case is ignored
 	After   string `query:"after"`
 	Limit   int    `query:"limit"`
+
+	// Words splits Pattern at spaces. Each word must then match the name or a directory above it, and at least one the name.
+	Words bool `query:"words"`
 }
 
 // DiffSnapshots requests one page of the changes below Path.
@@ -93,6 +98,8 @@ type RestoreFile struct {
 	Missing bool `json:"missing,omitempty"`
 	// Since limits Missing to the entries that may have been deleted after a time or snapshot. It excludes At and Overwrite.
 	Since string `json:"since,omitempty"`
+	// SkipMoved makes Missing leave out the entries that have only moved within the live share. It excludes Overwrite.
+	SkipMoved bool `json:"skip_moved,omitempty"`
 	// Undoable refuses to overwrite anything that cannot be saved in a snapshot first. Otherwise that is a warning.
 	// It also saves the state before missing entries are restored, where that is possible.
 	Undoable bool `json:"undoable,omitempty"`
@@ -146,6 +153,11 @@ type FileEntry struct {
 	// Since compares its metadata with the live share, or else with the newest snapshot. It is set only on request,
 	// and not for a directory that still exists.
 	Since FileChangeKind `json:"since,omitempty"`
+	// MovedTo is the present path of a missing entry that has only moved within its subvolume. It is relative to the share, like
+	// Path, and set only on request.
+	MovedTo string `json:"moved_to,omitempty"`
+	// GoneAt is a time by which a missing entry was gone. It is set only in FoundFiles.
+	GoneAt time.Time `json:"gone_at,omitzero"`
 }
 
 // FileList is a page of entries, sorted by path.
@@ -215,9 +227,19 @@ type FileRestore struct {
 	SinceAt   time.Time  `json:"since_at,omitzero"`   // earlier deletions are not reversed
 	Deletions []Deletion `json:"deletions,omitempty"` // the missing paths, last deleted first; absent if At was given
 
+	MovedPaths   int64       `json:"moved_paths,omitempty"`   // missing paths that have only moved; set with Since or SkipMoved
+	Moved        []MovedPath `json:"moved,omitempty"`         // the first 20 of them
+	SkippedMoved bool        `json:"skipped_moved,omitempty"` // they were left out
+
 	LeftPaths   int64    `json:"left_paths,omitempty"`    // that an overwrite has kept, because the snapshot lacks them
 	Left        []string `json:"left,omitempty"`          // the first 20 of them, relative to To
 	CanRollBack bool     `json:"can_roll_back,omitempty"` // a rollback of To to Snapshot would remove them
+}
+
+// MovedPath is a missing path whose content is elsewhere in its share.
+type MovedPath struct {
+	Path    string `json:"path"`     // relative to the restored directory
+	MovedTo string `json:"moved_to"` // absolute
 }
 
 // Deletion is a group of paths that were deleted between two snapshots.

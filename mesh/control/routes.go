@@ -136,6 +136,8 @@ var (
 	RouteFileVersions  = Route[FileRequest, []FileVersion]{"GET", "/v1/files/versions", Change, "file.versions"}
 	RouteFileList      = Route[ListFiles, FileList]{"GET", "/v1/files", Change, "file.ls"}
 	RouteFileFind      = Route[FindFiles, FileList]{"GET", "/v1/files/find", Change, "file.find"}
+	RouteFileSearch    = Route[SearchFiles, FoundFiles]{"GET", "/v1/files/search", Change, "file.search"}
+	RouteFileDeletions = Route[ListDeletions, FoundFiles]{"GET", "/v1/files/deleted", Change, "file.deleted"}
 	RouteFileRestore   = Route[RestoreFile, FileRestore]{"POST", "/v1/files/restore", Change, "file.restore"}
 	RouteFileTest      = Route[TestRestore, RestoreTest]{"POST", "/v1/files/test", Change, "file.test"}
 	RouteFileDownload  = Route[DownloadFile, Attachment]{"GET", "/v1/files/download", Change, "file.download"}

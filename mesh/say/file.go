@@ -15,6 +15,8 @@ func FileRestored(r control.FileRestore) string {
 	switch {
 	case r.Unchanged:
 		return r.To + " is the same as its newest version, so there is nothing to restore"
+	case r.MissingOnly && r.MissingPaths == 0 && r.SkippedMoved:
+		return "Nothing was restored in " + r.To + ", because its missing files were only moved"
 	case r.MissingOnly && r.MissingPaths == 0 && !r.SinceAt.IsZero():
 		return "Nothing has gone missing in " + r.To + " since then"
 	case r.MissingOnly && r.MissingPaths == 0:
@@ -48,6 +50,22 @@ func SomePaths(first []string, count int64) string {
 // PathsLeft names the paths that an overwrite has kept.
 func PathsLeft(r control.FileRestore) string {
 	return control.Count(r.LeftPaths, "newer path") + ": " + SomePaths(r.Left, r.LeftPaths)
+}
+
+// PathsMoved introduces the list of Moves.
+func PathsMoved(r control.FileRestore) string {
+	if r.SkippedMoved {
+		return "Only moved, and therefore left out"
+	}
+	return "Of those, only moved"
+}
+
+// Moves says where the first moved paths have gone.
+func Moves(r control.FileRestore) (moves []string) {
+	for _, m := range r.Moved {
+		moves = append(moves, m.Path+" to "+m.MovedTo)
+	}
+	return moves
 }
 
 // RemoveLeft returns the hint that removes those paths. r.CanRollBack must be set.

@@ -21,39 +21,72 @@ func (h *history) isPresent(name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// deleted returns up to limit paths that the snapshots have and the present state lacks. A directory stands for its
-// content.
-func (h *history) deleted(ctx context.Context, snapshots []*snapshot, r filetree.Range, limit int) ([]sighting, error) {
-	newest := h.present()
-	scope := everything()
-	if r.Recursive {
-		scope = h.scopeOf(ctx, Missing, newest, snapshots...)
-	}
-	past := h.cursorIn(scope, r, snapshots...)
-	present := h.cursorIn(scope, r, newest)
-	var found []sighting
-	last := r.After
-	for len(found) < limit {
-		before, now, err := nextPair(ctx, past, present)
-		if before == nil && now == nil {
-			return found, err
-		}
-		isDeleted := now == nil && h.provesAbsence(ctx, newest, before.snapshot, before.Entry.Path)
-		if isDeleted && (last == "" || !nesting.Contains(last, before.Entry.Path)) {
-			found = append(found, *before)
-			last = before.Entry.Path
-		}
-	}
-	return found, nil
+// deletedQuery selects a page of the paths that the present state lacks.
+type deletedQuery struct {
+	filetree.Range
+	only       filetree.Scope // the paths that may be missing, if those are known
+	limit      int
+	findsMoves bool // see summarize; it needs Recursive
 }
 
-// deletedBelow is like deleted for everything below the requested path, including nested subvolumes. It may return more than
-// limit paths. isAnyTime means that snapshots is the whole history.
-func (h *history) deletedBelow(ctx context.Context, snapshots []*snapshot, isAnyTime bool, after string, limit int) ([]sighting, error) {
+// deleted returns the paths that the snapshots have and the present state lacks. A directory stands for its content. If there
+// are more than q.limit, it returns at least that many.
+func (h *history) deleted(ctx context.Context, snapshots []*snapshot, q deletedQuery) ([]sighting, error) {
+	h, newest := h.withPresent()
+	scope := everything()
+	if len(q.only) > 0 {
+		scope = q.only
+	} else if q.Recursive {
+		scope = h.scopeOf(ctx, Missing, newest, snapshots...)
+	}
+	past := h.cursorIn(scope, q.Range, snapshots...)
+	past.query.Identify = q.findsMoves
+	present := h.cursorIn(scope, q.Range, newest)
+	var examined, others []sighting // only the first has the contents of its directories
+	var top sighting
+	start := 0 // of top in examined
+	top.Entry.Path = q.After
+	for count := 0; count < q.limit; {
+		before, now, err := nextPair(ctx, past, present)
+		if err != nil {
+			return nil, err
+		}
+		if before == nil && now == nil {
+			break
+		}
+		if now != nil || !h.provesAbsence(ctx, newest, before.snapshot, before.Entry.Path) {
+			continue
+		}
+		isContent := top.Entry.Path != "" && nesting.Contains(top.Entry.Path, before.Entry.Path)
+		if !isContent {
+			top = *before
+			start = len(examined)
+			count++
+		}
+		hasRoom := q.findsMoves && len(others) == 0 && len(examined) < maxMovedPaths && count < q.limit
+		switch {
+		case count == 0: // the previous page has ended with its directory
+		case hasRoom:
+			examined = append(examined, *before)
+		case !isContent, len(others) == 0:
+			examined = examined[:start]
+			others = append(others, top)
+		}
+	}
+	destinations, err := h.destinationsOf(ctx, newest, examined)
+	if err != nil {
+		return nil, err
+	}
+	return append(summarize(examined, destinations), others...), nil
+}
+
+// deletedBelow is like deleted for everything below the requested path, including nested subvolumes. isAnyTime means that
+// snapshots is the whole history.
+func (h *history) deletedBelow(ctx context.Context, snapshots []*snapshot, isAnyTime bool, q deletedQuery) ([]sighting, error) {
 	if isAnyTime {
 		snapshots = h.unrejected()
 	}
-	found, err := h.deleted(ctx, snapshots, filetree.Range{Dir: h.path, Recursive: true, After: after}, limit)
+	found, err := h.deleted(ctx, snapshots, q)
 	if err != nil {
 		return nil, err
 	}
@@ -61,24 +94,28 @@ func (h *history) deletedBelow(ctx context.Context, snapshots []*snapshot, isAny
 	for _, p := range h.parts(snapshots, true, nesting.Options{AcceptDamage: true}) {
 		isLive := p.history != nil && (h.share.Dir == "" || p.history.share.Dir == path.Join(h.share.Dir, p.Path))
 		switch {
-		case !h.isPresent(p.Path) && h.isPresent(path.Dir(p.Path)):
+		case h.isGone(p):
 			gone = append(gone, p)
 		case isLive:
-			inside, err := p.deleted(ctx, isAnyTime, after, limit)
+			inside, err := p.deleted(ctx, isAnyTime, q)
 			if err != nil {
 				return nil, err
 			}
 			found = append(found, inside...)
 		}
 	}
-	return h.withParts(ctx, found, gone, SearchQuery{Range: filetree.Range{Dir: h.path, After: after}})
+	return h.withParts(ctx, found, gone, SearchQuery{Range: filetree.Range{Dir: h.path, After: q.After}})
 }
 
-// deleted lists the deleted paths of a part that still exists. They and after are relative to the outer share.
-func (p *part) deleted(ctx context.Context, isAnyTime bool, after string, limit int) ([]sighting, error) {
-	r := filetree.Range{Dir: ".", Recursive: true}
+// isGone reports whether a part was deleted, and no deleted directory above it stands for it.
+func (h *history) isGone(p *part) bool { return !h.isPresent(p.Path) && h.isPresent(path.Dir(p.Path)) }
+
+// deleted lists the deleted paths of a part that still exists. They and q are relative to the outer share.
+func (p *part) deleted(ctx context.Context, isAnyTime bool, q deletedQuery) ([]sighting, error) {
+	after := q.After
+	q.Range = filetree.Range{Dir: ".", Recursive: true}
 	if rel, isInside := filetree.Rel(p.Path, after); isInside && rel != "." {
-		r.After = rel
+		q.After = rel
 	} else if filetree.Compare(p.Path, after) < 0 {
 		return nil, nil
 	}
@@ -86,9 +123,9 @@ func (p *part) deleted(ctx context.Context, isAnyTime bool, after string, limit 
 	if isAnyTime {
 		snapshots = p.history.unrejected()
 	}
-	found, err := p.history.deleted(ctx, snapshots, r, limit)
+	found, err := p.history.deleted(ctx, snapshots, q)
 	for i := range found {
-		found[i].Entry.Path = path.Join(p.Path, found[i].Entry.Path)
+		found[i] = found[i].withPrefix(p.Path)
 	}
 	return found, err
 }

@@ -16,7 +16,7 @@ func (f *fixture) mustRestore(req control.RestoreFile) (result control.FileResto
 		return nil
 	})
 	if err != nil {
-		f.t.Fatalf("%+v: %v", req, err)
+		f.t.Fatalf("%+v: %v %q", req, err, control.AsError(err).Facts)
 	}
 	return result
 }

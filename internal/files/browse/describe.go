@@ -29,6 +29,10 @@ func describeFile(e filetree.Entry) control.File {
 	return f
 }
 
+func (s sighting) describe() control.FileEntry {
+	return control.FileEntry{File: describeFile(s.Entry), FileSnapshot: s.snapshot.describe(), MovedTo: control.EscapePath(s.movedTo)}
+}
+
 func (s *snapshot) describe() control.FileSnapshot {
 	return control.FileSnapshot{Snapshot: s.name, TakenAt: s.taken.UTC(), Locations: locationNames(s.holders)}
 }

@@ -134,6 +134,9 @@ func (f *refilling) statDestination(ctx context.Context, rel string, digest bool
 		return Match{}, err
 	}
 	defer dir.Close()
+	if !dir.IsDir { // it comes back with its first entry; see noteMoves
+		return Match{}, nil
+	}
 	live := &Local{Open: func(btrfs.UUID) (*os.File, error) { return dir.OpenDir() }}
 	live.Add(Snapshot{}, btrfs.UUID{})
 	found, err := live.Stat(ctx, StatQuery{Snapshots: []btrfs.UUID{{}}, Path: path.Base(f.spelling.stored(rel)), Digest: digest})

@@ -43,7 +43,7 @@ func (h *history) substitutesOf(late *holder) (substitutes []*holder) {
 func lateCopiesOf(s sighting) (copies []sighting) {
 	for _, at := range s.snapshot.holders {
 		if at.isLate() && at != s.holder {
-			copies = append(copies, sighting{s.Match, s.snapshot, at})
+			copies = append(copies, sighting{Match: s.Match, snapshot: s.snapshot, holder: at})
 		}
 	}
 	return copies

@@ -16,6 +16,9 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 	if err != nil {
 		return control.FileList{}, err
 	}
+	if req.Moves && !(req.Deleted && req.Recursive) {
+		return control.FileList{}, control.Usage("moves needs deleted and recursive.")
+	}
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
 		dir, err := h.locateOne(ctx, req.At)
 		if err != nil {
@@ -26,14 +29,16 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 			snapshots, at = h.snapshots, nil
 		}
 		children := filetree.Range{Dir: h.path, After: control.UnescapePath(req.After)}
+		deleted := deletedQuery{Range: children, limit: limit + 1, findsMoves: req.Moves}
+		deleted.Recursive = req.Recursive
 		var found []sighting
 		switch {
 		case req.Deleted && !dir.Entry.IsDir():
 			err = control.Usage("%s is not a directory.", h.subject())
 		case req.Deleted && req.Recursive:
-			found, err = h.deletedBelow(ctx, snapshots, at == nil, children.After, limit+1)
+			found, err = h.deletedBelow(ctx, snapshots, at == nil, deleted)
 		case req.Deleted:
-			found, err = h.deleted(ctx, snapshots, children, limit+1)
+			found, err = h.deleted(ctx, snapshots, deleted)
 		case dir.Entry.IsDir():
 			found, err = h.search(ctx, snapshots, SearchQuery{Range: children, Limit: limit + 1})
 		default:
@@ -66,15 +71,21 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 	if req.Pattern == "" {
 		return control.FileList{}, control.Usage("a pattern is required.")
 	}
+	words, err := parseWords(req.Pattern)
+	if err != nil && req.Words {
+		return control.FileList{}, err
+	}
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
 		if err := h.checkExists(ctx); err != nil {
 			return control.FileList{}, h.suggestNamesake(ctx, err, "", func(subject string) string {
 				return shell.Command("sudo btrmesh file find %s %s", subject, req.Pattern)
 			})
 		}
-		q := SearchQuery{
-			Range:   filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)},
-			Pattern: control.UnescapePath(req.Pattern), Limit: limit + 1,
+		q := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}, Limit: limit + 1}
+		if req.Words {
+			q.Words = words.below(h.share.Path)
+		} else {
+			q.Pattern = control.UnescapePath(req.Pattern)
 		}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err == nil {
@@ -96,7 +107,7 @@ func (h *history) page(found []sighting, limit int, at *control.FileSnapshot) co
 		At: at, Entries: []control.FileEntry{},
 	}
 	for _, s := range found[:min(len(found), limit)] {
-		list.Entries = append(list.Entries, control.FileEntry{File: describeFile(s.Entry), FileSnapshot: s.snapshot.describe()})
+		list.Entries = append(list.Entries, s.describe())
 	}
 	if len(found) > limit {
 		list.Next = list.Entries[limit-1].Path

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 
@@ -69,7 +70,12 @@ func (s *localSearch) add(ctx context.Context, current, previous *searched) erro
 	if err != nil {
 		return err
 	}
-	c := collector{localSearch: s, origin: current.origin}
+	if s.query.Identify && current.isLive() {
+		if err := btrfs.SyncFS(current.opened.root); err != nil { // see btrfs.FileID
+			return err
+		}
+	}
+	c := collector{localSearch: s, origin: current.origin, root: current.opened.root}
 	if needsWalk {
 		err = s.walk(ctx, tree, c.visit)
 		s.walked = c.visited
@@ -172,6 +178,7 @@ func (s *localSearch) rootsOf(ctx context.Context, current, previous *searched) 
 type collector struct {
 	*localSearch
 	origin  btrfs.UUID
+	root    *os.File
 	added   []Match
 	visited int
 }
@@ -193,7 +200,14 @@ func (c *collector) visit(item filetree.Item) error {
 	if errors.Is(err, fs.ErrNotExist) { // just deleted from a live share
 		return nil
 	}
-	c.added = append(c.added, Match{Snapshot: c.origin, Entry: e})
+	if err != nil {
+		return err
+	}
+	m := Match{Snapshot: c.origin, Entry: e}
+	if c.query.Identify && !e.IsDir() {
+		m.ID, err = btrfs.FileID(c.root, e.Stamp.Inode)
+	}
+	c.added = append(c.added, m)
 	return err
 }
 

@@ -16,6 +16,7 @@ type sighting struct {
 	Match
 	snapshot *snapshot
 	holder   *holder
+	movedTo  string // the present path, if it is missing only because it has moved; see summarize
 }
 
 // inode identifies a stored file that several snapshots of one holder may share.
@@ -45,7 +46,7 @@ func (h *history) gather(wanted func(*holder, *snapshot) bool, query func(Store,
 				return err
 			}
 			for _, m := range matches {
-				found[at.rank] = append(found[at.rank], sighting{m, h.byOrigin[m.Snapshot], at})
+				found[at.rank] = append(found[at.rank], sighting{Match: m, snapshot: h.byOrigin[m.Snapshot], holder: at})
 			}
 		}
 		return nil

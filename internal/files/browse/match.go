@@ -19,15 +19,25 @@ var (
 // brackets are plain text.
 func matcher(pattern string) func(string) bool {
 	wholePath := strings.Contains(pattern, "/")
-	glob, text := searchForms(pattern)
-	textGlob := literalBrackets.Replace(text)
+	t := newTerm(pattern)
 	return func(name string) bool {
 		if !wholePath {
 			name = path.Base(name)
 		}
-		composed, folded := searchForms(name)
-		return strings.Contains(folded, text) || matchesGlob(glob, composed) || matchesGlob(textGlob, folded)
+		return t.matches(searchForms(name))
 	}
+}
+
+// term is a pattern in the forms of searchForms.
+type term struct{ glob, text, textGlob string }
+
+func newTerm(pattern string) term {
+	glob, text := searchForms(pattern)
+	return term{glob, text, literalBrackets.Replace(text)}
+}
+
+func (t term) matches(composed, folded string) bool {
+	return strings.Contains(folded, t.text) || matchesGlob(t.glob, composed) || matchesGlob(t.textGlob, folded)
 }
 
 func matchesGlob(glob, name string) bool {

@@ -37,9 +37,11 @@ type refilling struct {
 
 	// passed has the paths of the share that were dealt with but are still missing, and where each was seen.
 	passed    map[string]*snapshot
-	rejected  filetree.Paths // left out, because only rejected states have them
-	journals  filetree.Paths // left out, because their databases have changed
-	refs      filetree.Paths // left out, because git has packed them
+	rejected  filetree.Paths    // left out, because only rejected states have them
+	journals  filetree.Paths    // left out, because their databases have changed
+	refs      filetree.Paths    // left out, because git has packed them
+	moved     map[string]string // see noteMoves; by the former path in the share
+	split     map[string]bool   // the directories above those, if they are left out
 	deletions deletions
 	failures  []string
 	hints     []string // for the databases among the failures
@@ -59,6 +61,8 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 		return err
 	}
 	f := refilling{restoring: r, req: req, spelling: newSpelling(dir, system), passed: map[string]*snapshot{}}
+	f.moved = map[string]string{}
+	f.split = map[string]bool{}
 	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
 	h := r.history
 	snapshots := h.currentSince(r.status.SinceAt, h.finishedSnapshots())
@@ -131,6 +135,9 @@ func (f *refilling) visitAll(ctx context.Context, h *history, at string, snapsho
 	if len(snapshots) == 0 {
 		return nil
 	}
+	if err := f.noteMoves(ctx, h, at, snapshots); err != nil {
+		return err
+	}
 	scope := everything()
 	if f.writesIntoLive(h, at) {
 		live := &snapshot{}
@@ -176,7 +183,9 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 	case dest.Exists && seen.Entry.IsDir() && !dest.IsDir:
 		f.warn(control.EscapePath(rel) + " is no longer a directory, so its former contents were not restored")
 		return nil
-	case dest.Exists, dest.MissingParents > 0, f.passed[name] != nil: // a missing parent stands for its contents
+	case dest.Exists, f.passed[name] != nil, f.skipsAsMoved(name):
+		return nil
+	case dest.MissingParents > 0 && !f.split[path.Dir(name)]: // a missing parent stands for its contents
 		return nil
 	case f.passesOver(h, seen.snapshot):
 		f.passed[name] = seen.snapshot

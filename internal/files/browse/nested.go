@@ -175,7 +175,7 @@ func (h *history) withParts(ctx context.Context, found []sighting, parts []*part
 // matches answers a query of the outer share, with its paths.
 func (p *part) matches(ctx context.Context, q SearchQuery) ([]sighting, error) {
 	var found []sighting
-	wanted := matcher(q.Pattern)
+	wanted := q.matcher()
 	add := func(s sighting) {
 		s.Entry.Path = path.Join(p.Path, s.Entry.Path)
 		if wanted(s.Entry.Path) && filetree.Compare(s.Entry.Path, q.Range.After) > 0 {
@@ -185,7 +185,7 @@ func (p *part) matches(ctx context.Context, q SearchQuery) ([]sighting, error) {
 	if root := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(p.own[0])); len(root) > 0 {
 		add(root[0])
 	}
-	inner := SearchQuery{Range: filetree.Range{Dir: ".", Recursive: true}, Limit: maxMatches}
+	inner := SearchQuery{Range: filetree.Range{Dir: ".", Recursive: true}, Limit: maxMatches, Words: q.Words.below(p.Path)}
 	if !strings.Contains(q.Pattern, "/") { // otherwise it applies to the whole path
 		inner.Pattern = q.Pattern
 	}

@@ -37,6 +37,9 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	if err != nil {
 		return err
 	}
+	if req.SkipMoved && (req.Overwrite || !req.Missing) {
+		return control.Usage("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
+	}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
 		return h.suggestNamesake(ctx, err, req.At, func(subject string) string { return h.restoreCommandFor(subject, req) })

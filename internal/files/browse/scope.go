@@ -15,13 +15,18 @@ func everything() filetree.Scope { return filetree.Scope{{Path: ".", Below: true
 // which may be the live share. If a holder cannot tell, the scope has all paths. Searching it gives the same result, and
 // reports the holders that fail.
 func (h *history) scopeOf(ctx context.Context, aspect Aspect, base *snapshot, snapshots ...*snapshot) filetree.Scope {
+	return h.scopeIn(ctx, h.path, aspect, base, snapshots...)
+}
+
+// scopeIn is like scopeOf for any directory.
+func (h *history) scopeIn(ctx context.Context, dir string, aspect Aspect, base *snapshot, snapshots ...*snapshot) filetree.Scope {
 	chains, isConnected := h.chainsFrom(aspect, base, snapshots)
 	if !isConnected {
 		return everything()
 	}
 	var spots []filetree.Spot
 	for _, c := range chains {
-		q := CompareQuery{Dir: h.path, Aspect: aspect}
+		q := CompareQuery{Dir: dir, Aspect: aspect}
 		for _, s := range c.snapshots {
 			if s.isLive() {
 				q.live = h.liveStore()

@@ -3,6 +3,7 @@ package browse
 import (
 	"cmp"
 	"context"
+	"maps"
 	"os"
 	"slices"
 
@@ -17,7 +18,9 @@ import (
 // It fails if none of the snapshots can be read.
 func (h *history) search(ctx context.Context, snapshots []*snapshot, q SearchQuery) ([]sighting, error) {
 	query := func(store Store, origins []btrfs.UUID) ([]Match, error) {
-		return store.Search(ctx, SearchQuery{Snapshots: origins, Range: q.Range, Pattern: q.Pattern, Limit: q.Limit, Only: q.Only})
+		own := q
+		own.Snapshots = origins
+		return searchForWords(ctx, store, own)
 	}
 	for {
 		readers := map[*snapshot][]*holder{}
@@ -105,6 +108,14 @@ func nextPair(ctx context.Context, left, right *cursor) (l, r *sighting, err err
 		right.advance()
 	}
 	return l, r, nil
+}
+
+// withPresent returns a copy of h to which present has been applied, and its result.
+func (h *history) withPresent() (*history, *snapshot) {
+	other := *h
+	other.holders = slices.Clone(h.holders)
+	other.byOrigin = maps.Clone(h.byOrigin)
+	return &other, other.present()
 }
 
 // present returns the current state of the share. That is the live share, which it adds to h as a

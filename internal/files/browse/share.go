@@ -23,6 +23,8 @@ type Share struct {
 	Nickname  string   // selects it unless that is the address of another share
 	Aliases   []string // are like Nickname, which takes precedence
 	Dir       string   // of the live share; empty if there is none
+	// IsRedundant means that it has no snapshots, or only those of another Share. A question to all shares passes over it.
+	IsRedundant bool
 	// Namesakes has the first addresses of the shares of the same name in other pools.
 	Namesakes []string
 	// Family is equal for shares that can be nested in each other, and Path is the name within it.

@@ -180,10 +180,12 @@ func (s shiftedStore) Stat(ctx context.Context, q StatQuery) ([]Match, error) {
 }
 
 func (s shiftedStore) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
-	wanted := matcher(q.Pattern)
+	wanted := SearchQuery{Pattern: q.Pattern, Words: q.Words}.matcher()
 	if strings.Contains(q.Pattern, "/") { // it applies to the whole path
 		q.Pattern = ""
 	}
+	q.Words = Words{}
+	q.Only = s.scopeInStore(q.Only)
 	q.Range.Dir, _ = s.toStore(q.Range.Dir)
 	q.Range.After, _ = s.toStore(q.Range.After)
 	var found []Match
@@ -203,6 +205,18 @@ func (s shiftedStore) Search(ctx context.Context, q SearchQuery) ([]Match, error
 			return found[:min(len(found), q.Limit)], nil
 		}
 	}
+}
+
+// scopeInStore converts a scope. If that is not possible for every spot, the result admits all paths.
+func (s shift) scopeInStore(scope filetree.Scope) (converted filetree.Scope) {
+	for _, spot := range scope {
+		there, isInside := s.toStore(spot.Path)
+		if !isInside || there == s.there {
+			return nil
+		}
+		converted = append(converted, filetree.Spot{Path: there, Below: spot.Below})
+	}
+	return converted
 }
 
 // Compare leaves the history of a path that has moved between subvolumes to a walk.

@@ -110,6 +110,9 @@ type Match struct {
 	Entry    filetree.Entry    `cbor:"2,keyasint,omitzero"`
 	Digest   [sha256.Size]byte `cbor:"3,keyasint,omitzero"`
 	Problem  string            `cbor:"4,keyasint,omitzero"` // why there is no Entry
+
+	// ID is equal within a pool or vault for one inode with the same data, whatever its name. It is 0 if that is unknown.
+	ID uint64 `cbor:"5,keyasint,omitzero"`
 }
 
 // findMatch returns the position of a path among matches in walk order, and whether one has that path.
@@ -148,12 +151,17 @@ type SearchQuery struct {
 
 	// Only restricts the search to some paths below Range.Dir, unless it is empty. Older releases ignore it.
 	Only filetree.Scope `cbor:"5,keyasint,omitempty"`
+	// Words selects paths in addition to Pattern. Older releases ignore it.
+	Words Words `cbor:"6,keyasint,omitzero"`
+	// Identify asks for the ID of each match that is not a directory. Older releases ignore it.
+	Identify bool `cbor:"7,keyasint,omitzero"`
 }
 
 // matcher returns a function that reports whether q selects a path of its range.
 func (q SearchQuery) matcher() func(string) bool {
 	matches := matcher(q.Pattern)
-	return func(name string) bool { return q.InScope(name) && matches(name) }
+	hasWords := q.Words.matcher()
+	return func(name string) bool { return q.InScope(name) && matches(name) && hasWords(name) }
 }
 
 // InScope reports whether Only admits a path.
@@ -161,7 +169,7 @@ func (q SearchQuery) InScope(name string) bool { return len(q.Only) == 0 || q.On
 
 func (q SearchQuery) isValid() bool {
 	isWithinLimits := len(q.Snapshots) <= maxSnapshots && q.Limit >= 1 && q.Limit <= maxMatches
-	return isWithinLimits && filetree.ValidPath(q.Range.Dir) && q.Only.IsValid()
+	return isWithinLimits && filetree.ValidPath(q.Range.Dir) && q.Only.IsValid() && q.Words.isValid()
 }
 
 // Aspect selects the differences that a comparison must find.

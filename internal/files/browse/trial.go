@@ -146,7 +146,7 @@ func (h *history) planTrial(ctx context.Context, dir string) (trial, error) {
 		}
 		candidates = nil
 		for _, m := range found {
-			candidates = append(candidates, sighting{m, s, held})
+			candidates = append(candidates, sighting{Match: m, snapshot: s, holder: held})
 		}
 	}
 	candidates = slices.DeleteFunc(candidates, func(c sighting) bool { return !suitsTrial(c.Entry) })

@@ -114,7 +114,7 @@ func (v *Vault) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
 			if err != nil {
 				return err
 			}
-			page := vaultPage{origin: origin, limit: q.Limit, matches: q.matcher(), only: q.Only, found: found}
+			page := vaultPage{origin: origin, limit: q.Limit, matches: q.matcher(), only: q.Only, identifies: q.Identify, found: found}
 			if err := current.WalkChanged(ctx, previous, q.Range, page.visit); err != nil {
 				return err
 			}
@@ -135,6 +135,7 @@ type vaultPage struct {
 	limit        int
 	matches      func(string) bool
 	only         filetree.Scope // see SearchQuery
+	identifies   bool
 	found, added []Match
 }
 
@@ -148,7 +149,11 @@ func (p *vaultPage) visit(e filetree.Entry) error {
 	}
 	if !isKnown && p.matches(e.Path) {
 		e.Xattrs = nil
-		p.added = append(p.added, Match{Snapshot: p.origin, Entry: e})
+		m := Match{Snapshot: p.origin, Entry: e}
+		if p.identifies && !e.IsDir() {
+			m.ID = e.Stamp.Inode // it covers the content; see stored.Node.Entry
+		}
+		p.added = append(p.added, m)
 	}
 	return nil
 }

@@ -5,11 +5,9 @@ package files
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/files/browse"
 	"btrmesh/internal/support/stall"
@@ -103,7 +101,7 @@ func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error)
 		_, err := c.save(ctx, name, repairTime)
 		return err
 	}
-	b.Saved = func(origin btrfs.UUID) bool { return slices.Contains(c.saved, origin) }
+	b.Saved = c.isSaved
 	for _, v := range svc.Pools.List() {
 		if v.Usable(false) {
 			b.Pools = append(b.Pools, v.Path)

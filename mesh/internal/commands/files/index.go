@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"sync"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/browse"
@@ -27,9 +28,11 @@ type shareIndex struct {
 	own      []*ownShare
 	replicas []inventory.Replica
 	recorded []state.Replica
-	saved    []btrfs.UUID // origins of the listed snapshots that were taken only to undo a restore
-	leave    []func()     // for the pools that stores use
-	holds    bool         // see browse.Browser.Hold
+	holds    bool // see browse.Browser.Hold
+
+	mu    sync.Mutex   // the locations of several shares may be listed at once
+	saved []btrfs.UUID // origins of the listed snapshots that were taken only to undo a restore
+	leave []func()     // for the pools that stores use
 }
 
 // ownShare is a share of this appliance. If it is lost, its tasks remain and Path is empty.
@@ -39,6 +42,25 @@ type ownShare struct {
 	tasks    []state.Task
 	rollback model.Rollback            // the last one
 	folders  map[string]model.Rollback // see browse.Share.FolderRollbacks
+}
+
+// onClose defers a call to the end of the request.
+func (c *shareIndex) onClose(leave func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.leave = append(c.leave, leave)
+}
+
+func (c *shareIndex) noteSaved(origin btrfs.UUID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.saved = append(c.saved, origin)
+}
+
+func (c *shareIndex) isSaved(origin btrfs.UUID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Contains(c.saved, origin)
 }
 
 func (c *shareIndex) close() {
@@ -120,7 +142,7 @@ func (c *shareIndex) shares() (list []browse.Share) {
 			Name: r.Name + pool, Addresses: addresses,
 			Family: r.Source + pool, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
 			LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
-			Locations: c.replicaLocations([]replicaRef{refOf(r)}),
+			Locations: c.replicaLocations([]replicaRef{refOf(r)}), IsRedundant: true,
 		})
 		if !described[byID] {
 			described[byID] = true
@@ -128,11 +150,20 @@ func (c *shareIndex) shares() (list []browse.Share) {
 				Name: r.Name, Addresses: []string{byID, r.Name}, Locations: c.replicaLocations(c.siblings(r)),
 				Nickname: name.Present, Aliases: append(name.At(r.From), name.Former),
 				Family: r.Source, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
-				LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
+				LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot, IsRedundant: c.belongsToOwnShare(r),
 			})
 		}
 	}
 	return list
+}
+
+// belongsToOwnShare reports whether r and its siblings are among the locations of a share of this appliance that has tasks.
+func (c *shareIndex) belongsToOwnShare(r inventory.Replica) bool {
+	return slices.ContainsFunc(c.own, func(s *ownShare) bool {
+		writes := func(t state.Task) bool { return r.ID.Source == c.Me && t.Replica() == r.Share }
+		wasPromoted := r.Promoted != nil && r.Promoted.UUID == s.UUID
+		return slices.ContainsFunc(s.tasks, writes) || (wasPromoted && len(s.tasks) > 0)
+	})
 }
 
 // siblings returns r and the replicas of its share in other local pools, mounted or not.
@@ -170,6 +201,7 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 		Name: s.Name, Dir: s.Path, Addresses: []string{qualified, s.Name, cmp.Or(s.Path, path.Join(s.pool.Path, s.Name))},
 		Locations: func(ctx context.Context) []browse.Location { return c.locationsOf(ctx, s) },
 		Family:    s.pool.UUID.String(), Path: s.Name, Subvolumes: []btrfs.UUID{s.UUID}, Rollback: s.rollback, FolderRollbacks: s.folders,
+		IsRedundant: len(s.tasks) == 0,
 	}
 	for _, t := range s.tasks {
 		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, shares.Lineage(t))
@@ -245,7 +277,7 @@ func (c *shareIndex) open(ctx context.Context, v pools.View) (*pools.Pool, *brow
 	if err != nil {
 		return nil, nil, err
 	}
-	c.leave = append(c.leave, leave)
+	c.onClose(leave)
 	return pool, &browse.Local{Open: pool.OpenUUID, Acquire: c.Catalog.InUse.Acquire, Changes: &c.changes}, nil
 }
 
@@ -265,13 +297,13 @@ func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store
 			continue
 		}
 		if c.holds {
-			c.leave = append(c.leave, c.Catalog.InUse.Acquire(e.Local))
+			c.onClose(c.Catalog.InUse.Acquire(e.Local))
 			if _, err := pool.Subvolume(e.Local); errors.Is(err, fs.ErrNotExist) { // just pruned
 				continue
 			}
 		}
 		if pin, _ := e.Pin(model.PinUndo); pin.Extra && c.Now().Sub(pin.CreatedAt) < repairTime {
-			c.saved = append(c.saved, e.Origin)
+			c.noteSaved(e.Origin)
 		}
 		described := browse.SnapshotOf(e.Snapshot)
 		switch unmodified, err := pool.IsAsTaken(ctx, e.Source); {
@@ -348,7 +380,7 @@ func (c *shareIndex) vaultStore(pool string, entries []catalog.Entry) (browse.St
 		return nil, err
 	}
 	for _, e := range entries {
-		c.leave = append(c.leave, c.Catalog.InUse.Acquire(e.Local))
+		c.onClose(c.Catalog.InUse.Acquire(e.Local))
 	}
 	return inVault(v, v.Files(catalog.Snapshots(entries))), nil
 }
