@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
@@ -81,6 +82,23 @@ func (n *fanOut) committed(t *testing.T, i int, want []byte) {
 
 func nothing()   {}
 func noStep(int) {}
+
+// The source's guard may take longer than the transfer.
+func TestFeed_TargetCommitsOnlyAfterALateEnd(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
+		t.Helper()
+		n := newFanOut(t, f, nothing)
+		defer n.close()
+		data := randomBytes(3*mib + 1)
+		n.write(t, data, noStep)
+		select {
+		case err := <-n.results[0]:
+			t.Fatalf("the target has finished before the end: %v", err)
+		case <-time.After(2 * hangAfter):
+		}
+		n.committed(t, 0, data)
+	})
+}
 
 func TestFeed_DeliversToAllSessions(t *testing.T) {
 	for name, data := range map[string][]byte{"empty": nil, "some": append(randomBytes(2<<20), make([]byte, 1<<20+1)...)} {

@@ -21,8 +21,9 @@ type destination interface {
 	// confirm tells the place that its newest snapshot still equals the share. It returns a function that adds the
 	// traffic to the run.
 	confirm(ctx context.Context, snapshot btrfs.UUID) (count func(*state.Run), err error)
-	// send transfers the snapshot of the run and records the commit.
-	send(ctx context.Context, d plan.Decision) error
+	// send transfers the snapshot of the run and records the commit. It calls awaitReview before the place may commit, so that
+	// the source's guard judges each snapshot first.
+	send(ctx context.Context, d plan.Decision, awaitReview func()) error
 	// hangUp ends the exchange with the result of the run.
 	hangUp(ctx context.Context, err error)
 }
@@ -56,10 +57,10 @@ func (s toPool) confirm(ctx context.Context, snapshot btrfs.UUID) (func(*state.R
 	return func(rec *state.Run) { count(s.out.Stats(), rec) }, nil
 }
 
-func (s toPool) send(ctx context.Context, d plan.Decision) error {
+func (s toPool) send(ctx context.Context, d plan.Decision, awaitReview func()) error {
 	d, err := s.chooseBase(ctx, d)
 	if err != nil {
 		return err
 	}
-	return s.sendStream(ctx, d)
+	return s.sendStream(ctx, d, awaitReview)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"btrmesh/btrfs"
@@ -39,6 +40,20 @@ func (s *sending) review(ctx context.Context) (mayPrune bool) {
 	s.svc.Log.Warn("snapshots not checked", "task", s.task.Name, "err", err)
 	isUnsent := func(snap btrfs.Snapshot) bool { return catalog.InBacklog(snap, s.task.Name) }
 	return !s.task.LocalOnly && !slices.ContainsFunc(s.here, isUnsent)
+}
+
+// startReview has the guard examine the snapshot of a run while that is sent. The caller must call await, which may be repeated.
+func (s *sending) startReview(ctx context.Context) (await func()) {
+	var running sync.WaitGroup
+	if !s.isForwarding() {
+		pool, share, name := s.pool, s.share.UUID, s.task.Name // the run goes on to change its task
+		running.Go(func() {
+			if err := s.svc.review(ctx, pool, share); err != nil {
+				s.svc.Log.Warn("snapshots not checked", "task", name, "err", err)
+			}
+		})
+	}
+	return running.Wait
 }
 
 // SnapshotUnsent adds the present state of a share to the backlog of a task that cannot send, so that the guard sees it.

@@ -175,9 +175,10 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if err := s.snapshot(ctx, d); err != nil {
 		return err
 	}
-	s.review(ctx)
+	awaitReview := s.startReview(ctx)
 	s.thin, s.unthinned = s.permitThinning(ctx)
-	failure := s.to.send(ctx, d)
+	failure := s.to.send(ctx, d, awaitReview)
+	awaitReview()
 	if s.remedy, err = s.findRemedy(ctx, failure); err != nil {
 		s.svc.Log.Info("full place not measured", "task", s.task.Name, "err", err)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // sendStream sends the snapshot and waits for the target to commit it.
-func (s *sending) sendStream(ctx context.Context, d plan.Decision) error {
+func (s *sending) sendStream(ctx context.Context, d plan.Decision, awaitReview func()) error {
 	var from sendstream.Position
 	if d.Action == plan.Resume {
 		at, err := sendstream.ParsePosition(d.At)
@@ -31,6 +31,7 @@ func (s *sending) sendStream(ctx context.Context, d plan.Decision) error {
 	if err != nil {
 		t.leave()
 		if d.Snapshot.IsZero() && !s.sendsBacklog() { // this run took it
+			awaitReview()
 			s.discard(ctx, s.snap)
 		}
 		return fmt.Errorf("send %s: %w", s.snap.Name, err)
@@ -54,6 +55,7 @@ func (s *sending) sendStream(ctx context.Context, d plan.Decision) error {
 		rec.EstimateBytes = max(t.estimate.Load()-rec.SavedBytes, 0)
 		rec.Together = t.others(rec.Task)
 	})
+	awaitReview() // the target commits only after End
 	if _, err := s.out.End(ctx); err != nil {
 		return err
 	}

@@ -52,8 +52,9 @@ func (v *toVault) confirm(context.Context, btrfs.UUID) (func(*state.Run), error)
 	return func(*state.Run) {}, v.session.Confirm(v.asOf)
 }
 
-func (v *toVault) send(ctx context.Context, d plan.Decision) (err error) {
+func (v *toVault) send(ctx context.Context, d plan.Decision, awaitReview func()) (err error) {
 	v.group.ready(v.sending) // it shares no stream with other runs
+	awaitReview()
 	if v.sent, err = v.provenance(ctx); err != nil {
 		return err
 	}
