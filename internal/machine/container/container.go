@@ -3,6 +3,9 @@
 //
 // The image declares itself through [Variable]. The usual signs of a container would also match LXC and
 // systemd-nspawn, which keep their root file system and run systemd.
+//
+// Hints are written for a package with systemd. In the image, [Hints] rewrites them for terminals, pages and alerts. Stored hints and
+// the API keep the one form that package remedy and other appliances read.
 package container
 
 import "os"

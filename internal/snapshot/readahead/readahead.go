@@ -4,7 +4,8 @@
 // requests the data of a batch in the order of the inode numbers, which is roughly that on the disk. Meanwhile the caller
 // runs the jobs of the previous batch in the planned order, and finds their data in the page cache.
 //
-// At most two batches are cached, and at most three files are open. Wrong ranges only cost time.
+// At most two batches are cached, and at most three files are open. Wrong ranges only cost time. So little is in flight
+// that the clients of the disk still get their turn.
 package readahead
 
 import (

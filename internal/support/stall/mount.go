@@ -15,6 +15,8 @@
 //
 // A request hurries first. Under Hurry, a slow place becomes a gap after 2 seconds. If that gap could change the answer, the
 // request asks again patiently: Attempt repeats a page or a file request, and Finder.AwaitLate completes a plan.
+//
+// An abandoned call shares no memory with its caller. A silent mount gets no further calls, which bounds the blocked threads.
 package stall
 
 import (

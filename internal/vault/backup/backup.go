@@ -1,7 +1,11 @@
 // Package backup writes a btrfs snapshot into a vault, and compares a snapshot with its stored trees.
 //
 // A run lets btrfs say what changed since a parent snapshot. It visits only the directories above changed inodes, and
-// reads only the blobs whose extents differ. Without a parent it reads everything.
+// reads only the blobs whose extents differ. Without a parent it reads everything. Blobs are cut at holes, and are small in files
+// that change in place.
+//
+// Files are stored in the order of their directories, although that of the disk would be faster. The restore of a folder then
+// needs few packs.
 //
 // One goroutine walks the snapshot and has the new data read ahead, and a second cuts it into blobs. Others hash, compress
 // and encrypt those, and one more stores each directory once its blobs have their IDs.

@@ -3,6 +3,15 @@
 // Work happens in sessions. Those that begin together form a round, which confirms the identity of the storage, takes a
 // lock that restic honours, and brings the cached index up to date. Every change keeps two rules, so that the process may
 // die at any point: an index file names only packs that exist, and a snapshot needs only blobs that an index file names.
+//
+// On a distant server, the number of requests decides the speed. For 10 seconds, the sessions of a round share its lock and listings.
+// A run with at most 1 MiB of new data hands that to the round and frees its slot in the scheduler. The following runs then share
+// packs and an index file with it. Each run still writes and reads back its own snapshot.
+//
+// A larger run writes an index file every 20 to 32 MiB. After a kill, those let the next run skip the uploaded data.
+//
+// Reading never depends on a write. A reader goes without its lock file if the storage takes none. A failed change counts as an
+// outage only if a read fails too; see [backend.ExplainChange].
 package repo
 
 import (

@@ -15,5 +15,10 @@
 //
 // The meaning of a field never changes, and the decoder ignores the fields that it does not know.
 //
+// A restore turns the trees into a send stream. To resume at the receiver's checkpoint, it generates the earlier metadata again, which
+// must match the checkpoint's fingerprint. It then loads only the later blobs. A request gets all blobs of one pack that the next
+// 64 MiB of the stream need. Requests start in the order of the stream, so that checkpoints keep up with the download. An incremental
+// stream clones the blobs that a file already has, and prefers less traffic to fewer requests.
+//
 // Stored trees are untrusted. Malformed ones yield errors that wrap [ErrInvalid].
 package tree

@@ -2,6 +2,10 @@
 //
 // Failover and failback are one operation. It works in place if the appliance had the share before. The subvolume's UUID then
 // stays the same, so its offers name the promotion that they end.
+//
+// A source ends a failover by itself only if sharetree.Link.FailoverHasEnded finds the share in use nowhere else.
+//
+// "failover --undo" and "handover --for-good" change the role first and freeze the share last, so status can report an interruption.
 package failover
 
 import (

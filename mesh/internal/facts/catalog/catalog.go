@@ -1,11 +1,9 @@
 // Package catalog is the only code that lists, marks, pins or deletes the snapshots in local pools.
 //
 // It combines what is stored about a snapshot into one model.Snapshot. Every deletion is a Plan, which
-// checkDelete has ruled on, and a dry run shows the same Plan that Execute carries out.
+// checkDelete has ruled on, and a dry run shows the same Plan that Execute carries out. Execute checks the protections again.
 //
 // Retention stays within a lineage: a share and the subvolumes that provably descend from it.
-//
-// Every deletion is a Plan. One function rules on it, a dry run shows it, and Execute checks the protections again.
 //
 // Damage is a mark on a snapshot. A snapshot that has not been verified inherits the mark of its parent.
 package catalog

@@ -4,6 +4,21 @@
 // Each appliance reads its own disks into a Report and asks the other members
 // for theirs when they announce a change. A copy is in the inventory only if its holder reported it. Reports
 // are exchanged and stored as JSON, so their fields may only be added to.
+//
+// A report travels only when it changes:
+//
+//  1. A report has a version, which is a hash of its content. The hash omits the times of checks, but includes whether each
+//     task and copy is late. An unchanged check is therefore no change, and a missed one is.
+//  2. After fetching a report, a member sends a watch: a query that stays unanswered while the version holds.
+//  3. Each appliance reads its pools every 30 seconds and answers the watches of other versions. Those members fetch the report
+//     of that scan and judge it within 5 seconds. An appliance whose last scan began over 45 seconds ago ends all watches.
+//  4. A pending watch confirms a report only up to the last packet on its connection, less those 45 seconds. A watch lasts at
+//     most an hour, and the report is then fetched again.
+//
+// A member without a watch is asked every 30 seconds, and sends its report only if the version differs. One that returns with an
+// unchanged report thus costs each other member one small query, and nobody a scan. Earlier releases scan and send for every request.
+//
+// Reports are stored when their structure changes, every six hours and at shutdown, so that an idle disk can sleep.
 package inventory
 
 import (

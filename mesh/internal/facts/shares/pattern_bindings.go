@@ -17,6 +17,8 @@ const bindingsVersion = 1
 
 // Bindings records what the full paths in a list of ignore patterns meant when it was set. The patterns keep their paths,
 // which earlier releases and export use. A pattern without a binding means what it did in release 1.2.0.
+//
+// Runs go by the binding. Only a pattern without a living binding is read by guessing.
 type Bindings struct {
 	Version int `json:"version"`
 	// Shares has the ID of the share or part at each path with which a pattern begins.

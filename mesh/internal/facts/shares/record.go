@@ -1,5 +1,5 @@
 // Package shares keeps the one record of each local share: its ID, its subvolume and its role. Each part of a share
-// has a record of its own.
+// has a record of its own. No other package writes a state.Share.
 //
 // The records are in the database, so that they change together with their tasks and outlive a dead disk. Every
 // snapshot carries the ID, so it also outlives the database.
@@ -8,9 +8,6 @@
 //
 // Earlier releases keep identity and role in each task. Only legacy.go uses those fields. A task keeps the lineage of its
 // replica, because targets prune by it.
-//
-// Each share and part has one record, state.Share, with its ID, subvolume and role. It is in the database, so that it
-// changes together with its tasks and outlives a dead disk. Every snapshot carries the ID, so the pools can supply it again.
 package shares
 
 import (

@@ -1,4 +1,5 @@
-// Package traffic keeps hourly totals of the runs for longer than their records are kept.
+// Package traffic keeps hourly totals of the runs for longer than their records are kept. It keeps them for 400 days, and
+// stores them once a minute.
 package traffic
 
 import (

@@ -7,6 +7,18 @@
 //
 // The guard compares snapshots, not streams. A comparison can be repeated after a crash and needs nothing from the source.
 // Retention runs only on the listing that Review returns.
+//
+// A place reports its guard setting, and how far the owner has acknowledged its history. That ends the source's alarm, but no pin.
+//
+// The names of files stay in the holder's record. Only warning.WithFileNames adds them to a status, so alerts have none.
+//
+// A converted folder is the baseline of its new part, in each place. A snapshot at the conversion would not do: a target that is away
+// or behind might never receive it, and a source of an earlier release takes none.
+//
+// A replica that continues another tool's copy begins with it. Before its first review, the guard commits a snapshot of the foreign
+// parent with an earlier commit time; see [receive.Target.AdoptParent]. Alarms, retention and restores then treat it like one from an
+// earlier release. The replica's snapshots name that parent in snapshot.json until a verification has recorded the same UUID, so
+// neither a crash nor a clock can end the wait for that verification.
 package guard
 
 import (

@@ -1,11 +1,9 @@
 // Package source is the sending side of replication. A run asks the target what it
 // holds, lets plan.Next decide, sends a snapshot, and prunes the local ones.
 //
-// A share is a tree of parts. It is snapshotted once for all places, and an unchanged share gets no new
-// restore point; see snapshotTree.
-//
-// A share is snapshotted once for all places. Runs, backlogs and local tasks all call snapshotTree. It takes new snapshots
-// only if the existing ones differ from the tree, misdescribe its parts, or cannot follow those on the target.
+// A share is a tree of parts, and is snapshotted once for all places. Runs, backlogs and local tasks all call snapshotTree. It takes
+// new snapshots only if the existing ones differ from the tree, misdescribe its parts, or cannot follow those on the target. An
+// unchanged share therefore gets no new restore point.
 //
 // A first copy builds on a related share. The offer names snapshots of shares with a common ancestor, and the target accepts
 // those in undamaged replicas of the same source. The kernel's stream is silently wrong if two siblings have inodes that

@@ -2,6 +2,8 @@
 //
 // Thinning is retention with shorter rules, cut off as soon as the run fits. The catalog rules on every deletion, so
 // everything that retention protects stays. The kinds of place differ only in how they measure what a deletion frees.
+//
+// The source permits thinning for each run. The same plan answers previews and hints; see [Forecast].
 package thinning
 
 import (

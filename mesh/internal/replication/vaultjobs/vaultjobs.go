@@ -1,5 +1,8 @@
 // Package vaultjobs operates the vaults of an appliance. It is the target's side of a run into a vault, and it
 // decides when a vault is checked, repaired and pruned.
+//
+// A scheduled run of an unchanged share trusts the appliance's record of the vault. The runs that the owner requests share one probe,
+// which compares that record with the storage's listings. The sessions of one job form a round; see [vaultpool.Vault.Hold].
 package vaultjobs
 
 import (
