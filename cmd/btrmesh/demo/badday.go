@@ -42,7 +42,6 @@ func (d *demo) attack(ctx context.Context) {
 			d.check(target.awaitAlarm(ctx))
 		}
 	}
-	d.command(ctx, source, "status")
 }
 
 // encrypt overwrites only the start of a file, as fast ransomware does.

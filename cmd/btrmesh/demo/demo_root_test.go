@@ -157,6 +157,7 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 	for part, count := range map[string]int{
 		"  equal\n": 11, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 6, addedFile + " is back": 1,
 		"were encrypted": 1, "✓ Returned photos": 1, "✓ Took over vault usb": 1, "(with 1 nested subvolume) is live": 2,
+		"$ btrmesh status\n": 1, "\nSummary\n✓ Two appliances": 1, "✓ A new appliance recovered": 1,
 	} {
 		if got := strings.Count(text, part); got != count {
 			t.Errorf("%q stands there %d times, want %d\n%s", part, got, count, text)

@@ -23,39 +23,64 @@ const addedFile = "added-by-the-demo.txt"
 // nestedName is the subvolume that the demo creates inside the share.
 const nestedName = "nested-by-the-demo"
 
+// step is one part of the demo.
+type step struct {
+	title  string
+	play   func(context.Context)
+	proves string // for the summary; empty if it checks nothing that is worth repeating
+}
+
+func (d *demo) steps() []step {
+	compare := func(ctx context.Context) { d.compare(ctx, d.appliances[0], d.appliances[1:]...) }
+	return []step{
+		{title: "Start three appliances, each with its own pool and daemon", play: d.introduce},
+		{title: "Pair nas-b and nas-c with nas-a, and grant it access to their pools", play: d.pair},
+		{title: "Protect the share with a copy on each", play: d.protect},
+		{title: "Compare the copies with the share, file by file", play: compare},
+		{title: "Change the share", play: d.change},
+		{title: "Replicate the changes now, ahead of the schedule", play: d.update},
+		{"Compare again", compare, "Two appliances have exact copies of the share, before and after a change."},
+		{"Delete a file, list its versions and restore it", d.restoreFile, "One command brought a deleted file back."},
+		{"Ransomware encrypts the share, and the damage is replicated", d.attack, "Both copies raised an alarm about ransomware."},
+		{"Roll back to before the attack", d.rollBack, "One command undid the attack."},
+		{title: "nas-a fails. Fail over to nas-b, and write to the share and its nested subvolume", play: d.failOver},
+		{
+			"nas-a returns with an unreplicated change. Fail back to it", d.failBack,
+			"nas-b stood in for nas-a, and the work that was done there came back.",
+		},
+		{title: "Show the status", play: func(ctx context.Context) { d.command(ctx, d.appliances[0], "status") }},
+		{title: "Add an encrypted vault in a plain directory, as on a USB disk", play: d.addVault},
+		{
+			"Every appliance is lost. A new one recovers from the vault", d.recoverFromVault,
+			"A new appliance recovered every file from only the vault and its key.",
+		},
+	}
+}
+
+// summarise lists what the steps have shown. All of them have passed.
+func (d *demo) summarise(steps []step) {
+	d.say("")
+	d.paint(cyan, "Summary")
+	for _, s := range steps {
+		if s.proves != "" {
+			d.say("✓ %s", s.proves)
+		}
+	}
+	d.paint(green, "All runs ok, all %d digests equal, total time %s.", d.compared, control.Duration(time.Since(d.began)))
+}
+
 // runSteps runs all steps. Unless Once is set, it then keeps the daemons running until ctx is done.
 func (d *demo) runSteps(ctx context.Context) error {
-	source, targets := d.appliances[0], d.appliances[1:]
-	compare := func(ctx context.Context) { d.compare(ctx, source, targets...) }
-	for i, step := range []struct {
-		title string
-		play  func(context.Context)
-	}{
-		{"Start three appliances, each with its own pool and daemon", d.introduce},
-		{"Pair nas-b and nas-c with nas-a, and grant it access to their pools", d.pair},
-		{"Protect the share with a copy on each", d.protect},
-		{"Compare the copies with the share, file by file", compare},
-		{"Change the share", d.change},
-		{"Replicate the changes now, ahead of the schedule", d.update},
-		{"Compare again", compare},
-		{"Delete a file, list its versions and restore it", d.restoreFile},
-		{"Ransomware encrypts the share, and the damage is replicated", d.attack},
-		{"Roll back to before the attack", d.rollBack},
-		{"nas-a fails. Fail over to nas-b, and write to the share and its nested subvolume", d.failOver},
-		{"nas-a returns with an unreplicated change. Fail back to it", d.failBack},
-		{"Show the status", d.report},
-		{"Add an encrypted vault in a plain directory, as on a USB disk", d.addVault},
-		{"Every appliance is lost. A new one recovers from the vault", d.recoverFromVault},
-	} {
+	steps := d.steps()
+	for i, s := range steps {
 		d.say("")
-		d.paint(cyan, "%d. %s", i+1, step.title)
-		step.play(ctx)
+		d.paint(cyan, "%d. %s", i+1, s.title)
+		s.play(ctx)
 		if d.err != nil {
 			return d.err
 		}
 	}
-	d.say("")
-	d.paint(green, "All runs ok, all %d digests equal, total time %s.", d.compared, control.Duration(time.Since(d.began)))
+	d.summarise(steps)
 	if !d.Once {
 		d.restartMesh(ctx)
 		if d.err != nil {
@@ -67,7 +92,7 @@ func (d *demo) runSteps(ctx context.Context) error {
 		d.say("Stopping and removing %s.", d.dir)
 	} else {
 		d.say("Stopping. Images and logs are kept in %s. To inspect an image: sudo mount -o loop %s /mnt", d.dir,
-			targets[0].image())
+			d.appliances[1].image())
 	}
 	return nil
 }
@@ -228,13 +253,6 @@ func (d *demo) restoreFile(ctx context.Context) {
 func (d *demo) write(share, name, text string) {
 	d.say("add     %s", name)
 	d.check(os.WriteFile(filepath.Join(share, name), []byte(text), 0o644))
-}
-
-// report shows the status of the source and of a target.
-func (d *demo) report(ctx context.Context) {
-	d.command(ctx, d.appliances[0], "status")
-	d.say("")
-	d.command(ctx, d.appliances[1], "status")
 }
 
 // waitForUser suggests commands to try and waits until ctx is done.
