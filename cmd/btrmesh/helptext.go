@@ -12,7 +12,7 @@ type commandDoc struct {
 }
 
 const (
-	appSummary = "Keep read-only, up-to-date copies of btrfs shares on other appliances"
+	appSummary = "Keep copies of btrfs shares on other appliances, disks and servers"
 
 	appDetails = "An appliance is a machine that runs btrmesh, and paired appliances form a mesh. " +
 		"A pool is a mounted btrfs file system, and a share is a writable subvolume in it. " +

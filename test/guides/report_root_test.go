@@ -32,6 +32,7 @@ func TestManual_WeeklyReport(t *testing.T) {
 	}
 	phone.Start()
 	defer phone.Close()
+	r.A.InPool("cp photos/beach.jpg beach-test.jpg")
 	r.A.Must("alert", "add", "ntfy", phone.URL+"/topic")
 	r.Follow("maintenance.md", "Get a weekly report")
 	want := regexp.MustCompile(`^nas-a: report: .*safe\.\n\nNo open problems\.\n` +
