@@ -126,7 +126,7 @@ var layers = map[string][]string{
 	},
 	"test/bench": {
 		"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper",
-		"internal/vault/sftp/sftptest",
+		"internal/vault/sftp/sftptest", "internal/files/preview/previewtest",
 	},
 	"test/drills":  {"btrfs/image", "test/internal/daemon", "test/internal/distro"},
 	"test/journal": {},
@@ -156,6 +156,8 @@ var layers = map[string][]string{
 	"internal/vault/tree":                {"btrfs", "btrfs/sendstream", "internal/files/filetree", "internal/vault/format", "internal/vault/repo"},
 
 	"internal/vault/recoverykey": {},
+
+	"internal/files/preview/previewtest": {},
 
 	"test/internal/chores":     {},
 	"test/internal/daemon":     {},

@@ -31,9 +31,11 @@ func (l location) ViewURL() string { return l.URL(viewPath) }
 
 // content reads the file at l as a download does, and so with the same rights.
 func (s *Server) content(l location) preview.Source {
-	return func(ctx context.Context, start func(int64) io.Writer) error {
+	return func(ctx context.Context, start func(preview.Info) io.Writer) error {
 		req := control.DownloadFile{Path: l.address(), At: l.At}
-		return s.API.DownloadFile(ctx, req, func(a control.Attachment) io.Writer { return start(a.SizeBytes) })
+		return s.API.DownloadFile(ctx, req, func(a control.Attachment) io.Writer {
+			return start(preview.Info{SizeBytes: a.SizeBytes, Version: a.Snapshot + "/" + req.Path})
+		})
 	}
 }
 

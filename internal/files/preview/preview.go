@@ -16,6 +16,7 @@ import (
 	"runtime"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru"
 	"golang.org/x/sync/semaphore"
 )
 
@@ -28,6 +29,12 @@ const (
 
 	// collectAfterBytes is the size from which a decoded picture is collected before the next one may take its memory.
 	collectAfterBytes = 16 << 20
+)
+
+// Limits of the thumbnails that a Renderer remembers, because a page is loaded again after each restore.
+const (
+	maxRecent      = 400
+	maxRecentBytes = 48 << 10 // of each
 )
 
 const jpegQuality = 82
@@ -50,18 +57,20 @@ const (
 // Picture is an encoded preview.
 type Picture struct {
 	ContentType string // image/jpeg, or image/png if it has transparent pixels
-	Data        []byte
+	Data        []byte // read-only
 }
 
 // Renderer makes previews within common limits. It is safe for concurrent use.
 type Renderer struct {
 	files  *semaphore.Weighted
 	memory *semaphore.Weighted
+	recent *lru.Cache // thumbnails by the Info of their files
 }
 
 // NewRenderer returns an idle Renderer.
 func NewRenderer() *Renderer {
-	return &Renderer{files: semaphore.NewWeighted(maxOpenFiles), memory: semaphore.NewWeighted(maxMemoryBytes)}
+	recent, _ := lru.New(maxRecent) // fails only for a size below 1
+	return &Renderer{files: semaphore.NewWeighted(maxOpenFiles), memory: semaphore.NewWeighted(maxMemoryBytes), recent: recent}
 }
 
 // Picture returns a preview of a JPEG, PNG, GIF or WebP file. It waits while other previews use up the limits.
@@ -77,11 +86,23 @@ func (r *Renderer) Picture(ctx context.Context, source Source, size Size) (Pictu
 		return Picture{}, err
 	}
 	defer f.close()
+	isRemembered := size == Thumbnail && f.Version != ""
+	known, _ := r.recent.Get(f.Info)
+	if picture, isKnown := known.(Picture); isKnown && isRemembered {
+		return picture, nil
+	}
 	small, err := r.reduce(ctx, f, size)
 	if err != nil {
 		return Picture{}, f.explain(err)
 	}
-	return encode(small)
+	picture, err := encode(small)
+	if err != nil {
+		return Picture{}, err
+	}
+	if isRemembered && len(picture.Data) <= maxRecentBytes {
+		r.recent.Add(f.Info, picture)
+	}
+	return picture, nil
 }
 
 // reduce returns the picture in f, upright and at most of the given size.
@@ -96,8 +117,8 @@ func (r *Renderer) reduce(ctx context.Context, f *file, size Size) (*image.RGBA,
 			return shrink(ctx, embedded, area, size, h.orientation)
 		}
 	}
-	memory := h.memoryFor(f.size)
-	if f.size > maxFileBytes || memory > maxMemoryBytes {
+	memory := h.memoryFor(f.SizeBytes)
+	if f.SizeBytes > maxFileBytes || memory > maxMemoryBytes {
 		return nil, ErrTooLarge
 	}
 	if err := r.memory.Acquire(ctx, memory); err != nil {

@@ -7,13 +7,19 @@ import (
 	"io"
 )
 
-// Source calls start once with the size of a file, and writes its content to the result. A negative size means that it is
-// not a regular file. It must return soon after ctx is done or a write fails.
-type Source func(ctx context.Context, start func(size int64) io.Writer) error
+// Source calls start once, and writes the content of a file to the result. It must return soon after ctx is done or a
+// write fails.
+type Source func(ctx context.Context, start func(Info) io.Writer) error
+
+// Info describes the file of a Source.
+type Info struct {
+	SizeBytes int64  // negative if it is not a regular file
+	Version   string // identifies its content among all files; may be empty
+}
 
 // file reads from a Source, which advances only as far as it is read.
 type file struct {
-	size    int64
+	Info
 	content io.Reader
 	failure error // of the source or the context, if a read has met one
 	close   func()
@@ -24,12 +30,12 @@ func open(ctx context.Context, source Source) (*file, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	reader, writer := io.Pipe()
 	context.AfterFunc(ctx, func() { writer.CloseWithError(ctx.Err()) })
-	started := make(chan int64)
+	started := make(chan Info)
 	var sourceErr error
 	go func() {
 		defer close(started)
-		sourceErr = source(ctx, func(size int64) io.Writer {
-			started <- size
+		sourceErr = source(ctx, func(info Info) io.Writer {
+			started <- info
 			return writer
 		})
 		writer.CloseWithError(sourceErr)
@@ -39,15 +45,16 @@ func open(ctx context.Context, source Source) (*file, error) {
 		for range started { //nolint:revive // waits for the source to return
 		}
 	}
-	size, ok := <-started
-	if !ok || size < 0 {
+	info, hasStarted := <-started
+	if !hasStarted {
 		stop()
-		if ok {
-			return nil, ErrFormat
-		}
 		return nil, cmp.Or(sourceErr, ErrFormat)
 	}
-	return &file{size: size, content: io.LimitReader(reader, size), close: stop}, nil
+	if info.SizeBytes < 0 {
+		stop()
+		return nil, ErrFormat
+	}
+	return &file{Info: info, content: io.LimitReader(reader, info.SizeBytes), close: stop}, nil
 }
 
 func (f *file) Read(p []byte) (int, error) {

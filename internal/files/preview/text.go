@@ -35,7 +35,7 @@ func ReadText(ctx context.Context, source Source) (Text, error) {
 	if err != nil {
 		return Text{}, err
 	}
-	isTruncated := f.size > MaxTextBytes
+	isTruncated := f.SizeBytes > MaxTextBytes
 	data, _, err = transform.Bytes(utf.BOMOverride(guessEncoding(data, isTruncated).NewDecoder()), data)
 	if err != nil || bytes.IndexByte(data, 0) >= 0 {
 		return Text{}, ErrFormat
