@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/mesh/control"
 )
 
@@ -64,6 +65,17 @@ type fileRow struct {
 
 // Key identifies the row, so that a live update cannot move a tick to another file or restore point.
 func (r fileRow) Key() string { return elementKey(r.At + "/" + r.Path) }
+
+// Dir returns the folder of the row below the listed one, or "" if it is that one.
+func (r fileRow) Dir() string {
+	dir, _ := path.Split(r.Label)
+	return strings.TrimSuffix(dir, "/")
+}
+
+// CanView reports whether the row is a file that its snapshot has.
+func (r fileRow) CanView() bool {
+	return r.File.Type == control.FileRegular && r.Since != control.FileAdded
+}
 
 // elementKey returns a short form of text that is valid in the ID of an element.
 func elementKey(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
@@ -156,6 +168,19 @@ func (b fileBrowser) rowOf(dir string, file control.File, snapshot string, since
 	row.RestoreURL = b.url(query...)
 	row.IsDirect = b.IsLive() && since == control.FileDeleted
 	return row
+}
+
+// isInGrid reports whether a row is shown as a thumbnail. Changes stay in one table, in the order of their paths.
+func (b fileBrowser) isInGrid(row fileRow) bool {
+	return !b.Changed && row.CanView() && row.IsPicture()
+}
+
+// Pictures returns the rows that are shown as thumbnails.
+func (b fileBrowser) Pictures() []fileRow { return seq.Filter(b.Rows, b.isInGrid) }
+
+// TableRows returns the other rows.
+func (b fileBrowser) TableRows() []fileRow {
+	return slices.DeleteFunc(slices.Clone(b.Rows), b.isInGrid)
 }
 
 // IsLive reports whether files can be restored to their original places.

@@ -23,7 +23,7 @@ type viewerPage struct {
 }
 
 func (s *Server) viewer(r *http.Request) (any, error) {
-	ctx := r.Context()
+	ctx, _ := control.WithSilences(r.Context()) // the page has one version, so other places cannot add to it
 	of, err := s.subjectNamed(ctx, param(r, "share"))
 	if err != nil {
 		return nil, err

@@ -4,12 +4,8 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -29,8 +25,9 @@ type overview struct {
 
 // verdict is the first line of the overview.
 type verdict struct {
-	Tone           tone
-	Title, Summary string
+	Tone    tone
+	Title   string
+	Summary string // one sentence; empty if the shares are safe
 }
 
 // Icon returns the name of the verdict's icon.
@@ -92,7 +89,7 @@ func (l locale) verdictOf(st control.Status) verdict {
 	if st.Verdict.Level != "" && len(problems) > 0 && !slices.ContainsFunc(problems, isUnexpected) {
 		return verdict{
 			Tone: busy, Title: "Making the first copies",
-			Summary: "A share is safe once its first copy is complete. Later copies send only the changes.",
+			Summary: "A share is safe once its first copy is complete.",
 		}
 	}
 	v := verdict{Tone: levelTones[st.Verdict.Level], Title: headline(cmp.Or(st.Verdict.Headline, st.Verdict.Text))}
@@ -101,7 +98,6 @@ func (l locale) verdictOf(st control.Status) verdict {
 	}
 	if st.Verdict.Level == "" {
 		v.Title = capital(v.Title)
-		v.Summary = l.safeSummary(st)
 	}
 	if caveat := say.Caveat(st); caveat != "" {
 		v.Title += caveat
@@ -123,60 +119,8 @@ func (l locale) awaySummary(st control.Status) string {
 	away := seq.Filter(st.Disks, func(d control.Disk) bool { return d.State == control.DiskAway })
 	isBehind := func(d control.Disk) bool { return d.State == control.DiskUpdating || d.State == control.DiskBlocked }
 	if len(away) == 0 || slices.ContainsFunc(st.Disks, isBehind) {
-		return "The disk is catching up. Leave it plugged in."
+		return "Leave the disk plugged in while it catches up."
 	}
 	next := slices.MinFunc(away, func(a, b control.Disk) int { return a.DueAt.Compare(b.DueAt) })
-	return "Later changes have no copy while the disk is away. Plug in " + l.Place(next.Appliance, next.Pool) + " by " + l.Date(next.DueAt) + "."
-}
-
-// safeSummary says how many copies the shares have, when the next one is due, and what is left out.
-func (l locale) safeSummary(st control.Status) string {
-	var sentences []string
-	var counts []int
-	for _, p := range st.Protection {
-		counts = append(counts, len(seq.Filter(p.Copies, isUpToDate)))
-	}
-	switch {
-	case len(counts) == 0 || slices.Min(counts) == 0:
-	case countShares(st.Protection) == 1:
-		sentences = append(sentences, "It has "+currentCopies(slices.Min(counts))+".")
-	default:
-		sentences = append(sentences, "Each has at least "+currentCopies(slices.Min(counts))+".")
-	}
-	placeName := func(place string) string {
-		appliance, pool, _ := strings.Cut(place, ":")
-		return l.Place(appliance, pool)
-	}
-	for _, omission := range say.Omissions(st.Protection, placeName) {
-		sentences = append(sentences, omission+".")
-	}
-	var next time.Time
-	for _, t := range st.Send {
-		if t.Enabled && !t.LocalOnly && t.NextAt.After(l.Now) && (next.IsZero() || t.NextAt.Before(next)) {
-			next = t.NextAt
-		}
-	}
-	if !next.IsZero() {
-		sentences = append(sentences, "The next copy starts "+l.When(next)+".")
-	}
-	unprotected := unprotectedShares(st)
-	others := max(0, countShares(slices.Concat(st.Protection, unprotected))-countShares(st.Protection))
-	switch {
-	case others > 0:
-		sentences = append(sentences, "Not protected: "+l.Count(others, "other share")+".")
-	case len(unprotected) > 0:
-		sentences = append(sentences, "Not protected: "+someNames(sharecount.Names(unprotected, sharecount.OfProtection))+".")
-	}
-	return strings.Join(sentences, " ")
-}
-
-func currentCopies(n int) string {
-	if n == 1 {
-		return "1 current copy"
-	}
-	return strconv.Itoa(n) + " current copies"
-}
-
-func isUpToDate(c control.Copy) bool {
-	return c.State == control.CopyIntact && !c.Late && !c.Stopped && (c.Away || !c.Offline)
+	return "Later changes have no copy until you plug in " + l.Place(next.Appliance, next.Pool) + ", which is due by " + l.Date(next.DueAt) + "."
 }

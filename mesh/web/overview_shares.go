@@ -29,6 +29,8 @@ type shareTable struct {
 	Rows    []overviewRow
 	Groups  []shareGroup // the shares that Rows omits
 	Omitted int          // shares in neither
+
+	Filtered []filteredPlace
 }
 
 // overviewRow is a share or a nested subvolume.
@@ -83,6 +85,7 @@ func (s overviewShare) key() string {
 
 func (l locale) shareTableOf(st control.Status) (table shareTable) {
 	shares := overviewShares(st)
+	table.Filtered = filteredPlacesOf(st)
 	shown := shares
 	if len(shares) > maxOverviewRows {
 		var rest [][]overviewShare

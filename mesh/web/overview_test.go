@@ -162,10 +162,19 @@ func TestMovePlan_CautionNamesNoFlag(t *testing.T) {
 	}
 }
 
-func TestOverview_SafeSummaryNamesIgnoredFiles(t *testing.T) {
+func TestOverview_SafeVerdictIsOneSentence(t *testing.T) {
+	st := statusOf(2, 2)
+	st.Verdict.Headline = "all 2 replicated shares are safe"
 	filtered := control.Copy{Appliance: "nas-a", Pool: "vault/usb", State: control.CopyIntact, Ignore: "*.iso"}
-	st := control.Status{Protection: []control.Protection{{Share: "photos", Copies: []control.Copy{filtered}}}}
-	if got, want := (locale{Self: "nas-a"}).safeSummary(st), "It has 1 current copy. Left out of photos in usb: *.iso."; got != want {
-		t.Errorf("got %q, want %q", got, want)
+	st.Protection[0].Copies = append(st.Protection[0].Copies, filtered)
+	got := renderOverview(t, st)
+	wantInOrder(t, got, "<h1>All 2 replicated shares are safe</h1></div>", "share-001", `href="/vaults/usb">usb</a> leaves some files out.`)
+	if strings.Contains(got, "*.iso") {
+		t.Error("the overview lists the patterns")
+	}
+
+	omissions := locale{Self: "nas-a"}.omissionsIn("vault/usb", []subject{{Protection: &st.Protection[0]}, {Protection: &st.Protection[1]}})
+	if got, want := strings.Join(omissions, ". "), "Left out of share-000 in usb: *.iso"; got != want {
+		t.Errorf("the vault's page says %q, want %q", got, want)
 	}
 }

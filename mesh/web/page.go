@@ -31,6 +31,7 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"silence": say.Silence,
 		"plain":   plain, "capital": capital, "join": strings.Join,
 		"headline":   headline,
+		"fileName":   fileName,
 		"sentence":   func(text string) string { return sentence(plain(text)) },
 		"aboutInput": sentence, // it may quote what the user has to type
 	}).ParseFS(templates, "templates/frame.html", "templates/parts/*.html"))

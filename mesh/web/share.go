@@ -35,7 +35,8 @@ type shareContent struct {
 	history      []control.Snapshot // newest first
 	HistoryError *control.Error
 	Files        fileBrowser
-	Silent       []control.Silence
+	Silent       []control.Silence // the places that should have answered
+	Away         []control.Silence // those that are away as planned
 }
 
 // shareMove is a button that changes where a share is live.
@@ -57,7 +58,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 		return nil, err
 	}
 	family := familyOf(all, of)
-	content := s.openShares.content(r, s.revisionOf(family), func() shareContent { return s.loadShareContent(r, of) })
+	content := s.openShares.content(r, s.revisionOf(family), func() shareContent { return s.loadShareContent(r, family) })
 	shown := sharePageOf(s.locale(), all, of, content)
 	shown.Places = withRemoteLinks(shown.Places, appliances)
 	shown.Space = s.spaceOf(r.Context(), family, shown.Places)
@@ -93,7 +94,8 @@ func familyOf(all []subject, of subject) []subject {
 }
 
 // loadShareContent records errors in the result, because the rest of the page is useful without it.
-func (s *Server) loadShareContent(r *http.Request, of subject) (content shareContent) {
+func (s *Server) loadShareContent(r *http.Request, family []subject) (content shareContent) {
+	of := family[0]
 	if !of.hasHistory() {
 		return content
 	}
@@ -106,7 +108,7 @@ func (s *Server) loadShareContent(r *http.Request, of subject) (content shareCon
 	if err != nil {
 		content.HistoryError = control.AsError(err)
 	}
-	content.Silent = silences()
+	content.Silent, content.Away = sortSilences(family, silences())
 	return content
 }
 

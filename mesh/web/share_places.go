@@ -126,21 +126,12 @@ type spaceCard struct {
 
 type spaceRow struct {
 	Place           string
-	IsLocal         bool
 	Latest, History int64   // bytes
 	Split, Width    float64 // the end of Latest and the width of History, in percent
 }
 
 // Total returns the bytes in use.
 func (r spaceRow) Total() int64 { return r.Latest + r.History }
-
-// LocalRow returns the first row if its place is on this appliance, or nil.
-func (c spaceCard) LocalRow() *spaceRow {
-	if len(c.Rows) == 0 || !c.Rows[0].IsLocal {
-		return nil
-	}
-	return &c.Rows[0]
-}
 
 // spaceWait limits the wait for a measurement. A live update brings a later result.
 const spaceWait = 20 * time.Millisecond
@@ -181,7 +172,7 @@ func spaceRows(family []subject, places []sharePlace, pools []control.PoolSpace)
 }
 
 func spaceRowOf(p sharePlace, uses []control.SpaceUse) spaceRow {
-	row := spaceRow{Place: p.Name, IsLocal: p.IsSource || p.IsLocal}
+	row := spaceRow{Place: p.Name}
 	for _, use := range uses {
 		for _, held := range use.HeldBy {
 			if held.Reason == "live" || (held.Reason == "newest" && !p.IsSource) {

@@ -46,6 +46,7 @@ type vaultPage struct {
 	Copies     paged[control.Replica]
 	Foreign    []string // the shares of another appliance, which a recovery restores
 	Operations []control.Operation
+	Omissions  []string
 }
 
 func (s *Server) vault(r *http.Request) (any, error) {
@@ -66,6 +67,7 @@ func (s *Server) vault(r *http.Request) (any, error) {
 		Vault: v, Kind: vaultKind(v), Standing: vaultStanding(v.State), Target: s.API.Name() + ":" + v.Pool,
 		Copies: paginate(r, replicas, func(one control.Replica) string { return one.Share }),
 	}
+	shown.Omissions = s.locale().omissionsIn(v.Pool, subjects)
 	isHere := map[string]bool{}
 	for _, of := range subjects {
 		isHere[of.Share] = isHere[of.Share] || of.Replica == nil

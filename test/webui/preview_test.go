@@ -79,7 +79,7 @@ func TestWeb_ViewerShowsPicturesAndText(t *testing.T) {
 		})
 		f.Advance(6 * time.Minute)
 		user := a.Browse()
-		for rel, want := range map[string]string{"prev": "<h1>1.png", "next": "<h1>4.png"} {
+		for rel, want := range map[string]string{"prev": "Preview of 1.png", "next": "Preview of 4.png"} {
 			user.WantText(targets(user, view+"3.png", `rel="`+rel+`" href="([^"]+)"`)[0], want)
 		}
 		user.WantText(view+"2.html", "&lt;script&gt;alert(1)&lt;/script&gt;</pre>")

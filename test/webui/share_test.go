@@ -2,6 +2,7 @@ package webui
 
 import (
 	"html"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -35,7 +36,7 @@ func TestWeb_SharePageInEachState(t *testing.T) {
 		b.Halt()
 		time.Sleep(time.Minute)
 		left.WantText(own, "Offline, ")
-		left.WantText(own, "This page may be incomplete")
+		wantWarningOf(left, own, "nas-b", true)
 		b.Start()
 		time.Sleep(time.Minute)
 
@@ -45,6 +46,50 @@ func TestWeb_SharePageInEachState(t *testing.T) {
 		right.WantText(held, "2 restore points")
 		right.WantText(held, "Fail over…")
 		a.Start()
+	})
+}
+
+var incompleteWarning = regexp.MustCompile(`This page may be incomplete</b>.*?</div>`)
+
+// wantWarningOf checks whether a page says that it may be incomplete because of a place. It always says so of the live share,
+// which a simulated pool cannot open.
+func wantWarningOf(b *meshtest.Browser, page, place string, want bool) {
+	b.T.Helper()
+	if warning := incompleteWarning.FindString(b.Get(page).Body.String()); strings.Contains(warning, place) != want {
+		b.T.Errorf("%s warns of %s: %t, in %q", page, place, !want, warning)
+	}
+}
+
+//test:full
+func TestWeb_SharePageWarnsOfADiskOnlyWhenItIsOverdue(t *testing.T) {
+	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
+		const page = "/shares/tank:photos"
+		user := r.A.Browse()
+		wantWarningOf(user, page, r.Holder.Name, false) // it has never been plugged in
+
+		r.Usb1.Unmount(fs.ErrNotExist)
+		r.A.Cluster.Advance(10 * time.Minute)
+		for _, view := range []string{"", "?deleted=yes", "?find=one"} {
+			wantWarningOf(user, page+view, r.Holder.Name, false)
+		}
+		user.WantText(page+"?find=one", "is away and was not searched")
+
+		r.A.Cluster.Advance(2 * time.Hour)
+		wantWarningOf(r.A.Browse(), page, r.Holder.Name, true)
+	})
+}
+
+func TestWeb_SharePageDoesNotWarnBeforeTheFirstCopyToAVault(t *testing.T) {
+	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
+		a.MustAddVault("box")
+		later := meshtest.HourlyTo("box")
+		later.Set.Window = new("22:00-23:00")
+		a.MustProtect(later)
+		f.Advance(time.Minute)
+		user := a.Browse()
+		user.WantText("/shares/tank:photos", "No copy yet")
+		wantWarningOf(user, "/shares/tank:photos", "box", false)
+		wantWarningOf(user, "/shares/tank:photos?deleted=yes", "box", false)
 	})
 }
 

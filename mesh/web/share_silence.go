@@ -1,0 +1,53 @@
+package web
+
+import (
+	"slices"
+
+	"btrmesh/mesh/control"
+)
+
+// sortSilences separates the places that deserve a warning from the disks that are away as planned. It drops the places
+// that await their first copy, because they have nothing to show.
+func sortSilences(family []subject, all []control.Silence) (unexpected, away []control.Silence) {
+	for _, one := range all {
+		copies := copiesIn(family, one)
+		isOverdue := func(c control.Copy) bool { return !c.Away || c.Late }
+		isOffline := func(c control.Copy) bool { return c.Offline }
+		switch {
+		case one.Incomplete:
+			unexpected = append(unexpected, one)
+		case len(copies) > 0 && !slices.ContainsFunc(copies, isOverdue):
+			away = append(away, one)
+		case awaitsFirstCopy(family, one) && !slices.ContainsFunc(copies, isOffline):
+		default:
+			unexpected = append(unexpected, one)
+		}
+	}
+	return unexpected, away
+}
+
+// covers reports whether a silence is about a pool, or about its whole appliance.
+func covers(one control.Silence, appliance, pool string) bool {
+	return one.Appliance == appliance && (one.Pool == "" || one.Pool == pool)
+}
+
+// copiesIn returns the reported copies of some subjects in a silent place.
+func copiesIn(family []subject, place control.Silence) (copies []control.Copy) {
+	for _, of := range family {
+		if of.Protection == nil {
+			continue
+		}
+		for _, c := range of.Protection.Copies {
+			if covers(place, c.Appliance, c.Pool) {
+				copies = append(copies, c)
+			}
+		}
+	}
+	return copies
+}
+
+// awaitsFirstCopy reports whether a task has yet to bring one of some subjects to a silent place.
+func awaitsFirstCopy(family []subject, place control.Silence) bool {
+	isFirst := func(t control.Task) bool { return covers(place, t.Target, t.TargetPool) && t.Base == "" }
+	return slices.ContainsFunc(family, func(of subject) bool { return slices.ContainsFunc(of.currentTasks(), isFirst) })
+}
