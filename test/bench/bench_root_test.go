@@ -66,6 +66,11 @@ func TestWANFanoutAndRound_CleanUp(t *testing.T) {
 	wantRows(t, "round -runs 1 -scale 0.04", "\nbtrbk ", "\nbtrmesh sync ")
 }
 
+//test:full
+func TestPictures_CleansUp(t *testing.T) {
+	wantRows(t, "pictures -runs 1 -scale 0.05 -only embedded", " pool ", " vault ")
+}
+
 //test:long
 func TestDisks_CleansUp(t *testing.T) {
 	wantRows(t, "disks -runs 1 -scale 0.01 -only household", " of restic", " of scrub", " of one after the other", "longest read")

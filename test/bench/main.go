@@ -11,6 +11,7 @@
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
 //	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
 //	sudo go run ./test/bench large       small jobs in shares of 100,000 and 1,000,000 files, with cold caches
+//	sudo go run ./test/bench pictures    peak memory for a grid of 60 photos of 24 megapixels
 //	sudo go run ./test/bench policy      CPU time of a policy over ten times the shares
 //	sudo go run ./test/bench idle        traffic and CPU time of idle meshes of several sizes
 //	sudo go run ./test/bench starve      whether a mesh calms down after five minutes without enough CPU time
@@ -37,7 +38,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|vault|disks|wan|delta|fanout|growth|large|policy|idle|starve " +
+		const synopsis = "usage: bench receive|transfer|round|vault|disks|wan|delta|fanout|growth|large|pictures|policy|idle|starve " +
 			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
@@ -90,6 +91,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchGrowth
 	case "large":
 		return benchLarge
+	case "pictures":
+		return benchPictures
 	case "policy":
 		return benchPolicy
 	case "idle":
@@ -122,7 +125,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f := flag.NewFlagSet("bench "+args[0], flag.ContinueOnError)
 	f.SetOutput(stderr)
 	runs := 5
-	if args[0] == "large" || args[0] == "disks" {
+	if args[0] == "large" || args[0] == "disks" || args[0] == "pictures" {
 		runs = 3
 	}
 	f.IntVar(&o.runs, "runs", runs, "measure everything `N` times")
@@ -130,7 +133,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: GOROOT)")
-	if !slices.Contains([]string{"receive", "growth", "large", "delta", "round", "vault", "disks", "policy", "idle", "starve"}, args[0]) {
+	if slices.Contains([]string{"transfer", "wan", "fanout"}, args[0]) {
 		f.BoolVar(&o.ssh, "ssh", true, "also measure ssh")
 	}
 	if args[0] == "transfer" || args[0] == "round" {
