@@ -106,13 +106,18 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"allow":            (*Server).allowPool,
 	"deny":             (*Server).denyPool,
 
+	"add-place":      (*Server).addPlace,
+	"add-ssh":        (*Server).addSSHServer,
+	"add-bucket":     (*Server).addBucket,
+	"add-rest":       (*Server).addRESTServer,
+	"add-folder":     (*Server).addFolder,
 	"add-disk":       (*Server).addDisk,
 	"replace-target": (*Server).replaceTarget,
 
 	"add-vault":     (*Server).addVault,
 	"rekey-vault":   withVault((*Server).rekeyVault),
 	"confirm-vault": withVault((*Server).confirmVault),
-	"change-vault":  withVault((*Server).changeVault),
+	"change-vault":  (*Server).changeVault,
 	"limit-vault":   withVault((*Server).limitVault),
 	"check-vault":   withVault((*Server).checkVault),
 	"unlock-vault":  withVault((*Server).unlockVault),
@@ -164,7 +169,9 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	}
 	joinGroups(r.Form, built.Fields)
 	sessionOf(r.Context()).restoreSecrets(r.Form, built.Fields)
+	applyAnswers(r.Form, built.Fields)
 	f := &formState{form: built, Action: actionURL(r, built), Back: v.url(r)}
+	f.narrow(r)
 	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
 	renameDeprecatedFields(r.Form)

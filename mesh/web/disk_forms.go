@@ -28,12 +28,18 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 		Title: "Add a USB disk", Button: "Add disk", Fields: []*field{choice},
 		Intro: []string{"All shares are copied to the disk. One with btrfs gets readable copies, and any other an encrypted vault with a recovery sheet."},
 	}
+	settings := editSettings(defaultSettings(false), false)
+	away := &field{
+		Name: awayInput, Label: "It may be unplugged for", Value: "14 days", Default: "14 days",
+		Help: "You get a warning after this time, for example 45 days.",
+		read: func(what, text string) error {
+			settings.patch.AwaySeconds = new(int64)
+			return into(settings.patch.AwaySeconds, input.SecondsOrOff)(what, text)
+		},
+	}
 	if rotation.Name == "" {
-		req.Set.AwaySeconds = new(int64)
-		f.Fields = append(f.Fields, &field{
-			Name: "away", Label: "It may be unplugged for", Value: "14 days", Default: "14 days", read: into(req.Set.AwaySeconds, input.SecondsOrOff),
-			Help: "You get a warning after this time. Enter off for a disk that stays plugged in.",
-		})
+		asPresetField(away, presetsOf(usualChoices[awayInput]...), spellDuration, away.Value)
+		f.Fields = append(f.Fields, away, settings.historyChoice())
 	} else {
 		f.Intro = append(f.Intro, "It will take turns with "+someNames(s.locale().Targets(rotation.To))+", under the policy "+rotation.Name+".")
 	}
@@ -42,6 +48,7 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 		if !filepath.IsAbs(disk) {
 			req.To = []string{s.API.Name() + ":" + disk}
 		}
+		req.Set = settings.patch
 		req.Dry = dry
 		return s.API.Protect(ctx, req)
 	}

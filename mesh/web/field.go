@@ -38,11 +38,29 @@ type field struct {
 	KeptAs       string      // the token of the keptSecrets that have its input, if any
 
 	read    reader
+	counts  *keepGroup        // of a retention policy
 	conceal func(string) bool // reports whether input contains a secret; may be nil
 	codes   []string          // API errors that belong to this field
 	edited  bool              // Value differs from the current setting
 
 	survivesError bool // of input that no page repeats; see keptSecrets
+
+	ask func(*control.Error) *question // turns one of codes into a question, unless it returns nil; may be nil
+
+	// These serve formState.narrow.
+	partOf    string // the field whose decision includes this one, if any
+	decision  string // the title and the button of a form that asks for this field; may be empty
+	isUnasked bool
+
+	storages []storageKind // of a field of vaultAccess: the kinds that use it
+}
+
+// fieldNamed returns nil if no field has the name.
+func fieldNamed(fields []*field, name string) *field {
+	if i := slices.IndexFunc(fields, func(f *field) bool { return f.Name == name }); i >= 0 {
+		return fields[i]
+	}
+	return nil
 }
 
 type option struct{ Value, Label string }
@@ -103,6 +121,19 @@ func required(_, text string) (string, error) {
 		return "", control.Usage("this field is required.")
 	}
 	return strings.TrimSpace(text), nil
+}
+
+// requireInput makes fields refuse blank input.
+func requireInput(fields ...*field) {
+	for _, f := range fields {
+		read := f.read
+		f.read = func(what, text string) error {
+			if _, err := required(what, text); err != nil {
+				return err
+			}
+			return read(what, text)
+		}
+	}
 }
 
 // lines parses a list of names, which may contain spaces and commas. The result is never nil.

@@ -73,6 +73,9 @@ func (g *keepGroup) Inputs(text string) []keepInput {
 	return keepInputs(text)
 }
 
+// KeepInputs returns the numbers of a keepField, or of the presetField that it has become.
+func (f *field) KeepInputs() []keepInput { return f.counts.Inputs(f.Value) }
+
 func keepInputs(policy string) []keepInput {
 	counts, err := setting.KeepCounts(policy)
 	if err != nil {
@@ -101,6 +104,7 @@ func asKeepField(f *field) {
 	readText := f.read
 	f.Kind = keepField
 	f.Group = group
+	f.counts = group
 	f.read = func(what, text string) error {
 		if group.err != nil {
 			return group.err

@@ -24,6 +24,8 @@ type form struct {
 	Button string
 	Danger bool
 
+	Branches []branch // take the place of Fields and Button
+
 	// Previewed is a choice that preview has made. The browser posts it back as previewedParam.
 	Previewed string
 
@@ -91,6 +93,9 @@ type formState struct {
 	Preview  []control.Fact
 	Restore  *restorePreview
 	Refusal  *control.Error // why there is no preview, or why the action would fail
+
+	Question  *question // takes the place of an error
+	WholeForm string    // URL of the form with all its fields, if it shows only some
 
 	Consequences *consequences
 	IsStale      bool // the user has confirmed other consequences, or none
@@ -185,10 +190,16 @@ func (f *formState) warnings(ctx context.Context) (list []string, err error) {
 // record attaches an API error to its field, or else to the form, and returns it.
 func (f *formState) record(err error) error {
 	e := control.AsError(err)
-	if i := slices.IndexFunc(f.Fields, func(one *field) bool { return slices.Contains(one.codes, e.Code) }); i >= 0 {
-		f.Fields[i].Error = e
-	} else {
+	i := slices.IndexFunc(f.Fields, func(one *field) bool { return slices.Contains(one.codes, e.Code) })
+	if i < 0 {
 		f.Error = e
+		return err
+	}
+	if ask := f.Fields[i].ask; ask != nil {
+		f.Question = ask(e)
+	}
+	if f.Question == nil {
+		f.Fields[i].Error = e
 	}
 	return err
 }
@@ -216,7 +227,7 @@ func (f *formState) Explains() bool { return f.explain != nil }
 
 // Section returns the advanced fields or the others.
 func (f *formState) Section(advanced bool) []*field {
-	return seq.Filter(f.Fields, func(one *field) bool { return one.Advanced == advanced })
+	return seq.Filter(f.Fields, func(one *field) bool { return one.Advanced == advanced && one.isShown() })
 }
 
 // Expanded reports whether an advanced field has input or an error.

@@ -72,7 +72,7 @@ func (s *Server) hostVault(*http.Request) (*form, error) {
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.HostVault(ctx, req)
 			result := invitation("Invited "+made.Guest.Name, made.Code, cmp.Or(cmp.Or(made.Gateways...), made.Address),
-				"Give this line to your friend, who pastes it under “Add a vault at a friend's”. It is shown only now, and works once until "+
+				"Give this line to your friend, who pastes it under Places, “Add a place”. It is shown only now, and works once until "+
 					s.locale().Date(made.Guest.ExpiresAt)+".")
 			if len(made.Gateways) == 0 {
 				result.Details = append(result.Details, "Your friend must be able to reach this appliance: forward its TCP port, or use a gateway.")
@@ -115,23 +115,6 @@ func (s *Server) endGuest(r *http.Request) (*form, error) {
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.EndGuest(ctx, control.EndGuest{Guest: name})
 			return done("Ended the access of %s.", name), err
-		},
-	}, nil
-}
-
-// addFriendVault is the guest's side of hostVault.
-func (s *Server) addFriendVault(*http.Request) (*form, error) {
-	a := &vaultAccess{}
-	name := &field{Name: "name", Label: "Name", Default: "friend", read: into(&a.Name, required), codes: []string{control.CodeBadName}}
-	key := keyField("Only if your friend's directory holds your vault already.", into(&a.Key, trimmed))
-	key.Advanced = true
-	return &form{
-		Title: "Add a vault at a friend's", Button: "Add vault",
-		Intro:  []string{"Your friend cannot read the copies, and does not become a member. Next, you get a recovery sheet with the key."},
-		Fields: slices.Concat(invitationFields(&a.Location, &a.At, "your friend's appliance"), []*field{name, key}),
-		submit: func(ctx context.Context) (outcome, error) {
-			change, err := s.sendVaultAccess(ctx, a)
-			return vaultAdded(change), err
 		},
 	}, nil
 }

@@ -47,6 +47,9 @@ func (e *settingsEditor) offerIgnore() *field {
 		if !f.edited {
 			return nil
 		}
+		if text == off { // as a hint gives it
+			f.Value = ""
+		}
 		given := strings.Split(text, "\n")
 		e.patch.IgnoreCaches = new(slices.Contains(given, remedy.CachesOption))
 		patterns := seq.Filter(given, func(rule string) bool { return rule != remedy.CachesOption })

@@ -36,6 +36,8 @@ type storagePlace struct {
 	Out    int // shares that this appliance sends to it
 	In     int // shares that this appliance holds for it
 
+	Policies []string // that copy to it from this appliance, sorted
+
 	Held int64 // shares in a vault of another appliance
 }
 
@@ -106,12 +108,24 @@ func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 			}
 		}
 		for pool, tasks := range sent {
-			find(pool).Out += countSent(tasks)
+			place := find(pool)
+			place.Out += countSent(tasks)
+			place.Policies = withPoliciesOf(tasks, place.Policies)
 		}
 		received := seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == a.Name && !a.Self })
 		own[0].In = len(sharecount.Group(received, sharecount.OfReplica))
 	}
 	return places
+}
+
+// withPoliciesOf adds the policies that maintain some tasks to a sorted list.
+func withPoliciesOf(tasks []control.Task, policies []string) []string {
+	for _, t := range tasks {
+		if i, isListed := slices.BinarySearch(policies, t.Policy); t.Policy != "" && !isListed {
+			policies = slices.Insert(policies, i, t.Policy)
+		}
+	}
+	return policies
 }
 
 // disksIn returns the disks that may be away, and the local pools that only take copies of local shares.

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -132,7 +131,7 @@ func otherSettings(p control.Policy) (facts []control.Fact) {
 	}
 	facts = append(facts, ignoreFacts(p.TaskSettings)...)
 	if len(p.To) == 0 {
-		facts = append(facts, control.Fact{Name: "Replace a place after", Text: spellDuration(input.SecondsText(p.ReplaceAfterSeconds))})
+		facts = append(facts, replaceAfterFact(p))
 	}
 	if len(p.Holders) > 0 {
 		facts = append(facts, control.Fact{Name: "Trusted appliances", Text: strings.Join(p.Holders, ", ")})

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/text/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
+	"btrmesh/state/task"
 )
 
 // The proposals for a new policy.
@@ -36,7 +37,7 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 		e.settings.offerIgnore()
 	}
 	const patterns = "Other names or patterns, such as home/*"
-	shares := newPickField("shares", "Shares", &pickGroup{
+	shares := newPickField("shares", "What to copy", &pickGroup{
 		Any: "All shares, also those created later", Some: "Only some shares", Other: patterns,
 		options: choices.shareOptions(p.Shares), current: p.Shares, parseNames: lines,
 	}, &e.req.Shares)
@@ -46,8 +47,9 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 		options: placeOptions, current: p.To, parseNames: placeNames(placeOptions, p.To),
 	}, &e.req.To)
 	places.codes = []string{control.CodeApplianceNotFound, control.CodeSelfTarget}
+	places.Advanced = p.Name != "" // a new policy has to say where
 	copies := &field{
-		Name: "copies", Label: "Copies", Value: strconv.FormatInt(p.Copies, 10), Default: strconv.FormatInt(p.Copies, 10),
+		Name: "copies", Label: "Copies", Advanced: true, Value: strconv.FormatInt(p.Copies, 10), Default: strconv.FormatInt(p.Copies, 10),
 		Help: "Each copy is on a different appliance.", read: into(&e.req.Copies, input.Count),
 	}
 	exclude := newPickField("exclude", "Leave out", &pickGroup{
@@ -57,10 +59,12 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 	replace := &field{
 		Name: "replace-after", Label: "Replace a place after", Value: spellDuration(input.SecondsText(p.ReplaceAfterSeconds)),
 		Default: spellDuration(input.SecondsText(proposedReplaceAfterSeconds)), Advanced: true,
-		Help: "How long an appliance may be offline or full before another one gets the copy, or off.",
+		Help: "How long an appliance may be offline or full before another one gets the copy.",
 		read: into(e.req.ReplaceAfterSeconds, input.SecondsOrOff),
 	}
-	return e, slices.Concat([]*field{shares, exclude, places, copies}, e.settings.collapsed(), []*field{replace})
+	delays := presetsOf(option{"1d", "1 day"}, option{"3d", "3 days"}, option{"14d", "14 days"}, option{off, "Never"})
+	asPresetField(replace, delays, spellDuration, replace.Value)
+	return e, slices.Concat([]*field{shares, exclude, places, copies}, e.settings.choices(choices.locale), []*field{replace})
 }
 
 // placeNames returns a parser that splits text into words, but keeps a line whole if it is an offered or
@@ -164,22 +168,46 @@ func (s *Server) editPolicy(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	e, fields := newPolicyEditor(p, choices)
+	edit := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
+		if !slices.ContainsFunc(fields, func(f *field) bool { return f.edited }) && e.settings.patch == (task.Patch{}) {
+			return control.PolicyChange{Policy: p, Unchanged: true}, nil
+		}
+		return s.API.EditPolicy(ctx, e.request(dry))
+	}
 	return &form{
 		Title: "Settings of " + p.Name, Button: "Save", Fields: fields,
-		Intro: []string{"Changes apply to all shares of this policy. A share that you have given a longer history keeps it."},
+		Intro: []string{"These settings apply to " + s.locale().policyScope(p) + ". A share that you have given a longer history keeps it."},
 		preview: func(ctx context.Context) ([]control.Fact, error) {
-			change, err := s.API.EditPolicy(ctx, e.request(dryRun))
-			return s.describePolicyChange(change), err
+			change, err := edit(ctx, dryRun)
+			if err != nil {
+				return nil, err
+			}
+			return s.locale().describePolicyEdit(p, change), nil
 		},
 		warn: func(ctx context.Context) ([]string, error) {
-			change, err := s.API.EditPolicy(ctx, e.request(dryRun))
+			change, err := edit(ctx, dryRun)
 			return append(e.warnings(), s.policyLosses(change)...), err
 		},
 		submit: func(ctx context.Context) (outcome, error) {
-			_, err := s.API.EditPolicy(ctx, e.request(control.Dry{}))
+			change, err := edit(ctx, control.Dry{})
+			if change.Unchanged {
+				return done("Nothing changed."), err
+			}
 			return done("Saved the settings."), err
 		},
 	}, nil
+}
+
+// policyScope names the copies that a policy keeps.
+func (l locale) policyScope(p control.Policy) string {
+	places := l.Targets(p.To)
+	if len(places) == 0 {
+		for _, share := range p.Selected {
+			places = append(places, l.Targets(share.Targets)...)
+		}
+	}
+	slices.Sort(places)
+	return "the copies" + say.Prefixed(" of ", someNames(p.Shares)) + say.Prefixed(" in ", someNames(slices.Compact(places)))
 }
 
 // policyLosses describes the effects of an edit that need confirmation.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/support/seq"
+	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -22,28 +24,73 @@ func someNames(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// describePolicyChange lists the effects of a change, and what the policy then keeps.
+// describePolicyChange describes a policy that is new, or that further shares join: its effects, and what it then keeps.
 func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fact {
 	p, l := change.Policy, s.locale()
 	if p.Name == "" { // the request failed
 		return nil
 	}
-	lacking := map[string][]string{}
-	for _, share := range p.Selected {
-		if share.Shortage != "" {
-			lacking[share.Shortage] = append(lacking[share.Shortage], share.Share)
+	effects := l.policyEffects(control.Policy{}, change)
+	changes := l.changeFacts(change.History, change.Prunes)
+	if onlySettings := len(changes) > 0 && len(change.Placed)+len(change.Archived) == 0; onlySettings {
+		return slices.Concat(changes, effects, vaultIntervalFacts(p.To, p.TaskSettings))
+	}
+	return slices.Concat([]control.Fact{l.protectsFact(p)}, effects, skippedFacts(p), l.retentionFacts(p.TaskSettings, false), changes,
+		vaultIntervalFacts(p.To, p.TaskSettings))
+}
+
+// describePolicyEdit lists only what an edit changes.
+func (l locale) describePolicyEdit(before control.Policy, change control.PolicyChange) (facts []control.Fact) {
+	after := change.Policy
+	if !slices.Equal(selectedNames(before), selectedNames(after)) {
+		facts = append(facts, l.protectsFact(after))
+	}
+	facts = append(facts, l.changedRules(before, after, change.History == nil)...)
+	facts = slices.Concat(facts, l.changeFacts(change.History, change.Prunes), l.policyEffects(before, change),
+		newFacts(skippedFacts(before), skippedFacts(after)),
+		newFacts(vaultIntervalFacts(before.To, before.TaskSettings), vaultIntervalFacts(after.To, after.TaskSettings)))
+	if len(facts) == 0 {
+		return nothingChanges()
+	}
+	return facts
+}
+
+func nothingChanges() []control.Fact { return []control.Fact{{Text: "No changes."}} }
+
+// newFacts returns the facts in after that before lacks.
+func newFacts(before, after []control.Fact) []control.Fact {
+	return seq.Filter(after, func(f control.Fact) bool { return !slices.Contains(before, f) })
+}
+
+// changedRules lists the changes to a policy itself. It includes the settings of its copies only if withSettings is set.
+func (l locale) changedRules(before, after control.Policy, withSettings bool) []control.Fact {
+	rules := func(p control.Policy) []control.Fact {
+		shown := l.showPolicy(p)
+		facts := []control.Fact{{Name: "shares", Text: shown.Selection}, {Name: "places", Text: shown.Targets}, replaceAfterFact(p)}
+		if withSettings {
+			facts = slices.Concat(facts, []control.Fact{{Name: "schedule", Text: l.Every(p.TaskSettings)}}, describeSettings(p.TaskSettings, false))
 		}
+		return facts
 	}
-	selected := slices.Sorted(slices.Values(sharecount.Names(p.Selected, sharecount.OfSelected)))
-	protects := l.Count(int64(len(selected)), "share")
-	if len(selected) > 0 {
-		protects += ": " + someNames(selected)
-	}
-	facts := append([]control.Fact{{Name: "protects", Text: protects}}, l.placementFacts(change.Placed)...)
-	facts = append(facts, say.Loads(change, say.LoadWords{Size: l.Amount, Span: l.Span, Place: l.Target})...)
-	for _, reason := range slices.Sorted(maps.Keys(lacking)) {
-		facts = append(facts, control.Fact{Name: "too few copies", Text: someNames(lacking[reason]) + ": " + reason})
-	}
+	return newFacts(rules(before), rules(after))
+}
+
+func replaceAfterFact(p control.Policy) control.Fact {
+	return control.Fact{Name: "Replace a place after", Text: spellDuration(input.SecondsText(p.ReplaceAfterSeconds))}
+}
+
+func selectedNames(p control.Policy) []string {
+	return slices.Sorted(slices.Values(sharecount.Names(p.Selected, sharecount.OfSelected)))
+}
+
+func (l locale) protectsFact(p control.Policy) control.Fact {
+	selected := selectedNames(p)
+	return control.Fact{Name: "protects", Text: l.Count(int64(len(selected)), "share") + say.Prefixed(": ", someNames(selected))}
+}
+
+// policyEffects lists the copies that a change starts and stops, and the problems that the policy did not have before.
+func (l locale) policyEffects(before control.Policy, change control.PolicyChange) []control.Fact {
+	facts := slices.Concat(l.placementFacts(change.Placed), l.loadFacts(change), newFacts(shortageFacts(before), shortageFacts(change.Policy)))
 	if len(change.Accepted) > 0 {
 		text := "The administrator of " + strings.Join(change.Accepted, ", ") + " can read the copies there"
 		facts = append(facts, control.Fact{Name: "trust", Text: text})
@@ -51,13 +98,19 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 	if len(change.Archived) > 0 {
 		facts = append(facts, control.Fact{Name: "stops", Text: someNames(change.Archived) + ". The copies are kept."})
 	}
-	facts = append(facts, say.IgnoredFiles(change.Ignored, s.locale().Amount)...)
-	facts = append(facts, say.Warnings(slices.Concat(p.Warnings, change.Caveats))...)
-	changes := l.changeFacts(change.History, change.Prunes)
-	if onlySettings := len(changes) > 0 && len(change.Placed)+len(change.Archived) == 0; onlySettings {
-		return slices.Concat(changes, facts[1:], vaultIntervalFacts(p.To, p.TaskSettings))
+	return slices.Concat(facts, say.IgnoredFiles(change.Ignored, l.Amount),
+		newFacts(say.Warnings(before.Warnings), say.Warnings(slices.Concat(change.Policy.Warnings, change.Caveats))))
+}
+
+func (l locale) loadFacts(change control.PolicyChange) []control.Fact {
+	return say.Loads(change, say.LoadWords{Size: l.Amount, Span: l.Span, Place: l.Target})
+}
+
+func shortageFacts(p control.Policy) (facts []control.Fact) {
+	for _, s := range shortagesOf(p) {
+		facts = append(facts, control.Fact{Name: "too few copies", Text: s.Shares + ": " + s.Reason})
 	}
-	return slices.Concat(facts, skippedFacts(p), l.retentionFacts(p.TaskSettings, false), changes, vaultIntervalFacts(p.To, p.TaskSettings))
+	return facts
 }
 
 // placementFacts lists the new copies by place.

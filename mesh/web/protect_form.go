@@ -42,7 +42,7 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 	if mayChooseVault := len(fields) > 0; mayChooseVault {
 		settings.offerIgnore()
 	}
-	fields = append(fields, settings.collapsed()...)
+	fields = append(fields, settings.choices(s.locale())...)
 	protect := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
 		req.Set = settings.settings().FullPatch() // an edit may lead to another policy, with other defaults
 		req.Dry = dry

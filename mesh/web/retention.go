@@ -27,6 +27,9 @@ func (l locale) retentionFacts(settings task.Settings, localOnly bool) []control
 
 // outlook describes what a retention policy keeps, such as "About 62 restore points, going back 5 months".
 func (l locale) outlook(policy string, settings task.Settings) string {
+	if policy == settings.KeepTarget && keepsWhatFits(settings) {
+		return fitsLabel
+	}
 	history, err := setting.Outlook(policy, settings, l.Local(l.Now))
 	points := l.Count(int64(history.Snapshots), "restore point")
 	switch {
@@ -45,7 +48,33 @@ func (l locale) outlook(policy string, settings task.Settings) string {
 
 // changeFacts describes an edit of settings: what changes in each place, and which restore points that deletes.
 func (l locale) changeFacts(h *control.HistoryChange, p *control.Pruning) []control.Fact {
-	return append(l.historyFacts(l.EditedHistory(h)), l.pruningFacts(p)...)
+	facts := l.historyFacts(l.EditedHistory(h))
+	lost := l.historyFacts(l.LostHistory(h))
+	for i, f := range facts {
+		if isAboutPlace := !slices.Contains(lost, f); isAboutPlace {
+			facts[i].Name = "in " + f.Name // a page would capitalise the name itself
+		}
+	}
+	return slices.Concat(l.roomFacts(h), facts, l.pruningFacts(p))
+}
+
+// roomFacts says whether the thinning of each full place was measured to be enough. h may be nil.
+func (l locale) roomFacts(h *control.HistoryChange) (facts []control.Fact) {
+	if h == nil {
+		return nil
+	}
+	answers := map[control.Room]string{
+		control.RoomMade:    "Yes, the waiting copies then fit in %s.",
+		control.RoomNotMade: "No. Keep less, or give %s more space.",
+	}
+	for _, share := range h.Shares {
+		for _, at := range share.Places {
+			if answer, isMeasured := answers[at.Room]; isMeasured {
+				facts = append(facts, newFacts(facts, []control.Fact{{Name: "enough room", Text: fmt.Sprintf(answer, l.Target(at.Place))}})...)
+			}
+		}
+	}
+	return facts
 }
 
 // historyFacts gives the facts about a control.HistoryChange the words of a page.

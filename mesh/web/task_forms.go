@@ -54,6 +54,7 @@ func (s *Server) takeBack(r *http.Request) (*form, error) {
 }
 
 func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
+	l := s.locale()
 	settings := editSettings(t.TaskSettings, t.LocalOnly)
 	if model.IsVault(t.TargetPool) {
 		settings.offerIgnore()
@@ -69,11 +70,13 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 		return s.API.EditTask(ctx, control.EditTask{Task: t.Name, Set: patch, Dry: dry})
 	}
 	return &form{
-		Title: "Settings of " + t.Name, Button: "Save", Fields: settings.fields,
-		Intro: []string{"Clear a text field to return to its default."},
+		Title: "Settings of " + t.Name, Button: "Save", Fields: settings.choices(l),
+		Intro: []string{"These settings apply only to " + l.taskScope(t) + "."},
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
-			l := s.locale()
+			if change.Unchanged {
+				return nothingChanges(), err
+			}
 			leftOut := append(say.IgnoredFiles(change.Ignored, l.Amount), say.Warnings(change.Caveats)...)
 			facts := l.changeFacts(change.History, change.Prunes)
 			if change.History == nil {
@@ -96,6 +99,14 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 			return outcome{Notice: "Saved the settings", Details: factLines(change.Changes)}, err
 		},
 	}, nil
+}
+
+// taskScope names the restore points that a task keeps.
+func (l locale) taskScope(t control.Task) string {
+	if t.LocalOnly {
+		return "the local restore points of " + t.Share
+	}
+	return "the copy of " + t.Share + " in " + l.Destination(t)
 }
 
 func (s *Server) renameTask(_ context.Context, t control.Task) (*form, error) {

@@ -40,6 +40,7 @@ func vaultIntervalFacts(targets []string, settings task.Settings) []control.Fact
 type settingsEditor struct {
 	fields    []*field
 	schedules []*field
+	history   *presetGroup // nil unless the history is chosen from a list
 	current   task.Settings
 	localOnly bool
 	patch     task.Patch // the settings that the user changed, once the fields are read
@@ -74,6 +75,8 @@ func (e *settingsEditor) read(in setting.Input, f *field, what, text string) err
 	switch {
 	case !f.edited, text != "" && text == in.Text(e.current), text == "" && scheduled:
 		return nil
+	case f.Name == whenFullInput && e.hasChosenFits():
+		return nil
 	case text == "":
 		return control.Usage("give an interval, a time of day or a cron schedule.")
 	}
@@ -94,19 +97,6 @@ func withoutFlag(err error, flag, what string) error {
 	e := *control.AsError(err)
 	e.Msg = strings.Replace(e.Msg, "--"+flag, what, 1)
 	return &e
-}
-
-// collapsed returns the fields, with all but the schedule and the main retention marked as advanced.
-func (e *settingsEditor) collapsed() []*field {
-	main := "keep-target"
-	if e.localOnly {
-		main = "keep-source"
-	}
-	for _, f := range e.fields {
-		isSchedule := f.Name == "every" || slices.Contains(e.schedules, f) && f.Value != ""
-		f.Advanced = !isSchedule && f.Name != main
-	}
-	return e.fields
 }
 
 // durationInputs are the settings whose text is a duration.

@@ -47,6 +47,7 @@ type vaultPage struct {
 	Foreign    []string // the shares of another appliance, which a recovery restores
 	Operations []control.Operation
 	Omissions  []string
+	Policies   []string // that copy to it
 }
 
 func (s *Server) vault(r *http.Request) (any, error) {
@@ -68,6 +69,11 @@ func (s *Server) vault(r *http.Request) (any, error) {
 		Copies: paginate(r, replicas, func(one control.Replica) string { return one.Share }),
 	}
 	shown.Omissions = s.locale().omissionsIn(v.Pool, subjects)
+	tasks, err := s.API.Tasks(r.Context(), control.TasksRequest{Enabled: true})
+	if err != nil {
+		return nil, err
+	}
+	shown.Policies = withPoliciesOf(seq.Filter(tasks, func(t control.Task) bool { return t.TargetPool == v.Pool }), nil)
 	isHere := map[string]bool{}
 	for _, of := range subjects {
 		isHere[of.Share] = isHere[of.Share] || of.Replica == nil

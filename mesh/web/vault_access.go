@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/input"
 	"btrmesh/internal/text/sharecount"
 	"btrmesh/internal/vault/s3"
@@ -24,23 +25,83 @@ type vaultAccess struct {
 	knownLocation                string // for which the daemon has credentials; may be empty
 }
 
-func (a *vaultAccess) isBucket() bool { return !a.isSSH() && s3.IsAddress(a.Location) }
+// storageKind says which credentials a location takes.
+type storageKind uint8
+
+const (
+	withoutLogin storageKind = iota // a directory, or a friend's appliance
+	inBucket
+	onRESTServer
+	onSSHServer
+)
+
+const restScheme = "rest:"
+
+func storageOf(location string) storageKind {
+	switch {
+	case strings.HasPrefix(location, sftp.Scheme):
+		return onSSHServer
+	case strings.HasPrefix(location, restScheme):
+		return onRESTServer
+	case s3.IsAddress(location):
+		return inBucket
+	}
+	return withoutLogin
+}
+
+// fieldsFor returns the fields that are specific to a kind of storage.
+func fieldsFor(kind storageKind, fields []*field) []*field {
+	return seq.Filter(fields, func(f *field) bool { return slices.Contains(f.storages, kind) })
+}
+
+// withLocation makes the credentials for a location part of the decision about it, which is all that a link may ask for.
+// An empty location may be of any kind.
+func withLocation(location string, fields []*field) []*field {
+	for _, f := range fields {
+		isCredential := f.Name != "endpoint" && f.Name != "bucket"
+		isRelevant := location == "" || isCredential && slices.Contains(f.storages, storageOf(location))
+		if isRelevant || len(f.storages) == 0 {
+			f.partOf = locationInput
+		}
+	}
+	return fields
+}
+
+const locationInput = "location"
+
+func (a *vaultAccess) isBucket() bool { return storageOf(a.Location) == inBucket }
+
+func (a *vaultAccess) locationField(label, help string) *field {
+	return &field{
+		Name: locationInput, Label: label, Help: help, Value: a.knownLocation, read: into(&a.Location, trimmed),
+		codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
+		conceal: mayHoldSecret, survivesError: true,
+	}
+}
+
+// existingVaultFields are for a new place that turns out to hold a vault.
+func (a *vaultAccess) existingVaultFields() []*field {
+	key := keyField("Only for a place that holds a vault already. A new vault gets a new key.", into(&a.Key, trimmed))
+	key.Advanced = true
+	takeOver := checkbox("take-over", takeOverLabel, &a.TakeOver)
+	takeOver.Advanced = true
+	return []*field{key, takeOver}
+}
 
 // locationFields must precede the credentialFields, whose rules depend on them. They also precede a keyField, because
 // browsers take a text field between two secrets for the start of another form.
 func (a *vaultAccess) locationFields() []*field {
 	return []*field{
+		a.locationField("Location",
+			"A directory, such as /mnt/usb/vault, the address of a bucket, sftp:USER@HOST:PATH, or rest:https://HOST/PATH."),
 		{
-			Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, trimmed),
-			Help:    "A directory, such as /mnt/usb/vault, the address of a bucket, sftp:USER@HOST:PATH, or rest:https://HOST/PATH.",
-			codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
-			conceal: mayHoldSecret, survivesError: true,
-		},
-		{
-			Name: "endpoint", Label: "Endpoint", read: into(&a.endpoint, credential), conceal: mayHoldSecret,
+			Name: "endpoint", Label: "Endpoint", read: into(&a.endpoint, credential), conceal: mayHoldSecret, storages: []storageKind{inBucket},
 			Help: "For a bucket, instead of the location: the provider's server, such as s3.example.org.",
 		},
-		{Name: "bucket", Label: "Bucket", read: a.readBucket, Help: "Its name, which may be followed by /FOLDER."},
+		{
+			Name: "bucket", Label: "Bucket", read: a.readBucket, storages: []storageKind{inBucket},
+			Help: "Its name, which may be followed by /FOLDER.",
+		},
 	}
 }
 
@@ -59,26 +120,34 @@ func (a *vaultAccess) credentialFields() []*field {
 	}
 	hostStyle := checkbox("host-style", "Address the bucket as BUCKET.ENDPOINT", &a.usesHostStyle)
 	hostStyle.Advanced = true
+	bucket, overHTTP := []storageKind{inBucket}, []storageKind{inBucket, onRESTServer}
+	hostStyle.storages = bucket
 	return []*field{
 		{
 			Name: "access-key", Label: "Access key", Kind: secretField, OneOfSeveral: true, Help: help,
-			read: into(&a.accessKey, credential), survivesError: true,
+			read: into(&a.accessKey, credential), survivesError: true, storages: overHTTP,
 		},
-		{Name: "secret-key", Label: "Secret key", Kind: secretField, OneOfSeveral: true, read: a.readSecretKey, survivesError: true},
+		{
+			Name: "secret-key", Label: "Secret key", Kind: secretField, OneOfSeveral: true,
+			read: a.readSecretKey, survivesError: true, storages: overHTTP,
+		},
 		a.sshPasswordField(),
 		a.hostKeyField(),
 		a.sshKeyField(),
 		{
-			Name: "cacert", Label: "CA certificate", Kind: linesField, Advanced: true, read: into(&a.CACert, trimmed),
+			Name: "cacert", Label: "CA certificate", Kind: linesField, Advanced: true, read: into(&a.CACert, trimmed), storages: overHTTP,
 			Help:    "For a server with a private or self-signed certificate: the text of the PEM file.",
 			conceal: func(text string) bool { return strings.Contains(text, "PRIVATE KEY") },
 		},
 		{
-			Name: "storage-class", Label: "Storage class", Advanced: true, read: into(&a.storageClass, credential),
+			Name: "storage-class", Label: "Storage class", Advanced: true, read: into(&a.storageClass, credential), storages: bucket,
 			Help: "For the data in a bucket, such as STANDARD_IA.",
 		},
 		hostStyle,
-		{Name: "region", Label: "Region", Advanced: true, read: a.readRegion, Help: "Of a bucket, if its provider requires one."},
+		{
+			Name: "region", Label: "Region", Advanced: true, read: a.readRegion, storages: bucket,
+			Help: "Of a bucket, if its provider requires one.",
+		},
 	}
 }
 
@@ -153,7 +222,7 @@ func (a *vaultAccess) request() control.AddVault {
 	if a.accessKey == "" && a.secretKey == "" {
 		return req
 	}
-	if strings.HasPrefix(a.Location, "rest:") {
+	if storageOf(a.Location) == onRESTServer {
 		req.Credentials = "RESTIC_REST_USERNAME='" + a.accessKey + "'\nRESTIC_REST_PASSWORD='" + a.secretKey + "'\n"
 		return req
 	}
@@ -202,7 +271,7 @@ func (s *Server) sendVaultAccess(ctx context.Context, a *vaultAccess) (control.V
 	failure := *control.AsError(err)
 	failure.Facts = slices.DeleteFunc(slices.Clone(failure.Facts), func(fact string) bool { return strings.Contains(fact, " --") })
 	if failure.Code == control.CodeHostKeyNeeded {
-		failure.Facts = append(failure.Facts, "if it is right, enter it as the host key")
+		failure.Facts = append(failure.Facts, enterHostKey)
 	}
 	return control.VaultChange{}, &failure
 }

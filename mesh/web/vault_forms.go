@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -15,34 +16,35 @@ import (
 
 const takeOverLabel = "Take it over from the appliance that writes it, which then stops"
 
-func (s *Server) addVault(*http.Request) (*form, error) {
+// addVault takes a location of any kind, as hints give it. See addPlace for the forms that start from the kind.
+func (s *Server) addVault(r *http.Request) (*form, error) {
 	a := &vaultAccess{}
 	name := &field{
 		Name: "name", Label: "Name", Help: "For example, usb or cloud.", read: into(&a.Name, required), codes: []string{control.CodeBadName},
 	}
-	key := keyField("Only for a location that holds a vault already. A new vault gets a new key.", into(&a.Key, trimmed))
-	key.Advanced = true
-	takeOver := checkbox("take-over", takeOverLabel, &a.TakeOver)
-	takeOver.Advanced = true
-	add := func(ctx context.Context, _ *job) (outcome, error) {
+	add := func(ctx context.Context) (outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)
 		return vaultAdded(change), err
 	}
+	fields := slices.Concat([]*field{name}, a.locationFields(), a.existingVaultFields(), a.credentialFields())
 	return &form{
 		Title: "Add a vault", Button: "Add vault",
 		Intro: []string{
 			"A vault keeps encrypted copies of your shares on any disk, on an SSH server or in an S3 bucket. It needs no second appliance.",
 			"Mount the disk or create the bucket first. Next, you get a recovery sheet with the key.",
 		},
-		Fields: slices.Concat([]*field{name}, a.locationFields(), []*field{key}, a.credentialFields(), []*field{takeOver}),
-		warn:   s.warnOfTakeover(a),
-		submit: func(ctx context.Context) (outcome, error) {
-			if a.Key == "" { // a new vault has nothing to read, and its sheet must follow
-				return add(ctx, nil)
-			}
-			return s.jobs.run(ctx, "Opening vault "+a.Name, add)
-		},
+		Fields: withLocation(param(r, locationInput), fields), warn: s.warnOfTakeover(a), submit: s.submitVault(a, add),
 	}, nil
+}
+
+// submitVault returns a function that calls add, in a job if it opens an existing vault.
+func (s *Server) submitVault(a *vaultAccess, add func(context.Context) (outcome, error)) func(context.Context) (outcome, error) {
+	return func(ctx context.Context) (outcome, error) {
+		if a.Key == "" { // a new vault has nothing to read, and its sheet must follow
+			return add(ctx)
+		}
+		return s.jobs.run(ctx, "Opening vault "+a.Name, func(ctx context.Context, _ *job) (outcome, error) { return add(ctx) })
+	}
 }
 
 func vaultAdded(change control.VaultChange) outcome {
@@ -63,7 +65,11 @@ func vaultAdded(change control.VaultChange) outcome {
 	return withWarnings(result, change.Warnings)
 }
 
-func (s *Server) changeVault(v control.Vault) *form {
+func (s *Server) changeVault(r *http.Request) (*form, error) {
+	v, err := s.vaultOf(r)
+	if err != nil {
+		return nil, err
+	}
 	mustExist := v.Kind != control.VaultAtFriend // a friend's new disk gets a new vault
 	a := &vaultAccess{AddVault: control.AddVault{Name: v.Name, MustExist: mustExist}, knownLocation: v.Location}
 	fields := append(a.locationFields(), a.credentialFields()...)
@@ -88,10 +94,11 @@ func (s *Server) changeVault(v control.Vault) *form {
 		return result, nil
 	}
 	return &form{
-		Title: "Credentials and location of " + v.Name, Button: "Save", Fields: append(fields, takeOver), warn: s.warnOfTakeover(a),
+		Title: "Credentials and location of " + v.Name, Button: "Save", warn: s.warnOfTakeover(a),
+		Fields: withLocation(cmp.Or(param(r, locationInput), v.Location), append(fields, takeOver)),
 		Intro:  []string{"This moves no data. A new location must hold the files of this vault already."},
 		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Opening vault "+v.Name, change) },
-	}
+	}, nil
 }
 
 func readDataField(current bool, to **bool) *field {
@@ -298,13 +305,15 @@ func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
 		}
 		return result, nil
 	}
+	key := keyField("", into(&a.Key, required))
+	fields := slices.Concat(a.locationFields(), []*field{key}, a.credentialFields(), []*field{asOf, incomplete})
 	return &form{
 		Title: "Recover from a vault", Button: "Open the vault",
 		Intro: []string{
 			"Enter the location and the key from the recovery sheet. You see what the vault holds before anything changes.",
 			"If an attacker has emptied the vault, set “As of” under the advanced settings.",
 		},
-		Fields: slices.Concat(a.locationFields(), []*field{keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf, incomplete}),
+		Fields: withLocation(param(r, locationInput), fields),
 		warn:   s.warnOfTakeover(a),
 		submit: func(ctx context.Context) (outcome, error) {
 			result, err := s.jobs.run(ctx, "Opening the vault", open)

@@ -1,13 +1,72 @@
 package web
 
 import (
+	"cmp"
+	"net/netip"
 	"strings"
 
+	"btrmesh/internal/support/seq"
 	"btrmesh/internal/vault/sftp"
 	"btrmesh/mesh/control"
 )
 
-func (a *vaultAccess) isSSH() bool { return strings.HasPrefix(a.Location, sftp.Scheme) }
+func (a *vaultAccess) isSSH() bool { return storageOf(a.Location) == onSSHServer }
+
+// sshAccountFields take the place of the locationFields in the form for an SSH server. folder is the proposed path.
+func (a *vaultAccess) sshAccountFields(folder string) (server, user, path *field) {
+	var at sftp.Location
+	server = &field{
+		Name: "server", Label: "Server", Help: "Its name or address, and its port unless that is 22: box.example.org:23.",
+		codes: []string{control.CodePoolAbsent}, conceal: hasPassword,
+		read: func(_, text string) (err error) {
+			at.Account, err = parseSSHServer(strings.TrimSpace(text))
+			a.Location = at.String() // the fields for the login check its kind
+			return err
+		},
+	}
+	user = &field{Name: "user", Label: "User name", read: func(what, text string) (err error) {
+		at.User, err = required(what, cmp.Or(strings.TrimSpace(text), at.User))
+		return err
+	}}
+	path = &field{
+		Name: "folder", Label: "Folder", Value: folder, Default: folder, codes: []string{control.CodeVaultNotFound},
+		Help: "In the account's home, unless it starts with a slash. A Synology needs /SHARED-FOLDER/" + folder + ".",
+		read: func(_, text string) error {
+			at.Path = strings.TrimSpace(text)
+			a.Location = at.String()
+			if at.Host == "" || at.User == "" { // their fields have the error
+				return nil
+			}
+			if _, err := sftp.ParseLocation(a.Location); err != nil {
+				return control.Usage("%v.", err)
+			}
+			return nil
+		},
+	}
+	return server, user, path
+}
+
+// hasPassword reports whether the address of a server may have been typed as USER:PASSWORD@HOST.
+func hasPassword(server string) bool {
+	return strings.Contains(server[:max(0, strings.LastIndex(server, "@"))], ":")
+}
+
+// parseSSHServer reads [USER@]HOST[:PORT]. Its error does not repeat the text.
+func parseSSHServer(text string) (sftp.Account, error) {
+	at := strings.LastIndex(text, "@")
+	user, address := text[:max(0, at)], text[at+1:]
+	if ip, err := netip.ParseAddr(address); err == nil && ip.Is6() {
+		address = "[" + address + "]"
+	}
+	parsed, err := sftp.ParseLocation(sftp.Scheme + "//user@" + address + "/folder")
+	if err != nil || hasPassword(text) || strings.Contains(address, "/") {
+		return sftp.Account{}, control.Usage("enter only the server's name or address, such as box.example.org or 192.0.2.7:2222.")
+	}
+	parsed.User = user
+	return parsed.Account, nil
+}
+
+var onlySSH = []storageKind{onSSHServer}
 
 func (a *vaultAccess) sshPasswordField() *field {
 	help := "Only for an SSH server. Leave it empty to get a key that you install on the server."
@@ -16,7 +75,7 @@ func (a *vaultAccess) sshPasswordField() *field {
 	}
 	return &field{
 		Name: "ssh-password", Label: "SSH password", Kind: secretField, OneOfSeveral: true, Help: help,
-		codes: []string{control.CodeLoginNeeded}, survivesError: true,
+		codes: []string{control.CodeLoginNeeded}, ask: askToInstallKey, survivesError: true, storages: onlySSH,
 		read: func(_, password string) error {
 			if password == "" {
 				return nil
@@ -30,7 +89,7 @@ func (a *vaultAccess) sshKeyField() *field {
 	return &field{
 		Name: "ssh-key", Label: "SSH private key", Kind: linesField, Advanced: true,
 		Help:    "Instead of the password: the text of a key file without a passphrase.",
-		conceal: func(string) bool { return true }, survivesError: true,
+		conceal: func(string) bool { return true }, survivesError: true, storages: onlySSH,
 		read: func(_, key string) error {
 			if key == "" {
 				return nil
@@ -54,10 +113,50 @@ func (a *vaultAccess) setSSHLogin(credentials string) error {
 	return nil
 }
 
+const hostKeyInput = "host-key"
+
 func (a *vaultAccess) hostKeyField() *field {
 	return &field{
-		Name: "host-key", Label: "Host key", Advanced: !strings.HasPrefix(a.knownLocation, sftp.Scheme),
-		Help: "To confirm an SSH server, enter its fingerprint, which begins with SHA256. A recovery sheet has it too.",
-		read: into(&a.HostKey, trimmed), codes: []string{control.CodeHostKeyNeeded},
+		Name: hostKeyInput, Label: "Host key", Advanced: true, storages: onlySSH,
+		Help: "The fingerprint of the SSH server, if you know it. It begins with SHA256, and a recovery sheet has it.",
+		read: into(&a.HostKey, trimmed), codes: []string{control.CodeHostKeyNeeded}, ask: a.askForHostKey,
+	}
+}
+
+// enterHostKey is the advice for a refusal that no form can turn into a question, because its job runs in the background.
+const enterHostKey = "if it is right, enter it as the host key"
+
+// askForHostKey asks whether the fingerprint that a server has shown is its own.
+func (a *vaultAccess) askForHostKey(refusal *control.Error) *question {
+	fingerprint := refusal.Args[control.ArgHostKey]
+	at, err := sftp.ParseLocation(a.Location)
+	if err != nil || fingerprint == "" {
+		return nil
+	}
+	q := &question{
+		Title: "Is this the fingerprint of " + at.Host + "?", Code: []string{fingerprint}, Button: "Yes, this is its fingerprint",
+		Text:  "It identifies the server. Your login is sent only after you confirm it.",
+		Param: answerParam(hostKeyInput), Answer: fingerprint,
+	}
+	for _, fact := range seq.Filter(refusal.Facts, func(fact string) bool { return fact != enterHostKey }) {
+		text, command, _ := strings.Cut(fact, ": ")
+		q.Advice = append(q.Advice, advice{capital(text), command})
+	}
+	known, _ := sftp.ParseLocation(a.knownLocation) // the zero value for another kind of storage
+	if expectedAnother := a.HostKey != "" || known.Address() == at.Address(); expectedAnother {
+		q.Text = refusal.Msg
+		q.Danger = true
+	}
+	return q
+}
+
+// askToInstallKey shows the public key that a server does not accept yet. It returns nil for a refused password.
+func askToInstallKey(refusal *control.Error) *question {
+	if refusal.Args[control.ArgPublicKey] == "" || len(refusal.Facts) < 2 {
+		return nil
+	}
+	return &question{
+		Title: "Add this key on the server", Text: refusal.Msg + " " + capital(refusal.Facts[0]), Code: refusal.Facts[1:],
+		Advice: []advice{{Text: "To log in with a password instead, enter it below"}}, Button: "Try again",
 	}
 }

@@ -82,6 +82,13 @@ func (b *tab) set(field, text string) {
 	b.wantValue(field, text)
 }
 
+// setOther chooses "Other…" in a list of usual values, and types a value.
+func (b *tab) setOther(field, text string) {
+	b.Helper()
+	b.set(field, "other")
+	b.set(field+": other", text)
+}
+
 func (b *tab) wantValue(field, want string) {
 	b.Helper()
 	b.focus("main", field)

@@ -182,6 +182,7 @@ func (l lab) snapshots() {
 	l.replicate("another")
 	page = l.left
 	page.open(taskPage + "?do=edit")
+	page.toggle("Advanced settings")
 	page.set("Latest: Restore points on this appliance", "2")
 	page.click("Save")
 	page.waitForText("2 restore points on this appliance will be deleted")

@@ -32,16 +32,15 @@ func TestJourney_VaultAtAFriendsBehindAGateway(t *testing.T) {
 	invitation = owner.text("#invitation")
 
 	owner.logIn(a)
-	owner.click("Places", "Add a vault at a friend's…")
+	owner.click("Places", "Add a place", "A friend's NAS")
 	owner.set("Invitation", invitation)
 	owner.checkLayout("vault-friend")
 	owner.submit("Add vault")
+	owner.waitForText("documents to friend")
 	key := owner.text("#key")
 	owner.click("Next: confirm the key")
 	owner.fill("Recovery key", key)
 	owner.submit("Confirm key")
-	owner.waitForText("documents to friend")
-	owner.submit("Protect")
 	owner.click("Overview")
 	owner.waitForText("is safe")
 

@@ -42,7 +42,7 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	page.waitForText("No other appliance can take the copies")
 	page.click("Pair an appliance", "Invite…")
 	page.submit("Create invitation")
-	other.click("Places", "Pair an appliance", "Join…")
+	other.click("Places", "Add a place", "Another NAS", "Join…")
 	other.set("Invitation", page.text("#line"))
 	other.set("Accept copies into pool", "tank")
 	other.submit("Join")

@@ -68,6 +68,7 @@ func (l lab) transfers() {
 	l.replicate("with a longer movie")
 	page.waitForText("of unchanged data")
 	page.click("Change settings…")
+	page.toggle("Advanced settings")
 	page.set("Delta transfer", "off")
 	page.submit("Save")
 	l.a.wantStored(l.t, showTask, `"delta":"off"`)

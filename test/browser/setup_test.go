@@ -65,9 +65,10 @@ func playFirstSetUp(t *testing.T, checkPage pageCheck) {
 	source.open("/setup")
 	source.waitForText("Your copies can go to tank on nas-b")
 	source.click("Protect shares…")
-	source.set("Monthly: Restore points in each copy", "")
-	source.set("Weekly: Restore points in each copy", "0")
-	source.set("Daily: Restore points in each copy", "30")
+	source.set("How far back", "other")
+	source.set("Monthly: How far back", "")
+	source.set("Weekly: How far back", "0")
+	source.set("Daily: How far back", "30")
 	source.waitFor(`/going back 2\d days/.test(document.getElementById("preview").innerText)`) // it depends on the hour
 	checkPage(source, "setup-protect")
 	source.submit("Protect shares")

@@ -45,21 +45,23 @@ func (l lab) addTask() {
 func (l lab) editTask() {
 	page := l.left
 	page.click("Change settings…")
+	page.toggle("Advanced settings")
 	page.wantValue("Bandwidth limit", "5000K")
 	page.set("Daily at", "2:30")
 	page.set("Time window", "10pm-6am")
 	page.set("Latest: Restore points on this appliance", "10")
-	page.set("Verify every", "5 min")
+	page.setOther("Verify every", "5 min")
 	page.click("Save")
-	page.wantError("Verify every", "between 1h")
+	page.wantError("Verify every: other", "between 1h")
 	page.set("Verify every", "off")
 	page.submit("Save")
 	l.a.wantStored(l.t, showTask, `"schedule":"30 2 * * *"`, `"window":"22:00-06:00"`, `"keep_source":10`,
 		`"limit_bytes_per_second":5120000`, "!verify_every")
 
 	page.click("Change settings…")
+	page.toggle("Advanced settings")
 	page.wantValue("Daily at", "02:30")
-	page.set("Interval", "60 min")
+	page.setOther("How often", "60 min")
 	page.set("Time window", "")
 	page.set("Bandwidth limit", "")
 	page.submit("Save")

@@ -67,6 +67,18 @@ func TestREST_AppendOnlyServerIsRefused(t *testing.T) {
 }
 
 //test:full
+func TestREST_WebForm(t *testing.T) {
+	t.Parallel()
+	a, address := lab.New(t, "nas-a").Nodes[0], startRclone(t, "--user", "ada", "--pass", "secret")
+	a.Forward(address)
+	startWithPhotos(t, a)
+	form := url.Values{
+		"do": {"add-rest"}, "location": {"http://" + address + "/vault"}, "access-key": {"ada"}, "secret-key": {"secret"}, "copy-all": {"yes"},
+	}
+	wantMentions(t, a.Submit("/places", a.LogIn(), form), "RECOVERY SHEET", "rest:http://"+address, "photos to server")
+}
+
+//test:full
 func TestDirectory_ReserveGrowsOnAnRcloneMount(t *testing.T) {
 	t.Parallel()
 	store, point := t.TempDir(), t.TempDir()

@@ -7,6 +7,7 @@ package remedy
 
 import (
 	"cmp"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -67,6 +68,7 @@ func Of(hint string) Remedy {
 type command struct {
 	operands []string
 	flags    map[string]string // a switch has the value of a ticked checkbox
+	lists    url.Values        // all values of the flags that have one
 }
 
 // switches are the flags of hints that take no value.
@@ -100,7 +102,7 @@ func (c command) clearPlaceholders(template command) {
 }
 
 func parse(words []string) command {
-	c := command{flags: map[string]string{}}
+	c := command{flags: map[string]string{}, lists: url.Values{}}
 	for i := 0; i < len(words); i++ {
 		name, isFlag := strings.CutPrefix(words[i], "--")
 		switch {
@@ -118,6 +120,7 @@ func parse(words []string) command {
 		default:
 			i++
 			c.flags[name] = value(words[i])
+			c.lists.Add(name, c.flags[name])
 		}
 	}
 	return c
@@ -196,11 +199,42 @@ func (r route) path(c command) string {
 	}
 	path, query, _ := strings.Cut(r.url, "?")
 	path = expand(path, url.PathEscape)
+	query, takesSettings := strings.CutSuffix(query, settings)
 	params := slices.DeleteFunc(strings.Split(expand(query, url.QueryEscape), "&"), func(param string) bool {
 		return param == "" || strings.HasSuffix(param, "=")
 	})
+	if takesSettings {
+		params = append(params, c.settingParams(query)...)
+	}
 	if len(params) == 0 {
 		return path
 	}
 	return path + "?" + strings.Join(params, "&")
+}
+
+// AskParam names a field that a link asks about. It may be repeated. A form that gets it leaves out its other fields.
+const AskParam = "ask"
+
+// policyLists maps the flags that may be repeated to the fields that have one value per line.
+var policyLists = map[string]string{"to": "targets", "share": "shares", "exclude": "exclude"}
+
+// settingParams returns the parameters that propose the flags of c and ask only about them. It skips the flags that
+// the query of a route has placed.
+func (c command) settingParams(query string) (params []string) {
+	for _, flag := range slices.Sorted(maps.Keys(c.flags)) {
+		isPlace := strings.Contains(query, "{place}") && (flag == "to" || flag == "pool")
+		if isPlace || slices.Contains(switches, flag) {
+			continue
+		}
+		name, text := flag, c.flags[flag]
+		if list, isList := policyLists[flag]; isList {
+			name = list
+			text = strings.Join(c.lists[flag], "\n")
+		}
+		if text != "" {
+			params = append(params, url.QueryEscape(name)+"="+url.QueryEscape(text))
+		}
+		params = append(params, AskParam+"="+url.QueryEscape(name))
+	}
+	return params
 }

@@ -39,7 +39,19 @@ func TestOf(t *testing.T) {
 		},
 		"sudo btrmesh task add p/w --to nas-a --pool vault/v --ignore-caches=true --ignore '*.iso' --ignore /w/tmp": {
 			Label: "Add a copy…", Subject: "p/w",
-			Path: "/tasks/new?share=p%2Fw&to=nas-a%3Avault%2Fv&ignore=%23+tagged+caches%0A%2A.iso%0A%2Fw%2Ftmp",
+			Path: "/tasks/new?share=p%2Fw&to=nas-a%3Avault%2Fv&ask=share&ask=to&ignore=%23+tagged+caches%0A%2A.iso%0A%2Fw%2Ftmp&ask=ignore",
+		},
+		"sudo btrmesh policy edit all --when-full thin --dry-run": {
+			Label: "Make room…", Subject: "all", Path: "/?do=edit-policy&policy=all&ask=keep-at-least&when-full=thin&ask=when-full",
+		},
+		"sudo btrmesh policy edit all --exclude 'a&do=b' --exclude tank:c": {
+			Label: "Leave the share out…", Subject: "all", Path: "/?do=edit-policy&policy=all&exclude=a%26do%3Db%0Atank%3Ac&ask=exclude",
+		},
+		"sudo btrmesh protect keys --to usb --every 1h": {
+			Label: "Protect shares…", Subject: "keys", Path: "/?do=protect&share=keys&to=usb&every=1h",
+		},
+		"sudo btrmesh policy edit all --to usb --to nas-b": {
+			Label: "Change the places…", Subject: "all", Path: "/?do=edit-policy&policy=all&targets=usb%0Anas-b&ask=targets",
 		},
 		"on nas-b: sudo btrmesh pool allow POOL nas-a":                 {On: "nas-b"},
 		"if it has failed: sudo btrfs scrub start /tank":               {Text: "if it has failed"},

@@ -29,8 +29,21 @@ const Overview = "Open the overview"
 // tolerance is the options of a restore for missing parts and damaged files.
 const tolerance = "&allow_missing={allow-missing}&skip_damaged={skip-damaged}"
 
+// settings ends the URL of a form whose fields are named after the flags of the command. The link proposes the flags that a
+// hint has, and asks only about them.
+const settings = "&{settings}"
+
+// The forms that change settings.
+const (
+	editPolicy = "/?do=edit-policy&policy={1}"
+	editTask   = "/?do=edit&task={1}"
+)
+
+// byLocation limits a form for any vault to the fields that its location needs.
+const byLocation = "&ask=location"
+
 // newVault is the route of step.AddNewVault.
-var newVault = route{"vault add", "Add a new vault…", "/places?do=add-vault&name={1}&location={2}"}
+var newVault = route{"vault add", "Add a new vault…", "/places?do=add-vault&name={1}&location={2}" + byLocation}
 
 // routes is searched in order.
 var routes = []route{
@@ -49,8 +62,9 @@ var routes = []route{
 	{"tidy", "Tidy up…", "/places?do=tidy&shares={*}"},
 	{"share list", "See the shares", "/shares"},
 	{"share convert", "Turn it into a share…", "/?do=convert&folder={1}"},
+	{"protect --exclude", "See the policies", "/policies"},
 	{"protect --policy", "Protect…", "/?do=protect&to={to}&every={every}&policy={policy}"},
-	{"protect --to", "Protect shares…", "/?do=protect&to={to}&every={every}"},
+	{"protect --to", "Protect shares…", "/?do=protect&share={*}&to={to}&every={every}"},
 	{"protect", "Protect…", "/?do=protect&share={*}"},
 
 	{"acknowledge --newer-work", "Give it up…", "/?do=acknowledge-newer&from={from}"},
@@ -66,7 +80,7 @@ var routes = []route{
 	{"failover", "Fail over…", "/?do=failover&from={from}&shares={*}" + tolerance},
 	{"failback", "Fail back…", "/?do=failback&from={from}&shares={*}" + tolerance},
 	{"recover --test", "Test a recovery…", "/?do=test-recovery&place={from}"},
-	{"recover --from", "Recover from it…", "/?do=recover-vault&location={from}"},
+	{"recover --from", "Recover from it…", "/?do=recover-vault&location={from}" + byLocation},
 	{"recover", Recover, "/?do=recover&pool={pool}&shares={*}" + tolerance},
 
 	{"alert add", "Set up alerts", "/alerts"},
@@ -105,11 +119,11 @@ var routes = []route{
 	{"pool forget", "Forget the disk…", "/?do=forget-pool&pool={1}&lost={lost}"},
 	{"pool list", "See the places", "/places"},
 
-	{"vault add --help", "Add a vault…", "/places?do=add-vault"},
-	{"vault add NAME", "Add a vault…", "/places?do=add-vault&location={1}"},
-	{"vault add OTHER-NAME", "Add it under another name…", "/places?do=add-vault&location={1}&take-over={take-over}"},
-	{"vault add --take-over", "Take the vault over…", "/vaults/{1}?do=change-vault&location={2}&take-over=yes"},
-	{"vault add", "Change credentials or location…", "/vaults/{1}?do=change-vault&location={2}"},
+	{"vault add --help", "Add a place…", "/places?do=add-place"},
+	{"vault add NAME", "Add a vault…", "/places?do=add-vault&location={1}" + byLocation},
+	{"vault add OTHER-NAME", "Add it under another name…", "/places?do=add-vault&location={1}&take-over={take-over}" + byLocation},
+	{"vault add --take-over", "Take the vault over…", "/vaults/{1}?do=change-vault&location={2}&take-over=yes" + byLocation},
+	{"vault add", "Change credentials or location…", "/vaults/{1}?do=change-vault&location={2}" + byLocation},
 	{"vault check --cancel", "Stop the check…", "/vaults/{1}?do=stop-vault"},
 	{"vault check", "Check the vault…", "/vaults/{1}?do=check-vault&read-data={read-data}"},
 	{"vault confirm", "Confirm the key…", "/vaults/{1}?do=confirm-vault"},
@@ -126,22 +140,31 @@ var routes = []route{
 	{"policy add --share", "Protect…", "/?do=protect&share={share}&every={every}"},
 	{"policy add", "Add a policy…", "/policies?do=add-policy"},
 	{"policy edit --help", "See the policies", "/policies"},
-	{"policy edit", "Change the policy…", "/policies/{1}?do=edit-policy&copies={copies}&when-full={when-full}&ignore={ignore}"},
+	{"policy edit --when-full", "Make room…", editPolicy + "&ask=keep-at-least" + settings},
+	{"policy edit --keep-target", "Change the history…", editPolicy + settings},
+	{"policy edit --ignore", "Change the patterns…", editPolicy + settings},
+	{"policy edit --exclude", "Leave the share out…", editPolicy + settings},
+	{"policy edit --copies", "Choose other places…", editPolicy + "&targets.mode=any&ask=targets" + settings},
+	{"policy edit --to", "Change the places…", editPolicy + settings},
+	{"policy edit", "Change the policy…", editPolicy + settings},
 	{"policy enable", "Enable the policy…", "/?do=switch-policy&on=yes&policy={1}"},
 	{"policy show", "See the policy", "/policies/{1}"},
 	{"policy list", "See the policies", "/policies"},
 
-	{"task add --local-only", "Keep local snapshots…", "/send?do=add-local&share={1}&every={every}"},
-	{"task add", "Add a copy…", "/tasks/new?share={1}&to={place}&every={every}&bwlimit={bwlimit}&window={window}&away={away}" +
-		"&when-full={when-full}&keep-at-least={keep-at-least}&ignore={ignore}"},
+	{"task add --local-only", "Keep local snapshots…", "/send?do=add-local&share={1}&ask=share" + settings},
+	{"task add", "Add a copy…", "/tasks/new?share={1}&to={place}&ask=share&ask=to" + settings},
 	{"task archive", "Archive the task…", "/?do=archive&task={1}"},
 	{"task cancel", "Cancel the run…", "/?do=cancel&task={1}"},
 	{"task conflicts", "See the conflicting files", "/tasks/{1}/conflicts"},
 	{"task disable --release", "Disable and delete local snapshots…", "/?do=release&task={1}"},
 	{"task disable", "Disable the task…", "/?do=disable&task={1}"},
 	{"task edit --help", "See the tasks", "/send"},
-	{"task edit --ignore", "Change the patterns…", "/tasks/{1}?do=edit&ignore={ignore}"},
-	{"task edit", "Change the settings…", "/tasks/{1}?do=edit&window={window}&keep-source={keep-source}&keep-target={keep-target}&when-full={when-full}"},
+	{"task edit --when-full", "Make room…", editTask + "&ask=keep-at-least" + settings},
+	{"task edit --keep-target", "Change the history…", editTask + settings},
+	{"task edit --keep-source", "Change the history…", editTask + settings},
+	{"task edit --ignore", "Change the patterns…", editTask + settings},
+	{"task edit --window", "Change the time window…", editTask + settings},
+	{"task edit", "Change the settings…", editTask + settings},
 	{"task enable", "Enable the task…", "/?do=enable&task={1}"},
 	{"task handover", "Hand over…", "/?do=handover&task={1}"},
 	{"task history", "See the history", "/tasks/{1}"},
