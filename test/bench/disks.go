@@ -100,6 +100,7 @@ func (costs diskCosts) print(t *table, name string) {
 		{job: scrubJob},
 		{verifyJob, []string{scrubJob}, "scrub"},
 		{bothFirst, []string{nasFirst, vaultFirst}, "one after the other"},
+		{twoVaultsFirst, []string{vaultFirst, vaultFirst}, "one after the other"},
 		{job: vaultFirst + withViewer},
 		{job: nasFirst + withViewer},
 		{job: verifyJob + withViewer},

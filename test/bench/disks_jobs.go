@@ -16,6 +16,7 @@ const (
 	scrubJob        = "btrfs scrub"
 	verifyJob       = "verify --deep"
 	bothFirst       = "NAS and vault at once"
+	twoVaultsFirst  = "two vaults at once"
 
 	withViewer = ", viewer"
 )
@@ -32,6 +33,7 @@ func diskCases() []diskCase {
 		{run: (*diskRig).copyToVault},
 		{run: (*diskRig).copyToNAS},
 		{run: (*diskRig).copyToBoth},
+		{run: (*diskRig).copyToTwoVaults},
 		{(*diskRig).copyToVault, true},
 		{(*diskRig).copyToNAS, true},
 		{(*diskRig).copyToBoth, true},
@@ -80,6 +82,14 @@ func (r *diskRig) copyToNAS(ctx context.Context) error {
 
 func (r *diskRig) copyToBoth(ctx context.Context) error {
 	return r.measure(ctx, bothFirst, func() error { return r.protect(ctx, r.holder.name, "usb") })
+}
+
+// copyToTwoVaults takes the most memory. The second vault borrows the disk of the second NAS.
+func (r *diskRig) copyToTwoVaults(ctx context.Context) error {
+	if err := r.owner.run(ctx, "vault", "add", "second", filepath.Join(r.backup.dir, ownVault), "--key-file", r.path("second-key")); err != nil {
+		return err
+	}
+	return r.measure(ctx, twoVaultsFirst, func() error { return r.protect(ctx, "usb", "second") })
 }
 
 // protect makes the first copies in some places. sync fails unless each place has every share.
