@@ -28,7 +28,7 @@ func TestWatched_AbandonedSaveKeepsItsContent(t *testing.T) {
 			t.Fatal(err)
 		}
 		disk := hungDisk{dir, make(chan struct{})}
-		watched := backend.Watched{Disk: disk, Mount: stall.NewMounts(func(string) { <-disk.resume }).At("/mnt")}
+		watched := backend.Watch(disk, stall.NewMounts(func(string) { <-disk.resume }).At("/mnt"))
 		file := backend.Handle{Kind: backend.Config}
 		buf := []byte("right")
 		if err := watched.Save(t.Context(), file, buf); !errors.Is(err, backend.ErrUnavailable) {
