@@ -153,6 +153,38 @@ func TestWeb_WarningAsksOnlyItsDecision(t *testing.T) {
 	})
 }
 
+func TestWeb_DecisionsApplyWhatTheirLinksPropose(t *testing.T) {
+	withProtectedPair(t, func(a *meshtest.Browser) {
+		decide := func(link string, asked ...string) {
+			form := a.OpenForm(link)
+			wantOpen(a.T, form, asked...)
+			if token := confirmationToken.FindStringSubmatch(a.Post(form.Action, form.Values).Body.String()); token != nil {
+				form.Values.Set("confirmed", token[1])
+				a.Submit(form)
+			}
+		}
+		a.NewShare("scratch", nil)
+		decide(editEverything+"&exclude=tank:scratch&ask=exclude", "exclude")
+		decide(editEverything+"&targets.mode=any&ask=targets&copies=1&ask=copies", "targets", "copies")
+		if p := policyNamed(a.Member, "everything"); len(p.To) > 0 || p.Copies != 1 || !slices.Equal(p.Exclude, []string{"tank:scratch"}) {
+			a.T.Errorf("the policy is %+v", p)
+		}
+
+		a.MustAddVault("usb")
+		wantTask := func(ignored string) {
+			got, err := a.Task(a.Ctx(), control.TaskRequest{Task: "photos-usb"})
+			if err != nil || got.Ignore != ignored || got.EverySeconds != 7200 {
+				a.T.Errorf("the task has %+v (%v)", got.TaskSettings, err)
+			}
+		}
+		decide("/tasks/new?share=tank:photos&to=nas-a:vault/usb&ask=share&ask=to&every=2h&ask=every&ignore=*.iso&ask=ignore",
+			"share", "to", "every", "ignore")
+		wantTask("*.iso")
+		decide("/?do=edit&task=photos-usb&ignore=off&ask=ignore", "ignore")
+		wantTask("")
+	})
+}
+
 func TestWeb_AddPlaceAsksOnlyForItsKind(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a, server := f.Nodes[0].Browse(), f.StartBucket(s3test.Options{})
