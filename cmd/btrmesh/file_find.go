@@ -215,7 +215,7 @@ func (f *foundInShares) finish(s *session, advice string) error {
 			notes = append(notes, "The list for "+answer.Share+" is cut short; "+advice+".")
 		}
 		if answer.Problem != "" {
-			notes = append(notes, answer.Share+" was not searched: "+answer.Problem)
+			notes = append(notes, answer.Share+" was not fully searched: "+answer.Problem)
 			failed = append(failed, answer.Share)
 		}
 	}

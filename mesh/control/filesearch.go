@@ -21,10 +21,11 @@ type ListDeletions struct {
 // Answers are sent as they arrive. The last has no Pending, and its Head.Silent names every place that was not searched.
 type FoundFiles struct {
 	Share   string      `json:"share,omitempty"`    // absent if there are no shares
+	Address string      `json:"address,omitempty"`  // selects the share unambiguously at the start of a path
 	LiveDir string      `json:"live_dir,omitempty"` // see FileList
 	Entries []FileEntry `json:"entries"`            // matches by path, deletions newest first; Since marks the missing ones
 	More    bool        `json:"more,omitempty"`     // the limit has cut Entries short
-	Problem string      `json:"problem,omitempty"`  // why the share could not be searched
+	Problem string      `json:"problem,omitempty"`  // why the share could not be fully searched
 
 	Partial bool `json:"partial,omitempty"` // only local pools were searched; a later answer for the share replaces this one
 	Pending int  `json:"pending"`           // the shares whose last answer is yet to come

@@ -40,12 +40,17 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 		f.Advanced = f.Advanced || !isFolder
 	}
 	fields := append([]*field{destination, overwriteField(&req.Overwrite)}, tolerance...)
+	var withMoved bool
+	if isFolder && list.LiveDir != "" {
+		fields = append(fields, movedField(&withMoved))
+	}
 	if isFolder && at.At == "" && list.LiveDir != "" {
 		fields = slices.Insert(fields, 0, sinceField(r.URL.Query().Get("since"), &req.Since))
 		// A usage error may now concern either field.
 		destination.codes = slices.DeleteFunc(destination.codes, func(code string) bool { return code == control.CodeUsage })
 	}
 	restore := func(ctx context.Context, j *job) (result outcome, err error) {
+		defer s.searches.forget()
 		err = s.API.RestoreFile(ctx, req, func(progress control.FileRestore) error {
 			j.bytes.Store(progress.DoneBytes)
 			result = s.locale().restoredFiles(progress)
@@ -57,6 +62,7 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 		Title: "Restore " + path.Base(name), Button: "Restore", Intro: []string{intro},
 		Fields: fields,
 		submit: func(ctx context.Context) (outcome, error) {
+			req.SkipMoved = !withMoved && !req.Overwrite
 			check := req
 			check.Dry = dryRun // reports a bad destination in the form, however slow the copies are
 			if err := s.checkRestore(ctx, check); err != nil {
@@ -98,6 +104,21 @@ func sinceField(value string, to *string) *field {
 	}
 }
 
+func movedField(to *bool) *field {
+	f := checkbox("moved", "Also restore files that were only moved", to)
+	f.Help = "They then exist in both places."
+	f.Advanced = true
+	return f
+}
+
+// pathsMoved says where the missing paths have gone that were only moved, if there are any.
+func pathsMoved(r control.FileRestore) []string {
+	if r.MovedPaths == 0 {
+		return nil
+	}
+	return []string{say.PathsMoved(r) + ": " + say.SomePaths(say.Moves(r), r.MovedPaths)}
+}
+
 func overwriteField(to *bool) *field {
 	f := checkbox("overwrite", "Overwrite existing files", to)
 	f.Help = "Their present state is saved in a restore point first. For 7 days, you can get it back from Versions."
@@ -122,10 +143,12 @@ func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 	var bandwidth control.Bandwidth
 	count := s.locale().Count(int64(len(files)), "item")
 	restore := func(ctx context.Context, j *job) (outcome, error) {
+		defer s.searches.forget()
 		var reqs []control.RestoreFile
 		for _, file := range files {
 			reqs = append(reqs, control.RestoreFile{
-				Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite, Bandwidth: bandwidth,
+				Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite, SkipMoved: !overwrite,
+				Bandwidth: bandwidth,
 			})
 		}
 		result, err := s.API.RestoreFiles(ctx, reqs, j.bytes.Store)
@@ -168,7 +191,7 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 
 func (l locale) describeRestores(result control.FileRestores) (details []string) {
 	for _, r := range result.Restored {
-		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsLeft(r), l.plainEach(r.Warnings), l.undoRefill(r))
+		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsMoved(r), pathsLeft(r), l.plainEach(r.Warnings), l.undoRefill(r))
 	}
 	for _, name := range result.Existing {
 		details = append(details, name+" exists and was not overwritten")
@@ -208,7 +231,7 @@ func (l locale) restoredFiles(r control.FileRestore) outcome {
 	for _, d := range r.Deletions {
 		result.Files = append(result.Files, say.Deleted(d, l.Exactly)+": "+say.SomePaths(d.Paths, d.Count))
 	}
-	result.Files = slices.Concat(result.Files, pathsLeft(r), l.undoRefill(r))
+	result.Files = slices.Concat(result.Files, pathsMoved(r), pathsLeft(r), l.undoRefill(r))
 	result.Details = slices.Clone(r.Warnings)
 	if r.SavedSnapshot != "" && !r.MissingOnly {
 		result.Details = append(result.Details, undoOverwrite)

@@ -40,6 +40,7 @@ var views = []view{
 	{path: "/shares/{share...}", name: "share", tab: "/shares", data: (*Server).share, live: true},
 	{path: "/snapshots", name: "snapshots", tab: "/shares", data: (*Server).snapshots},
 	{path: "/files", name: "share", tab: "/shares", data: (*Server).share, live: true},
+	{path: foundPath, name: "found", tab: "/shares", data: (*Server).found, live: true},
 	{path: "/files/versions", name: "versions", tab: "/shares", data: (*Server).versions},
 	{path: viewPath, name: "viewer", tab: "/shares", data: (*Server).viewer},
 	{path: "/files/changes", name: "changes", tab: "/shares", data: (*Server).changes},

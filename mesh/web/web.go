@@ -72,6 +72,7 @@ type Server struct {
 
 	nextURL    atomic.Pointer[string] // of the address that the web UI is about to move to; may be nil
 	openShares openShares
+	searches   fileSearches
 
 	mu      sync.Mutex
 	address string // current listen address; empty if not listening
@@ -101,6 +102,7 @@ func New(c Config) *Server {
 func (s *Server) Run(ctx context.Context) error {
 	s.jobs.watch(ctx.Err)
 	defer s.jobs.stop()
+	defer s.searches.stop()
 	announce := sync.OnceFunc(func() { close(s.started) })
 	for answer := make(chan error, 1); answer != nil; {
 		l, err := s.listen(ctx)

@@ -4,6 +4,7 @@ package drills
 
 import (
 	"crypto/sha256"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -79,6 +80,27 @@ func (d *drill) loseFiles() {
 		d.do(d.live, "restore", d.live.path(share))
 	}
 	d.loseFolder()
+	d.loseFileWhileTidying()
+}
+
+// loseFileWhileTidying moves one file and deletes another, finds that without naming its share, and restores only it.
+func (d *drill) loseFileWhileTidying() {
+	desk := d.live.path(d.shares()[0] + "/desk")
+	d.must(os.Mkdir(desk, 0o755))
+	for _, name := range []string{"tax return", "memo"} {
+		d.must(os.WriteFile(filepath.Join(desk, name), []byte(contentOf(name)), 0o644))
+	}
+	d.sync()
+	d.must(os.Rename(desk+"/memo", desk+"/filed"))
+	d.must(os.Remove(desk + "/tax return"))
+	if found := d.live.execute("file", "find", "return tax"); !strings.Contains(found.stdout, "desk/tax return") {
+		d.fail(hintsLeadHome, "the search of all shares missed the file: %v", found)
+	}
+	want := tree{"filed": contentOf("memo"), "tax return": contentOf("tax return")}
+	if d.do(d.live, "restore", desk, "--since", "yesterday", "--skip-moved") && !maps.Equal(d.readTree(desk), want) {
+		d.fail(hintsLeadHome, "the restore left %s with the files %v", desk, slices.Sorted(maps.Keys(d.readTree(desk))))
+	}
+	d.must(os.RemoveAll(desk)) // as in loseFolder
 }
 
 // loseFolder deletes a folder while the work around it goes on, and follows docs/files.md.

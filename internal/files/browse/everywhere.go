@@ -91,7 +91,8 @@ func (s *survey) run(ctx, hurried context.Context, share Share) {
 // round asks the wanted locations of a share, and also returns the gaps in the answer.
 func (s *survey) round(ctx context.Context, share Share, slots chan struct{}, wanted func(Location) bool) (control.FoundFiles, []control.Silence) {
 	answer := control.FoundFiles{
-		Share: control.EscapePath(share.Name), LiveDir: control.EscapePath(share.Dir), Entries: []control.FileEntry{},
+		Share: control.EscapePath(share.Name), Address: control.EscapePath(share.Addresses[0]), LiveDir: control.EscapePath(share.Dir),
+		Entries: []control.FileEntry{},
 	}
 	select {
 	case slots <- struct{}{}:

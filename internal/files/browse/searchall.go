@@ -57,6 +57,7 @@ func (b *Browser) sharesBelow(given string) ([]Share, error) {
 }
 
 // describeFates describes sightings, and says of those that the live share lacks when they went and whether they have moved.
+// An error concerns only the moves.
 func (h *history) describeFates(ctx context.Context, found []sighting) ([]control.FileEntry, error) {
 	var gone []filetree.Spot
 	for _, s := range found {
@@ -65,17 +66,7 @@ func (h *history) describeFates(ctx context.Context, found []sighting) ([]contro
 		}
 	}
 	only := filetree.NewScope(gone)
-	movedTo := map[string]string{}
-	if len(only) > 0 {
-		q := deletedQuery{Range: filetree.Range{Dir: ".", Recursive: true}, only: only, limit: maxMovedPaths, findsMoves: true}
-		missing, err := h.deleted(ctx, h.snapshots, q)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range missing {
-			movedTo[s.Entry.Path] = s.movedTo
-		}
-	}
+	movedTo, err := h.movesIn(ctx, only)
 	var entries []control.FileEntry
 	for _, s := range found {
 		if !only.Contains(s.Entry.Path) {
@@ -89,5 +80,19 @@ func (h *history) describeFates(ctx context.Context, found []sighting) ([]contro
 		}
 		entries = append(entries, h.describeMissing(s, s.snapshot))
 	}
-	return entries, nil
+	return entries, err
+}
+
+// movesIn returns the destinations of the missing files and directories in a scope that have moved.
+func (h *history) movesIn(ctx context.Context, only filetree.Scope) (map[string]string, error) {
+	if len(only) == 0 {
+		return nil, nil
+	}
+	q := deletedQuery{Range: filetree.Range{Dir: ".", Recursive: true}, only: only, limit: maxMovedPaths, findsMoves: true}
+	missing, err := h.deleted(ctx, h.snapshots, q)
+	movedTo := map[string]string{}
+	for _, s := range missing {
+		movedTo[s.Entry.Path] = s.movedTo
+	}
+	return movedTo, err
 }

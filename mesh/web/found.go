@@ -1,0 +1,156 @@
+package web
+
+import (
+	"cmp"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/internal/support/seq"
+	"btrmesh/mesh/control"
+)
+
+const (
+	foundPath      = "/restore"
+	filesPerFolder = 12 // until the user asks for all
+)
+
+// foundPage shows the files of all shares that match some words or, without any, were deleted recently.
+type foundPage struct {
+	searchState
+	paged[foundFolder]
+	Words string
+
+	Moved      int64 // entries that have only moved
+	ShowsMoved bool
+	CutShort   []string // shares that have more entries
+	Problems   []string // sentences about shares that were not searched
+}
+
+// foundFolder is a folder with its entries in the result.
+type foundFolder struct {
+	location
+	Label   string    // with its share
+	GoneAt  time.Time // of its newest missing entry; zero if it has none
+	Files   []foundFile
+	showAll bool
+}
+
+// foundFile is a path in the newest restore point that has it.
+type foundFile struct {
+	location
+	Entry  control.FileEntry
+	isLive bool // its share is writable here
+}
+
+func (s *Server) found(r *http.Request) (any, error) {
+	p := foundPage{Words: strings.TrimSpace(r.FormValue("find")), ShowsMoved: r.FormValue("show") == "moved"}
+	var err error
+	if p.searchState, err = s.searchFiles(r, p.Words); err != nil {
+		return nil, err
+	}
+	var folders []foundFolder
+	for _, answer := range p.answers {
+		if answer.More {
+			p.CutShort = append(p.CutShort, answer.Share)
+		}
+		if answer.Problem != "" {
+			p.Problems = append(p.Problems, answer.Share+" was not fully searched: "+answer.Problem)
+		}
+		stayed := seq.Filter(answer.Entries, func(e control.FileEntry) bool { return e.MovedTo == "" })
+		p.Moved += int64(len(answer.Entries) - len(stayed))
+		if !p.ShowsMoved {
+			answer.Entries = stayed
+		}
+		folders = append(folders, foldersOf(answer)...)
+	}
+	slices.SortFunc(folders, func(a, b foundFolder) int {
+		return cmp.Or(b.GoneAt.Compare(a.GoneAt), strings.Compare(a.Label, b.Label))
+	})
+	p.paged = paginate(r, folders, func(f foundFolder) string { return f.Label })
+	for i := range p.Rows {
+		p.Rows[i].showAll = p.Rows[i].Label == p.Filter
+	}
+	return p, nil
+}
+
+// foldersOf groups the entries of an answer, and puts the last deleted first.
+func foldersOf(answer control.FoundFiles) (folders []foundFolder) {
+	share := location{Share: control.UnescapePath(answer.Address)}
+	index := map[string]int{}
+	for _, e := range slices.SortedStableFunc(slices.Values(answer.Entries), func(a, b control.FileEntry) int { return b.GoneAt.Compare(a.GoneAt) }) {
+		dir := path.Dir(e.Path)
+		if _, isKnown := index[dir]; !isKnown {
+			index[dir] = len(folders)
+			folders = append(folders, foundFolder{location: share.In(dir, ""), Label: path.Join(answer.Share, dir), GoneAt: e.GoneAt})
+		}
+		folder := &folders[index[dir]]
+		folder.Files = append(folder.Files, foundFile{location: share.In(e.Path, e.Snapshot), Entry: e, isLive: answer.LiveDir != ""})
+	}
+	return folders
+}
+
+// Days is the period of the recent deletions.
+func (foundPage) Days() int { return control.RecentDays }
+
+// URL returns the address of the same result with further parameters.
+func (p foundPage) URL(query ...string) string {
+	show := map[bool]string{true: "moved"}[p.ShowsMoved]
+	return link(foundPath, append([]string{"find", p.Words, "show", show, "page", "1"}, query...)...)
+}
+
+// ToggleURL returns the address of the same result, with the moved entries if they are hidden, and else without them.
+func (p foundPage) ToggleURL() string {
+	p.ShowsMoved = !p.ShowsMoved
+	return p.URL()
+}
+
+// Key identifies the folder, so that a live update cannot turn a button into that of another.
+func (f foundFolder) Key() string { return elementKey(f.address()) }
+
+func (f foundFolder) shown() []foundFile {
+	if f.showAll {
+		return f.Files
+	}
+	return f.Files[:min(len(f.Files), filesPerFolder)]
+}
+
+// Pictures returns the shown entries that have a thumbnail.
+func (f foundFolder) Pictures() []foundFile { return seq.Filter(f.shown(), foundFile.hasThumbnail) }
+
+// Others returns the remaining shown entries.
+func (f foundFolder) Others() []foundFile {
+	return slices.DeleteFunc(slices.Clone(f.shown()), foundFile.hasThumbnail)
+}
+
+// Hidden counts the entries that are not shown.
+func (f foundFolder) Hidden() int64 { return int64(len(f.Files) - len(f.shown())) }
+
+// Restorable returns the entries that one button restores.
+func (f foundFolder) Restorable() []foundFile { return seq.Filter(f.Files, foundFile.CanRestore) }
+
+// Key is like that of a folder.
+func (f foundFile) Key() string { return elementKey(f.At + "/" + f.address()) }
+
+func (f foundFile) hasThumbnail() bool { return f.Entry.Type == control.FileRegular && f.IsPicture() }
+
+// IsFolder reports whether the entry is a directory.
+func (f foundFile) IsFolder() bool { return f.Entry.Type == control.FileDirectory }
+
+// IsDeleted reports whether the entry is missing, and has not moved.
+func (f foundFile) IsDeleted() bool {
+	return f.Entry.Since == control.FileDeleted && f.Entry.MovedTo == ""
+}
+
+// CanRestore reports whether the entry can return to its place without a form.
+func (f foundFile) CanRestore() bool { return f.isLive && f.IsDeleted() }
+
+// FormURL leads to the form that restores the entry of a share that is not writable here. It is empty for other shares.
+func (f foundFile) FormURL() string {
+	if f.isLive {
+		return ""
+	}
+	return link(shareURL(f.Share), "do", "restore-file", "file", f.Path, "snapshot", f.At)
+}
