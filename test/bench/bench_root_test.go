@@ -147,3 +147,8 @@ func TestVault_CleansUp(t *testing.T) {
 func TestLarge_ChecksEveryJobAndCleansUp(t *testing.T) {
 	wantRows(t, "large -runs 1 -scale 0.005", "\nrestore SHARE --since ", "\npage: the rollback form ", "\nfailback ", "\nsync of one changed file ")
 }
+
+//test:long
+func TestDeleted_ChecksBothPagesAndCleansUp(t *testing.T) {
+	wantRows(t, "deleted -runs 1 -scale 0.005", "\n50 ", "\n2 ")
+}

@@ -12,6 +12,7 @@
 //	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
 //	sudo go run ./test/bench large       small jobs in shares of 100,000 and 1,000,000 files, with cold caches
 //	sudo go run ./test/bench pictures    peak memory for a grid of 60 photos of 24 megapixels
+//	sudo go run ./test/bench deleted     the recent deletions of ten shares, versus the view Deleted of one
 //	sudo go run ./test/bench policy      CPU time of a policy over ten times the shares
 //	sudo go run ./test/bench idle        traffic and CPU time of idle meshes of several sizes
 //	sudo go run ./test/bench starve      whether a mesh calms down after five minutes without enough CPU time
@@ -38,7 +39,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|vault|disks|wan|delta|fanout|growth|large|pictures|policy|idle|starve " +
+		const synopsis = "usage: bench receive|transfer|round|vault|disks|wan|delta|fanout|growth|large|pictures|deleted|policy|idle|starve " +
 			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
@@ -93,6 +94,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchLarge
 	case "pictures":
 		return benchPictures
+	case "deleted":
+		return benchDeleted
 	case "policy":
 		return benchPolicy
 	case "idle":
