@@ -29,7 +29,7 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 		"/v1/vaults/{vault}/sheet":      control.Change,
 		"/v1/replicas/{replica}/verify": control.Read,
 	}
-	for _, path := range []string{"", "/snapshots", "/versions", "/find", "/download", "/diff"} {
+	for _, path := range []string{"", "/snapshots", "/versions", "/find", "/search", "/deleted", "/download", "/diff"} {
 		exceptions["/v1/files"+path] = control.Change
 	}
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
