@@ -110,7 +110,7 @@ func (f setupFacts) copying() []control.Task {
 }
 
 func (f setupFacts) pair() setupStep {
-	step := setupStep{Name: pairStep, Title: "Add a disk, a vault or another appliance", Icon: "nas", State: stepToDo}
+	step := setupStep{Name: pairStep, Title: "Add a place for the copies", Icon: "nas", State: stepToDo}
 	var names []string
 	for _, a := range f.others() {
 		names = append(names, a.Name)
@@ -141,14 +141,14 @@ func (f setupFacts) pair() setupStep {
 		step.Text = "Your copies go to " + f.Place(tasks[0].Target, tasks[0].TargetPool) + "."
 		return step
 	}
-	step.Text = "Use a USB disk, an S3 bucket as a vault, or a second appliance. " +
+	step.Text = "Use a USB disk, an SSH server, a bucket or a second appliance. " +
 		"To pair two appliances, create an invitation on one, and paste it on the other."
 	pairing := []stepAction{{Label: "Create an invitation…", Do: "invite"}, {Label: "Paste an invitation…", Do: "join"}}
-	alone := []stepAction{{Label: "Add a USB disk…", Do: "add-disk"}, {Label: "Add a vault…", Do: "add-vault"}}
+	alone := []stepAction{{Label: "Add a USB disk…", Do: "add-disk"}, {Label: "Add another kind of place…", Do: "add-place"}}
 	step.Actions = slices.Concat(pairing, alone)
 	if unused := f.status.Destinations; len(unused) > 0 {
 		step.Icon = "usb"
-		step.Text = "The disk at " + unused[0].To + " can take the copies. So can an S3 bucket as a vault, or a second appliance."
+		step.Text = "The disk at " + unused[0].To + " can take the copies. So can an SSH server, a bucket or a second appliance."
 		step.Actions = slices.Concat(alone, pairing)
 	}
 	return step

@@ -28,9 +28,10 @@ func playVaultAndRecovery(t *testing.T, checkPage pageCheck) {
 	location := filepath.Join(a.Dir, "usb")
 	owner := openBrowser(t, a)
 
-	owner.click("Set up btrmesh", "Add a vault…")
-	owner.set("Name", "usb")
-	owner.set("Location", location)
+	owner.click("Set up btrmesh", "Add another kind of place…", "Folder")
+	owner.set("Name of the place", "usb")
+	owner.set("Folder", location)
+	owner.toggle("Copy all shares there, every hour")
 	owner.submit("Add vault")
 	key := owner.text("#key")
 	checkPage(owner, "vault-sheet")
