@@ -3,35 +3,11 @@
 package browser
 
 import (
-	"bytes"
-	"image"
-	"image/color"
-	"image/jpeg"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 )
-
-// landscape returns a photo of hills under a sky. Each number gives other colours.
-func landscape(t *testing.T, number int) string {
-	t.Helper()
-	picture := image.NewRGBA(image.Rect(0, 0, 800, 600))
-	for x := range 800 {
-		horizon := 360 + int(60*math.Sin(float64(x)/110+float64(number)))
-		for y := range 600 {
-			shade := color.RGBA{R: uint8(60 + number*47%150), G: uint8(130 + y/6), B: uint8(250 - y/5), A: 255}
-			if y > horizon {
-				shade = color.RGBA{R: uint8(30 + number*31%110), G: uint8(200 - y/5), B: 50, A: 255}
-			}
-			picture.SetRGBA(x, y, shade)
-		}
-	}
-	var file bytes.Buffer
-	check(t, jpeg.Encode(&file, picture, nil))
-	return file.String()
-}
 
 //test:full
 func TestJourney_FindDeletedPhotoInPool(t *testing.T) {
@@ -71,9 +47,9 @@ func playFindDeletedPhoto(t *testing.T, setUp func(*testing.T) (*appliance, stri
 	a, place := setUp(t)
 	files := map[string]string{taxes: "%PDF taxes", "documents/School/Thesis final (2).docx": "thesis", "documents/Old drafts/a.txt": "a"}
 	for i, name := range []string{"IMG_4001.JPG", "IMG_4002.JPG", "Zoë on the beach at Monterosso.jpg", "IMG_4004.JPG", "IMG_4005.JPG"} {
-		files[italy+name] = landscape(t, i)
+		files[italy+name] = landscape(i, 800, 600)
 	}
-	files["Family Archive/Unsorted/IMG_3001.JPG"] = landscape(t, 7)
+	files["Family Archive/Unsorted/IMG_3001.JPG"] = landscape(7, 800, 600)
 	a.share(t, "Family Archive")
 	a.share(t, "documents")
 	for name, content := range files {
