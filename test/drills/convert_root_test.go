@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// convertFolders follows docs/maintenance.md for a folder at the top of the tank, and for one that has most files of its
+// convertFolders follows docs/getting-started.md for a folder at the top of the tank, and for one that has most files of its
 // share. A client keeps saving, and the daemon is killed when each folder is swapped.
 func (d *drill) convertFolders() {
 	folders := []*subvolume{{names: []string{"vms"}}, {names: []string{"photos/scans"}}}

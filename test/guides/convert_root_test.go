@@ -24,7 +24,7 @@ func TestManual_ConvertFolder(t *testing.T) {
 		t.Errorf("status does not offer the conversion:\n%s", status)
 	}
 
-	r.Follow("maintenance.md", "Turn a folder into a share")
+	r.Follow(startPage, "Turn a folder into a share")
 	r.A.Must("share", "convert", "photos/scans")
 	lab.MustRun(t, "rm", filepath.Join(tank, "photos/scans/beach.jpg"))
 	r.A.Must("sync")

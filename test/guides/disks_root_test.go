@@ -17,8 +17,6 @@ import (
 	"btrmesh/test/internal/lab"
 )
 
-const disksPage = "maintenance.md"
-
 // mountAs mounts a disk at a new path with a given last element.
 func mountAs(t *testing.T, source, name string, options ...string) string {
 	t.Helper()
@@ -48,14 +46,14 @@ func TestGuide_TwoAppliancesShareAPlainDisk(t *testing.T) {
 	usb = mountAs(t, image, "usb")
 	r.Substitute("/mnt/usb", usb)
 	r.Write(r.A, "second")
-	r.Follow(disksPage, "Copy whenever the disk is plugged in")
+	r.Follow(placesPage, "Copy whenever the disk is plugged in")
 	r.A.Must("status", "--check")
 	r.C.Must("restore", "photos/beach.jpg", "--from", usb, "--key-file", keyFile, "--to", r.C.Pool.Path()+"/")
 	wantPhoto(r, r.C, ".", "second")
 	r.C.Must("recover", "--from", usb, "--key-file", keyFile, "--test")
 
 	r.B.Share("music")
-	r.Follow(disksPage, "Plug in a disk")
+	r.Follow(placesPage, "Plug in a disk")
 	r.B.Must("sync", "--to", usb)
 	r.Write(r.A, "third")
 	r.A.Must("sync", "--to", usb)
@@ -181,7 +179,7 @@ func TestGuide_ForgetAVisitingDisk(t *testing.T) {
 		t.Error("after a dry run, sync no longer waits for the disk")
 	}
 	r.Substitute("guest", "usb")
-	r.Follow(disksPage, "Forget a visiting disk")
+	r.Follow(placesPage, "Forget a visiting disk")
 	r.A.Must("sync")
 	r.A.Must("status", "--check")
 	r.B.Must("status", "--check")
@@ -224,7 +222,7 @@ func TestGuide_ReplaceARAIDDisk(t *testing.T) {
 	}
 	lab.MustRun(t, "btrfs", "replace", "start", "-B", "-K", "2", spare, pool)
 	r.A.AwaitWarning("pool.mixed_profiles")
-	r.Follow(disksPage, "Replace a RAID disk")
+	r.Follow("maintenance.md", "Replace a RAID disk")
 	if pools := lab.Items[control.Pool](r.A, "pool", "list"); pools[0].Profile != "raid1" || len(pools[0].Warnings) > 0 {
 		t.Errorf("after the balance, the pools are %+v", pools)
 	}

@@ -34,7 +34,7 @@ func TestManual_WeeklyReport(t *testing.T) {
 	defer phone.Close()
 	r.A.InPool("cp photos/beach.jpg beach-test.jpg")
 	r.A.Must("alert", "add", "ntfy", phone.URL+"/topic")
-	r.Follow("maintenance.md", "Get a weekly report")
+	r.Follow("alerts.md", "Get a weekly report")
 	want := regexp.MustCompile(`^nas-a: report: .*safe\.\n\nNo open problems\.\n` +
 		`Notice: this data is in no share, so it has no copy: the file \S+/beach-test\.jpg\.\n` +
 		`nas-b:tank: 1 share, ok; newest copy .*, oldest from \d{4}-\d\d-\d\d; [\d.]+ ?\w+ free; .*checked`)

@@ -185,7 +185,7 @@ func TestManual_Space(t *testing.T) {
 	if _, diag, code := r.A.Run("sync"); code == control.ExitOK {
 		t.Fatalf("the run fits: %s", diag)
 	}
-	r.Follow(page, "A full pool")
+	r.Follow("maintenance.md", "A full pool")
 	_, hint, found := strings.Cut(r.B.Must("status"), "sudo btrmesh snapshot delete ")
 	if !found {
 		t.Fatal("status does not say how to make room")
@@ -193,7 +193,7 @@ func TestManual_Space(t *testing.T) {
 	hint, _, _ = strings.Cut(hint, "#")
 	r.B.Must(strings.Fields("snapshot delete --yes " + hint)...)
 	r.B.SettledFree()
-	r.Follow(page, "Keep it from filling up again")
+	r.Follow("maintenance.md", "Keep it from filling up again")
 	lab.MustRun(t, "cmp", filepath.Join(photos, "video"), filepath.Join(r.B.Newest("nas-a", "photos"), "video"))
 }
 
