@@ -17,6 +17,9 @@ import (
 
 const filesPerPage = 100
 
+// showMoved is the value of the parameter "show" that lists moved files among the deleted ones.
+const showMoved = "moved"
+
 // browseRequest selects the content of the file browser.
 type browseRequest struct {
 	Path    string // as in location
@@ -25,6 +28,8 @@ type browseRequest struct {
 	Changed bool
 	Find    string
 	after   string
+
+	ShowsMoved bool // among the deleted files
 }
 
 func browseRequestOf(r *http.Request) browseRequest {
@@ -34,6 +39,7 @@ func browseRequestOf(r *http.Request) browseRequest {
 		req.Find = find
 	case r.FormValue("deleted") != "":
 		req.Deleted = true
+		req.ShowsMoved = r.FormValue("show") == showMoved
 	default:
 		req.Changed = r.FormValue("changed") != ""
 	}
@@ -46,6 +52,7 @@ type fileBrowser struct {
 	of       subject
 	Snapshot *control.FileSnapshot // nil if all were searched
 	Rows     []fileRow
+	Moved    int64  // the entries of this page that have only moved, whether or not they are among Rows
 	Next     string // URL of the following rows
 	Error    *control.Error
 }
@@ -58,8 +65,9 @@ type fileRow struct {
 	Since     control.FileChangeKind
 	LastSeen  time.Time // zero unless all snapshots were searched
 	FolderURL string    // empty unless it is a folder
+	MovedTo   string    // relative to the share; empty unless it has only moved
 
-	RestoreURL string // empty if it did not exist then
+	RestoreURL string // empty if it did not exist then, or has only moved
 	IsDirect   bool   // it replaces nothing, so the restore needs no form
 }
 
@@ -83,8 +91,11 @@ func elementKey(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([
 func (s *Server) browse(ctx context.Context, of subject, req browseRequest) fileBrowser {
 	b := fileBrowser{browseRequest: req, of: of}
 	load := s.listFiles
-	if req.Changed {
+	switch {
+	case req.Changed:
 		load = s.listChanges
+	case req.Deleted:
+		load = s.listDeleted
 	}
 	after, err := load(ctx, &b)
 	if err != nil {
@@ -100,27 +111,65 @@ func (s *Server) listFiles(ctx context.Context, b *fileBrowser) (after string, e
 	var list control.FileList
 	address := b.Folder().address()
 	if b.Find != "" {
-		list, err = s.API.FindFiles(ctx, control.FindFiles{Path: address, Pattern: b.Find, After: b.after, Limit: filesPerPage})
+		list, err = s.API.FindFiles(ctx, control.FindFiles{Path: address, Pattern: b.Find, Words: true, After: b.after, Limit: filesPerPage})
 	} else {
-		list, err = s.API.ListFiles(ctx, control.ListFiles{
-			Path: address, At: b.At, Deleted: b.Deleted, Recursive: b.Deleted, Compare: !b.Deleted, After: b.after, Limit: filesPerPage,
-		})
+		list, err = s.API.ListFiles(ctx, control.ListFiles{Path: address, At: b.At, Compare: true, After: b.after, Limit: filesPerPage})
 	}
 	if err != nil {
 		return "", err
 	}
 	b.Snapshot = list.At
 	for _, entry := range list.Entries {
-		if b.Deleted {
-			entry.Since = control.FileDeleted
-		}
-		row := b.rowOf(list.Path, entry.File, entry.Snapshot, entry.Since)
-		if list.At == nil {
-			row.LastSeen = entry.TakenAt
-		}
-		b.Rows = append(b.Rows, row)
+		b.Rows = append(b.Rows, b.entryRow(list, entry))
 	}
 	return list.Next, nil
+}
+
+// listDeleted reads on while moved entries leave the page short, up to a limit.
+func (s *Server) listDeleted(ctx context.Context, b *fileBrowser) (after string, _ error) {
+	req := control.ListFiles{Path: b.Folder().address(), At: b.At, Deleted: true, Recursive: true, Moves: true, After: b.after}
+	for _, req.Limit = range []int{filesPerPage, control.DefaultFilePage, control.MaxFilePage} {
+		list, err := s.API.ListFiles(ctx, req)
+		if err != nil {
+			return "", err
+		}
+		b.Snapshot = list.At
+		for _, entry := range list.Entries {
+			if len(b.Rows) == filesPerPage {
+				return after, nil
+			}
+			b.addDeleted(list, entry)
+			after = entry.Path
+		}
+		if list.Next == "" || len(b.Rows) == filesPerPage {
+			return list.Next, nil
+		}
+		req.After = list.Next
+	}
+	return req.After, nil
+}
+
+func (b *fileBrowser) addDeleted(list control.FileList, entry control.FileEntry) {
+	entry.Since = control.FileDeleted
+	if entry.MovedTo != "" {
+		b.Moved++
+	}
+	if entry.MovedTo == "" || b.ShowsMoved {
+		b.Rows = append(b.Rows, b.entryRow(list, entry))
+	}
+}
+
+func (b fileBrowser) entryRow(list control.FileList, entry control.FileEntry) fileRow {
+	row := b.rowOf(list.Path, entry.File, entry.Snapshot, entry.Since)
+	if list.At == nil {
+		row.LastSeen = entry.TakenAt
+	}
+	if entry.MovedTo != "" {
+		subvolume := strings.TrimSuffix(b.Path, cleanPath(list.Path))
+		row.MovedTo = path.Join(subvolume, entry.MovedTo)
+		row.RestoreURL = ""
+	}
+	return row
 }
 
 func (s *Server) listChanges(ctx context.Context, b *fileBrowser) (after string, err error) {
@@ -192,7 +241,8 @@ func (b fileBrowser) Folder() location { return location{Share: b.of.Address, Pa
 // query returns the parameters of the browser as alternating names and values.
 func (b fileBrowser) query() []string {
 	yes := map[bool]string{true: "yes"}
-	return []string{"path", b.Path, "at", b.At, "deleted", yes[b.Deleted], "changed", yes[b.Changed], "find", b.Find}
+	show := map[bool]string{true: showMoved}
+	return []string{"path", b.Path, "at", b.At, "deleted", yes[b.Deleted], "changed", yes[b.Changed], "find", b.Find, "show", show[b.ShowsMoved]}
 }
 
 // url returns the address of the browser with further parameters.
@@ -212,6 +262,12 @@ func (b fileBrowser) InFolder(dir string) string {
 	b.Path = dir
 	b.Find = ""
 	return b.url()
+}
+
+// ToggleMovedURL returns the address of the same view, with the moved files if they are hidden, and else without them.
+func (b fileBrowser) ToggleMovedURL() string {
+	b.ShowsMoved = !b.ShowsMoved
+	return b.url("after", b.after)
 }
 
 // RestoreFolderURL leads to the form that restores the folder itself.

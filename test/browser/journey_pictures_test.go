@@ -70,6 +70,9 @@ func playSeeAPicture(t *testing.T, checkPage pageCheck) {
 	a.run(t, "sync")
 	check(t, os.Remove(filepath.Join(a.pool, album, "IMG_4001.JPG")))
 	check(t, os.Remove(filepath.Join(a.pool, album, "IMG_4002.JPG")))
+	for _, name := range []string{"IMG_4006.JPG", "MVI_4010.MOV"} {
+		check(t, os.Rename(filepath.Join(a.pool, album, name), filepath.Join(a.pool, "photos/2026", name)))
+	}
 	a.write(t, album+"IMG_4003.JPG", landscape(20, 900, 600))
 	a.run(t, "sync")
 
@@ -99,6 +102,15 @@ func playSeeAPicture(t *testing.T, checkPage pageCheck) {
 	page.click("Shares", "photos", "Deleted")
 	page.waitForPictures(2)
 	checkPage(page, "share-deleted-pictures")
+	page.waitForText("2 moved items hidden")
+	page.click("Show moved items")
+	page.waitForPictures(3)
+	checkPage(page, "share-moved")
+	page.waitFor(`document.querySelector(".pictures").textContent.includes("Moved to 2026/IMG_4006.JPG")`)
+	page.fill("Find a file at any time", "4001 italy")
+	page.enter()
+	page.waitForPictures(1)
+	checkPage(page, "share-search")
 	page.click("View IMG_4001.JPG", "Next")
 	page.waitForPictures(1)
 	checkPage(page, "viewer")
