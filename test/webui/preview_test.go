@@ -2,16 +2,25 @@ package webui
 
 import (
 	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"fmt"
 	"html"
 	"image"
 	"image/png"
+	"net/http"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"btrmesh/internal/files/preview/previewtest"
 	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/internal/vault/s3/s3test"
+	"btrmesh/mesh/control"
 )
 
 // greyPNG returns a picture of the given size.
@@ -65,6 +74,35 @@ func TestWeb_ServesPreviewsOnlyAsPicturesAndAfterLogin(t *testing.T) {
 				}
 			}
 			user.WantText("/no-preview.svg", "No preview")
+		}
+	})
+}
+
+func TestWeb_PreviewDownloadsOnlyWhatItReadsFromAVault(t *testing.T) {
+	meshtest.WithBucket(t, s3test.Options{}, func(a, _ *meshtest.Member, server *s3test.Fake, _ control.AddVault) {
+		const maxBlobBytes = 8 << 20
+		photo := previewtest.JPEG(previewtest.Landscape(1, 600, 400))
+		exif := previewtest.Exif(binary.LittleEndian, 1, previewtest.JPEG(previewtest.Landscape(1, 160, 107)))
+		film := make([]byte, 2*maxBlobBytes) // as phones append to a photo
+		rand.Read(film)
+		a.Write("photos", map[string]string{"motion.jpg": string(previewtest.WithExif(photo, exif)) + string(film)})
+		a.Cluster.Advance(time.Hour + time.Minute)
+		a.Check(a.Fake.RemoveFile("photos", "motion.jpg"))
+		for hour := range 3 { // retention deletes the local snapshot
+			a.Write("photos", map[string]string{"one": strconv.Itoa(hour)})
+			a.Cluster.Advance(time.Hour)
+		}
+		var requested atomic.Int64
+		server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			var first, last int64
+			if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &first, &last); err == nil {
+				requested.Add(last + 1 - first)
+			}
+			next.ServeHTTP(w, r)
+		})
+		answer := a.Browse().Get("/files/thumbnail?share=tank:photos&path=motion.jpg")
+		if n := requested.Load(); answer.Code != http.StatusOK || n == 0 || n > maxBlobBytes+64<<10 {
+			a.T.Errorf("status %d after requests for %d bytes", answer.Code, n)
 		}
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"io"
+
+	"btrmesh/internal/snapshot/readahead"
 )
 
 // Source calls start once, and writes the content of a file to the result. It must return soon after ctx is done or a
@@ -27,7 +29,7 @@ type file struct {
 
 // open runs source until it starts. The caller must close the result.
 func open(ctx context.Context, source Source) (*file, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(readahead.OnDemand(ctx))
 	reader, writer := io.Pipe()
 	context.AfterFunc(ctx, func() { writer.CloseWithError(ctx.Err()) })
 	started := make(chan Info)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"btrmesh/internal/snapshot/readahead"
 	"btrmesh/internal/vault/format"
 )
 
@@ -17,6 +18,9 @@ const (
 // LoadEach loads data blobs and visits them in order, on the caller's goroutine. It downloads by pack, and decodes ahead.
 // data is valid only during visit, which must not change it.
 func (s *Reader) LoadEach(ctx context.Context, ids []format.ID, visit func(data []byte) error) error {
+	if readahead.IsOnDemand(ctx) {
+		return s.loadOneByOne(ctx, ids, visit)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	source, err := s.startReadAhead(ctx, ids)
@@ -50,6 +54,19 @@ func (s *Reader) LoadEach(ctx context.Context, ids []format.ID, visit func(data 
 			return err
 		}
 		spare <- b
+	}
+	return nil
+}
+
+func (s *Reader) loadOneByOne(ctx context.Context, ids []format.ID, visit func(data []byte) error) error {
+	for _, id := range ids {
+		data, err := s.Load(ctx, format.Blob{Type: format.DataBlob, ID: id})
+		if err != nil {
+			return err
+		}
+		if err := visit(data); err != nil {
+			return err
+		}
 	}
 	return nil
 }
