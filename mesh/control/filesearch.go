@@ -27,7 +27,7 @@ type FoundFiles struct {
 	More    bool        `json:"more,omitempty"`     // the limit has cut Entries short
 	Problem string      `json:"problem,omitempty"`  // why the share could not be fully searched
 
-	Partial bool `json:"partial,omitempty"` // only local pools were searched; a later answer for the share replaces this one
+	Partial bool `json:"partial,omitempty"` // only some local snapshots were searched; a later answer for the share replaces this one
 	Pending int  `json:"pending"`           // the shares whose last answer is yet to come
 }
 

@@ -32,6 +32,7 @@ type fileSearch struct {
 	started time.Time
 	cancel  context.CancelFunc
 	done    chan struct{}
+	ready   chan struct{} // closed once every share has answered in part, if something was found by then
 
 	mu      sync.Mutex
 	byShare map[string]control.FoundFiles
@@ -62,8 +63,13 @@ func (s *Server) searchFiles(r *http.Request, words string) (searchState, error)
 	if err != nil {
 		return searchState{}, err
 	}
+	ready := search.ready
+	if continues(search) { // the first answers have been shown
+		ready = nil
+	}
 	select {
 	case <-search.done:
+	case <-ready:
 	case <-time.After(searchWait - time.Since(search.started)):
 	}
 	return search.current(), nil
@@ -90,7 +96,8 @@ func (fs *fileSearches) open(ctx context.Context, words string, continues func(*
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	search := &fileSearch{
-		words: words, started: time.Now(), cancel: cancel, done: make(chan struct{}), byShare: map[string]control.FoundFiles{},
+		words: words, started: time.Now(), cancel: cancel, done: make(chan struct{}), ready: make(chan struct{}),
+		byShare: map[string]control.FoundFiles{},
 	}
 	fs.all = append(fs.all, search)
 	fs.running.Go(func() { search.run(ctx, ask) })
@@ -120,10 +127,11 @@ func (f *fileSearch) run(ctx context.Context, ask searchFunc) {
 	defer close(f.done)
 	defer f.cancel()
 	ctx, silences := control.WithSilences(ctx)
+	markReady := sync.OnceFunc(func() { close(f.ready) })
 	err := ask(ctx, func(found control.FoundFiles) error {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.byShare[found.Address] = found
+		if f.add(found) {
+			markReady()
+		}
 		return nil
 	})
 	if ctx.Err() != nil { // its pages go on with the search that has replaced it
@@ -135,6 +143,21 @@ func (f *fileSearch) run(ctx context.Context, ask searchFunc) {
 	if err != nil {
 		f.state.Error = control.AsError(err)
 	}
+}
+
+// add records an answer. It reports whether there is something to show while every remaining share has answered in part.
+func (f *fileSearch) add(found control.FoundFiles) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.byShare[found.Address] = found
+	partial, entries := 0, 0
+	for _, answer := range f.byShare {
+		entries += len(answer.Entries)
+		if answer.Partial {
+			partial++
+		}
+	}
+	return entries > 0 && partial > 0 && partial == found.Pending
 }
 
 func (f *fileSearch) current() searchState {

@@ -53,7 +53,7 @@ func benchDeleted(ctx context.Context, o options, stdout, _ io.Writer) (err erro
 	}
 	t := &table{w: stdout}
 	t.line("%s; %d shares of %d files with %d snapshots; medians of %d\n", machine, deletedShares, r.size, deletedSnapshots, o.runs)
-	t.line("%-26s %12s %12s %6s", "SNAPSHOTS ON THE SOURCE", "ONE SHARE", "ALL SHARES", "RATIO")
+	t.line("%-23s %11s %11s %6s %11s %6s", "SNAPSHOTS ON THE SOURCE", "ONE SHARE", "NEWEST", "RATIO", "ALL", "RATIO")
 	for _, kept := range []int{deletedSnapshots, 2} {
 		if err := r.from.run(ctx, "protect", "--to", r.to.name, "--keep-source", strconv.Itoa(kept)); err != nil {
 			return err
@@ -61,11 +61,12 @@ func benchDeleted(ctx context.Context, o options, stdout, _ io.Writer) (err erro
 		if err := r.from.run(ctx, "sync"); err != nil {
 			return err
 		}
-		one, all, err := r.compare(ctx, o.runs)
+		one, newest, all, err := r.compare(ctx, o.runs)
 		if err != nil {
 			return err
 		}
-		t.line("%-26d %10.3f s %10.3f s %6.1f", kept, one.Seconds(), all.Seconds(), all.Seconds()/one.Seconds())
+		t.line("%-23d %9.3f s %9.3f s %6.1f %9.3f s %6.1f", kept, one.Seconds(),
+			newest.Seconds(), newest.Seconds()/one.Seconds(), all.Seconds(), all.Seconds()/one.Seconds())
 	}
 	return t.err
 }
@@ -106,46 +107,55 @@ func (r *deletedRig) lastDeleted() numberedFile {
 	return numberedFile((r.deletions - 1) * r.size / deletedSnapshots)
 }
 
-// compare returns the median times of the two pages.
-func (r *deletedRig) compare(ctx context.Context, runs int) (one, all time.Duration, _ error) {
+// compare returns the median times until the view of one share is there, and until the page for all has its newest and all
+// deletions.
+func (r *deletedRig) compare(ctx context.Context, runs int) (one, newest, all time.Duration, _ error) {
 	session, err := r.from.logIn(ctx)
 	if err != nil {
+		return 0, 0, 0, err
+	}
+	var ofOne, ofNewest, ofAll []time.Duration
+	for range runs {
+		_, complete, err := r.load(ctx, session, "/shares/"+poolName+":"+deletedShareName(0)+"?deleted=yes", 1)
+		if err != nil {
+			return 0, 0, 0, err
+		}
+		ofOne = append(ofOne, complete)
+		first, complete, err := r.load(ctx, session, "/restore", deletedShares)
+		if err != nil {
+			return 0, 0, 0, err
+		}
+		ofNewest = append(ofNewest, first)
+		ofAll = append(ofAll, complete)
+	}
+	return spreadOf(ofOne).median, spreadOf(ofNewest).median, spreadOf(ofAll).median, nil
+}
+
+// load returns the times until a page offers the last deleted file of so many shares, and until it is complete.
+func (r *deletedRig) load(ctx context.Context, session *webSession, path string, shares int) (first, complete time.Duration, _ error) {
+	const pollInterval = 20 * time.Millisecond
+	if _, err := r.awaitIdle(ctx); err != nil {
 		return 0, 0, err
 	}
-	var ofOne, ofAll []time.Duration
-	for range runs {
-		took, err := r.load(ctx, session, "/shares/"+poolName+":"+deletedShareName(0)+"?deleted=yes", 1)
+	began := time.Now()
+	for next := path; ; next = "/restore?page=1" {
+		page, err := session.get(ctx, next)
 		if err != nil {
 			return 0, 0, err
 		}
-		ofOne = append(ofOne, took)
-		if took, err = r.load(ctx, session, "/restore", deletedShares); err != nil {
+		offers := strings.Count(page, filepath.Base(r.lastDeleted().path())+`">Restore</button>`)
+		if offers == shares && first == 0 {
+			first = time.Since(began)
+		}
+		isComplete := !strings.Contains(page, "Still searching")
+		switch {
+		case isComplete && offers != shares:
+			return 0, 0, fmt.Errorf("%s offers %s %d times, want %d", path, r.lastDeleted().path(), offers, shares)
+		case isComplete:
+			return first, time.Since(began), nil
+		}
+		if err := pause(ctx, pollInterval); err != nil {
 			return 0, 0, err
 		}
-		ofAll = append(ofAll, took)
 	}
-	return spreadOf(ofOne).median, spreadOf(ofAll).median, nil
-}
-
-// load returns the time until a page is complete. It must offer the last deleted file of so many shares.
-func (r *deletedRig) load(ctx context.Context, session *webSession, path string, shares int) (time.Duration, error) {
-	const pollInterval = 20 * time.Millisecond
-	if _, err := r.awaitIdle(ctx); err != nil {
-		return 0, err
-	}
-	began := time.Now()
-	page, err := session.get(ctx, path)
-	for err == nil && strings.Contains(page, "Still searching") {
-		if err = pause(ctx, pollInterval); err == nil {
-			page, err = session.get(ctx, "/restore?page=1")
-		}
-	}
-	took := time.Since(began)
-	if err != nil {
-		return 0, err
-	}
-	if offers := strings.Count(page, filepath.Base(r.lastDeleted().path())+`">Restore</button>`); offers != shares {
-		return 0, fmt.Errorf("%s offers %s %d times, want %d", path, r.lastDeleted().path(), offers, shares)
-	}
-	return took, nil
 }

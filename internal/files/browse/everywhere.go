@@ -11,31 +11,36 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// A question to all shares is answered for each subvolume by itself. The pools of this appliance answer first. If there are
-// other places, or a pool was slow, a second round asks them all.
+// A question to all shares is answered for each subvolume by itself. A first round asks only the pools of this appliance,
+// and may stop at their newest snapshots. If that leaves anything out, a second round asks for everything.
 
 // maxSharesAtOnce limits the shares in each round. A member serves 16 requests at a time.
 const maxSharesAtOnce = 4
 
-// shareQuestion returns the entries for a history that has snapshots, and whether it has left out others.
-type shareQuestion func(context.Context, *history) (entries []control.FileEntry, hasMore bool, _ error)
+// shareQuestion is put to each share.
+type shareQuestion struct {
+	// ask returns the entries for a history that has snapshots, and whether it has left out others.
+	ask func(context.Context, *history) (entries []control.FileEntry, hasMore bool, _ error)
+	// newestFirst limits the snapshots of the first round, unless it is 0.
+	newestFirst int
+}
 
 // survey is a question to several shares.
 type survey struct {
+	shareQuestion
 	browser *Browser
-	ask     shareQuestion
 	answers chan control.FoundFiles
 
 	nearSlots, farSlots chan struct{}
 }
 
 // askShares calls send with each answer as it arrives, and at least once.
-func (b *Browser) askShares(ctx context.Context, shares []Share, ask shareQuestion, send func(control.FoundFiles) error) error {
+func (b *Browser) askShares(ctx context.Context, shares []Share, q shareQuestion, send func(control.FoundFiles) error) error {
 	if len(shares) == 0 {
 		return send(control.FoundFiles{Entries: []control.FileEntry{}})
 	}
 	s := survey{
-		browser: b, ask: ask, answers: make(chan control.FoundFiles, 2*len(shares)),
+		shareQuestion: q, browser: b, answers: make(chan control.FoundFiles, 2*len(shares)),
 		nearSlots: make(chan struct{}, maxSharesAtOnce), farSlots: make(chan struct{}, maxSharesAtOnce),
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -67,20 +72,12 @@ func (b *Browser) askShares(ctx context.Context, shares []Share, ask shareQuesti
 }
 
 func (s *survey) run(ctx, hurried context.Context, share Share) {
-	isFar := func(at Location) bool { return at.Remote || model.IsVault(at.Pool) }
-	hasFar := false
-	near, gaps := s.round(hurried, share, s.nearSlots, func(at Location) bool {
-		hasFar = hasFar || isFar(at)
-		return !isFar(at)
-	})
-	answer := near
-	if hasFar || stall.IsProvisional(hurried) {
-		near.Partial = true
-		near.Problem = ""
-		if len(near.Entries) > 0 {
-			s.answers <- near
-		}
-		answer, gaps = s.round(ctx, share, s.farSlots, func(Location) bool { return true })
+	answer, gaps := s.round(hurried, share, true)
+	if answer.Partial || stall.IsProvisional(hurried) {
+		answer.Partial = true
+		answer.Problem = ""
+		s.answers <- answer
+		answer, gaps = s.round(ctx, share, false)
 	}
 	for _, gap := range gaps {
 		control.NoteSilence(ctx, gap)
@@ -88,8 +85,12 @@ func (s *survey) run(ctx, hurried context.Context, share Share) {
 	s.answers <- answer
 }
 
-// round asks the wanted locations of a share, and also returns the gaps in the answer.
-func (s *survey) round(ctx context.Context, share Share, slots chan struct{}, wanted func(Location) bool) (control.FoundFiles, []control.Silence) {
+// round asks a share, and also returns the gaps in the answer.
+func (s *survey) round(ctx context.Context, share Share, isFirst bool) (control.FoundFiles, []control.Silence) {
+	slots := s.farSlots
+	if isFirst {
+		slots = s.nearSlots
+	}
 	answer := control.FoundFiles{
 		Share: control.EscapePath(share.Name), Address: control.EscapePath(share.Addresses[0]), LiveDir: control.EscapePath(share.Dir),
 		Entries: []control.FileEntry{},
@@ -103,11 +104,20 @@ func (s *survey) round(ctx context.Context, share Share, slots chan struct{}, wa
 	ctx, gaps := control.WithSilences(ctx)
 	l := newLibrary(ctx, s.browser)
 	l.list = func(of Share) []listing {
+		locations := of.Locations(ctx)
+		if isFirst && slices.ContainsFunc(locations, isFar) {
+			locations = slices.DeleteFunc(locations, isFar)
+			answer.Partial = true
+		}
 		hasNothing := func(one listing) bool { return one.Err != nil && !one.mayHideSnapshots() }
-		return slices.DeleteFunc(listAll(ctx, seq.Filter(of.Locations(ctx), wanted)), hasNothing)
+		return slices.DeleteFunc(listAll(ctx, locations), hasNothing)
 	}
 	h := newHistory(l, share, ".")
 	h.order(h.include(l.shelfOf(share), "."))
+	if isFirst && s.newestFirst > 0 && len(h.snapshots) > s.newestFirst {
+		h.snapshots = h.snapshots[:s.newestFirst]
+		answer.Partial = true
+	}
 	if len(h.snapshots) > 0 {
 		entries, hasMore, err := s.ask(ctx, h)
 		if err != nil {
@@ -120,6 +130,8 @@ func (s *survey) round(ctx context.Context, share Share, slots chan struct{}, wa
 	h.noteGaps(ctx)
 	return answer, gaps()
 }
+
+func isFar(at Location) bool { return at.Remote || model.IsVault(at.Pool) }
 
 // distinctShares returns shares that together have every snapshot once.
 func (b *Browser) distinctShares() []Share {

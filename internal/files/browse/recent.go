@@ -13,6 +13,9 @@ import (
 	"btrmesh/mesh/control"
 )
 
+// newestDeletions is the number of snapshots whose deletions are sent ahead of the others.
+const newestDeletions = 2
+
 // RecentDeletions lists the paths that went missing from any share in the last control.RecentDays.
 func (b *Browser) RecentDeletions(ctx context.Context, req control.ListDeletions, send func(control.FoundFiles) error) error {
 	limit, err := pageSize(req.Limit)
@@ -20,7 +23,7 @@ func (b *Browser) RecentDeletions(ctx context.Context, req control.ListDeletions
 		return err
 	}
 	since := b.Now.AddDate(0, 0, -control.RecentDays)
-	return b.askShares(ctx, b.distinctShares(), func(ctx context.Context, h *history) ([]control.FileEntry, bool, error) {
+	ask := func(ctx context.Context, h *history) ([]control.FileEntry, bool, error) {
 		entries, isCut, err := h.missingSince(ctx, since)
 		slices.SortStableFunc(entries, control.NewestDeletionFirst)
 		deleted := seq.Filter(entries, func(e control.FileEntry) bool { return e.MovedTo == "" })
@@ -28,7 +31,8 @@ func (b *Browser) RecentDeletions(ctx context.Context, req control.ListDeletions
 		kept := slices.Concat(deleted[:min(len(deleted), limit)], moved[:min(len(moved), limit)])
 		slices.SortStableFunc(kept, control.NewestDeletionFirst)
 		return kept, isCut || len(kept) < len(entries), err
-	}, send)
+	}
+	return b.askShares(ctx, b.distinctShares(), shareQuestion{ask: ask, newestFirst: newestDeletions}, send)
 }
 
 // missingSince returns the paths of one subvolume that went missing after a time, including nested subvolumes as a whole.

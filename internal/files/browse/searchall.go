@@ -24,7 +24,7 @@ func (b *Browser) Search(ctx context.Context, req control.SearchFiles, send func
 	if err != nil {
 		return err
 	}
-	return b.askShares(ctx, shares, func(ctx context.Context, h *history) ([]control.FileEntry, bool, error) {
+	ask := func(ctx context.Context, h *history) ([]control.FileEntry, bool, error) {
 		q := SearchQuery{Range: filetree.Range{Dir: ".", Recursive: true}, Words: words.below(h.share.Path), Limit: limit + 1}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err != nil {
@@ -32,7 +32,8 @@ func (b *Browser) Search(ctx context.Context, req control.SearchFiles, send func
 		}
 		entries, err := h.describeFates(ctx, found[:min(len(found), limit)])
 		return entries, len(found) > limit, err
-	}, send)
+	}
+	return b.askShares(ctx, shares, shareQuestion{ask: ask}, send)
 }
 
 // sharesBelow returns the distinct shares whose live directories are in a user's directory, or all if that is empty.
