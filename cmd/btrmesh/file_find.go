@@ -147,7 +147,9 @@ func (s *session) listRecentDeletions() error {
 	}
 	var found foundInShares
 	req := control.ListDeletions{Limit: control.MaxFilePage}
-	err := followOrRead(s, control.RouteFileDeletions, fromDisk, req, func(a control.Answer[control.FoundFiles]) error { return found.add(s, a) })
+	err := followOrRead(s, control.RouteFileDeletions, fromDisk, req, func(a control.Answer[control.FoundFiles]) error {
+		return found.add(s, a)
+	})
 	if err != nil {
 		return err
 	}

@@ -80,7 +80,8 @@ func (s *Server) found(r *http.Request) (any, error) {
 func foldersOf(answer control.FoundFiles) (folders []foundFolder) {
 	share := location{Share: control.UnescapePath(answer.Address)}
 	index := map[string]int{}
-	for _, e := range slices.SortedStableFunc(slices.Values(answer.Entries), func(a, b control.FileEntry) int { return b.GoneAt.Compare(a.GoneAt) }) {
+	lastGoneFirst := func(a, b control.FileEntry) int { return b.GoneAt.Compare(a.GoneAt) }
+	for _, e := range slices.SortedStableFunc(slices.Values(answer.Entries), lastGoneFirst) {
 		dir := path.Dir(e.Path)
 		if _, isKnown := index[dir]; !isKnown {
 			index[dir] = len(folders)

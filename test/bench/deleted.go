@@ -84,7 +84,8 @@ func (r *deletedRig) fill(ctx context.Context) error {
 		}
 	}
 	keep := strconv.Itoa(deletedSnapshots)
-	err := r.from.run(ctx, "protect", "--to", r.to.name, "--every", "24h", "--keep-source", keep, "--keep-target", strconv.Itoa(2*deletedSnapshots))
+	err := r.from.run(ctx, "protect", "--to", r.to.name, "--every", "24h",
+		"--keep-source", keep, "--keep-target", strconv.Itoa(2*deletedSnapshots))
 	if err != nil {
 		return err
 	}

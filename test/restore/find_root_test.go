@@ -46,7 +46,8 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 
 	b.Kill(syscall.SIGTERM)
 	out, notes, code := a.Run("file", "find", "memo")
-	if code != control.ExitFailure || !strings.Contains(out, "photos/taxes/memo") || !strings.Contains(notes, "nas-b: pool tank was not searched") {
+	namesGap := strings.Contains(notes, "nas-b: pool tank was not searched")
+	if code != control.ExitFailure || !strings.Contains(out, "photos/taxes/memo") || !namesGap {
 		t.Errorf("with the target offline, find exits with %d and prints:\n%s%s", code, out, notes)
 	}
 }

@@ -16,7 +16,7 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 	if err != nil {
 		return control.FileList{}, err
 	}
-	if req.Moves && !(req.Deleted && req.Recursive) {
+	if req.Moves && (!req.Deleted || !req.Recursive) {
 		return control.FileList{}, control.Usage("moves needs deleted and recursive.")
 	}
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {

@@ -36,17 +36,21 @@ var moveCases = map[string]struct {
 	steps []string
 	want  string
 }{
-	"file":           {[]string{"mv inbox/y kept/new; rm inbox/x"}, "inbox/x inbox/y>kept/new"},
-	"without data":   {[]string{"mv inbox/zero inbox/link kept"}, "inbox/link>kept/link inbox/zero>kept/zero"},
-	"album":          {[]string{"mv album kept/Italy"}, "album>kept/Italy"},
-	"twice":          {[]string{"mv inbox/y kept/1", "mv kept/1 kept/2"}, "inbox/y>kept/2 kept/1>kept/2"},
-	"new mode":       {[]string{"mv inbox/y kept; chmod 600 kept/y"}, "inbox/y>kept/y"},
-	"scattered":      {[]string{"mv album/a kept; mv album/b album/day2 inbox; rm -r album"}, "album/a>kept/a album/b>inbox/b album/day2>inbox/day2 album/empty"},
+	"file":         {[]string{"mv inbox/y kept/new; rm inbox/x"}, "inbox/x inbox/y>kept/new"},
+	"without data": {[]string{"mv inbox/zero inbox/link kept"}, "inbox/link>kept/link inbox/zero>kept/zero"},
+	"album":        {[]string{"mv album kept/Italy"}, "album>kept/Italy"},
+	"twice":        {[]string{"mv inbox/y kept/1", "mv kept/1 kept/2"}, "inbox/y>kept/2 kept/1>kept/2"},
+	"new mode":     {[]string{"mv inbox/y kept; chmod 600 kept/y"}, "inbox/y>kept/y"},
+	"scattered": {
+		[]string{"mv album/a kept; mv album/b album/day2 inbox; rm -r album"},
+		"album/a>kept/a album/b>inbox/b album/day2>inbox/day2 album/empty",
+	},
 	"deleted after":  {[]string{"mv album Italy", "rm Italy/b"}, "Italy/b album/a>Italy/a album/b album/day2>Italy/day2 album/empty"},
 	"deleted before": {[]string{"rm album/b", "mv album Italy"}, "album/a>Italy/a album/b album/day2>Italy/day2 album/empty"},
 	"edited":         {[]string{"mv inbox/y kept", "echo more >>kept/y"}, "inbox/y"},
 	"edited in place, keeping size and time": {
-		[]string{"mv inbox/x inbox/y kept", `cd kept; for n in x y; do touch -r $n t; echo two | dd of=$n conv=notrunc; touch -r t $n; done; rm t`},
+		[]string{"mv inbox/x inbox/y kept", `cd kept; for n in x y; do
+			touch -r $n t; echo two | dd of=$n conv=notrunc; touch -r t $n; done; rm t`},
 		"inbox/x inbox/y",
 	},
 	"replaced by an editor": {[]string{"mv inbox/x kept", "echo two >t; touch -r kept/x t; mv t kept/x"}, "inbox/x"},
