@@ -152,5 +152,6 @@ func (s *silences) all() []Silence {
 	slices.SortStableFunc(s.list, func(a, b Silence) int {
 		return cmp.Or(strings.Compare(a.Appliance, b.Appliance), strings.Compare(a.Pool, b.Pool))
 	})
-	return slices.CompactFunc(s.list, func(a, b Silence) bool { return a.Appliance == b.Appliance && a.Pool == b.Pool })
+	s.list = slices.CompactFunc(s.list, func(a, b Silence) bool { return a.Appliance == b.Appliance && a.Pool == b.Pool })
+	return slices.Clone(s.list)
 }
