@@ -103,7 +103,7 @@ func (s *session) findEverywhere(req control.SearchFiles, ifNone error) error {
 	case err != nil:
 		return err
 	case len(printed) == 0 && ifNone != nil:
-		return ifNone
+		return explainNoMatch(ifNone, found.last.Head)
 	case len(printed) == 0 && !s.json:
 		if err := s.list(found.last.Head, nil, &table{titles: foundTitles}, noMatches); err != nil {
 			return err
@@ -115,6 +115,15 @@ func (s *session) findEverywhere(req control.SearchFiles, ifNone error) error {
 		}
 	}
 	return found.finish(s, "add a word to narrow the search")
+}
+
+// explainNoMatch adds the result of the search in all shares to the error about a first word that names none.
+func explainNoMatch(notAShare error, searched control.Head) error {
+	e := control.AsError(notAShare).Fact("all shares were searched for both words instead, and no file matches")
+	for _, gap := range searched.Silent {
+		e = e.Fact("%s", say.Silence(gap, searched.Time))
+	}
+	return e
 }
 
 // matchRow also says on a terminal what has become of a missing path.

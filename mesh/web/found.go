@@ -23,7 +23,7 @@ type foundPage struct {
 	paged[foundFolder]
 	Words string
 
-	Moved      int64 // entries that have only moved
+	Moved      int64 // of the recent deletions, those that have only moved
 	ShowsMoved bool
 	CutShort   []string // shares that have more entries
 	Problems   []string // sentences about shares that were not searched
@@ -59,10 +59,12 @@ func (s *Server) found(r *http.Request) (any, error) {
 		if answer.Problem != "" {
 			p.Problems = append(p.Problems, answer.Share+" was not fully searched: "+answer.Problem)
 		}
-		stayed := seq.Filter(answer.Entries, func(e control.FileEntry) bool { return e.MovedTo == "" })
-		p.Moved += int64(len(answer.Entries) - len(stayed))
-		if !p.ShowsMoved {
-			answer.Entries = stayed
+		if p.Words == "" { // a search says where each match is now
+			stayed := seq.Filter(answer.Entries, func(e control.FileEntry) bool { return e.MovedTo == "" })
+			p.Moved += int64(len(answer.Entries) - len(stayed))
+			if !p.ShowsMoved {
+				answer.Entries = stayed
+			}
 		}
 		folders = append(folders, foldersOf(answer)...)
 	}

@@ -51,3 +51,45 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 		t.Errorf("with the target offline, find exits with %d and prints:\n%s%s", code, out, notes)
 	}
 }
+
+//test:full
+func TestRestore_SkipsARenamedPart(t *testing.T) {
+	t.Parallel()
+	a, _ := newGapLab(t, shareWithPart+"; echo 2 >photos/raw/lost")
+	a.InPool("rm photos/raw/lost; mv photos/raw photos/negatives")
+	a.Must("sync")
+	out := a.Must("restore", "photos", "--since", "yesterday", "--skip-moved")
+	if !strings.Contains(out, "raw to "+a.Pool.Path()+"/photos/negatives") || strings.Contains(out, "task archive") {
+		t.Errorf("the restore must name the move, and leave the part's tasks alone:\n%s", out)
+	}
+	a.InPool("test ! -e photos/raw")
+	a.WantInPool("photos/negatives/lost", "2")
+}
+
+//test:full
+func TestFileFind_ListsTheFilesOfAPartlyMovedFolder(t *testing.T) {
+	t.Parallel()
+	a, _ := newGapLab(t, "btrfs subvolume create photos; mkdir photos/garden; echo 1 >photos/garden/a; echo 22 >photos/garden/b")
+	a.InPool("rm photos/garden/b; mv photos/garden photos/yard")
+	wantRows(a, []string{"photos/garden/a", "photos/garden/b"}, "file", "find", "garden")
+	a.Refuses(control.ExitNotFound, "searched for both words", "file", "find", "garden", "party")
+}
+
+//test:full
+func TestRestoreSince_BelievesAVaultThatIgnoresOtherFiles(t *testing.T) {
+	t.Parallel()
+	a, b := newGapLab(t, "btrfs subvolume create photos; echo 1 | tee photos/old photos/old.iso photos/new")
+	b.Kill(syscall.SIGTERM) // so the source keeps its snapshot from before the deletions
+	a.Must("vault", "add", "usb", lab.MountExt4(t, "256M")+"/vault", "--key-file", a.Dir+"/usb.key")
+	a.InPool("rm photos/old photos/old.iso")
+	a.Must("protect", "--to", "usb", "--ignore", "*.iso", "--keep-source", "1", "--yes")
+	a.Must("sync", "--to", "usb")
+	since := lab.Items[control.Snapshot](a, "snapshot", "list", "photos")[0].Name
+	a.InPool("rm photos/new")
+	a.Must("sync", "--to", "usb")
+
+	a.Run("restore", "photos", "--since", since) // it fails for the silent place
+	a.InPool("test ! -e photos/old")
+	a.WantInPool("photos/new", "1")
+	a.WantInPool("photos/old.iso", "1") // nothing shows when it went
+}

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -48,12 +49,28 @@ func (h *history) markBackdated() {
 	}
 }
 
-// supersededAt returns the first credible time of an accepted snapshot after s, or zero if there is none.
+// supersededAt returns the time at which s had ceased to be the newest state of all its files, or zero if it still is.
 func (h *history) supersededAt(s *snapshot) time.Time {
+	return h.firstTimeAfter(s, func(next *snapshot) bool { return !next.record.MayOmitFilesOf(s.record) })
+}
+
+// missedAt is like supersededAt for one path, of which last is the newest snapshot. A later one that leaves out only other
+// files shows its absence too.
+func (h *history) missedAt(ctx context.Context, name string, last *snapshot) time.Time {
+	return h.firstTimeAfter(last, func(next *snapshot) bool {
+		if !next.record.MayOmitFilesOf(last.record) {
+			return true
+		}
+		return !next.record.Provenance.Edited && !h.isIgnoredIn(ctx, next, name)
+	})
+}
+
+// firstTimeAfter returns the first credible time of an accepted snapshot after s that counts, or zero if there is none.
+func (h *history) firstTimeAfter(s *snapshot, counts func(next *snapshot) bool) time.Time {
 	position, _ := slices.BinarySearchFunc(h.snapshots, s, newestFirst)
 	for _, next := range slices.Backward(h.snapshots[:position]) {
 		isAccepted := !next.isUnfinished() && !h.isRejected(next)
-		if isAccepted && !next.isBackdated && !next.record.MayOmitFilesOf(s.record) {
+		if isAccepted && !next.isBackdated && counts(next) {
 			return next.taken
 		}
 	}
@@ -71,9 +88,8 @@ func (h *history) currentSince(since time.Time, snapshots []*snapshot) []*snapsh
 // deletions groups missing paths by the time at which they were gone, newest first.
 type deletions []control.Deletion
 
-// add includes a path whose last snapshot in h is seen.
-func (list *deletions) add(name string, h *history, seen *snapshot) {
-	gone := h.supersededAt(seen)
+// add includes a path whose last snapshot is seen.
+func (list *deletions) add(name string, seen *snapshot, gone time.Time) {
 	i, exists := slices.BinarySearchFunc(*list, gone, func(d control.Deletion, gone time.Time) int {
 		return cmp.Or(seq.TrueFirst(d.GoneAt.IsZero(), gone.IsZero()), gone.Compare(d.GoneAt))
 	})

@@ -74,7 +74,9 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 		parts = h.parts(snapshots, true, nesting.Options{AcceptDamage: true})
 		parts = append(slices.Clone(r.parts), parts...) // a part can have snapshots that are newer than the share's
 	}
-	deleted := seq.Filter(parts, func(p *part) bool { return p.State == nesting.Found && req.To == "" && !h.hasEntryFor(p) })
+	deleted := seq.Filter(parts, func(p *part) bool {
+		return p.State == nesting.Found && req.To == "" && !h.hasEntryFor(p) && h.newPathOf(p) == ""
+	})
 	for _, rejected := range []bool{false, true} {
 		if err := f.visitAll(ctx, h, ".", f.filter(h, snapshots, rejected)); err != nil {
 			return err
@@ -114,6 +116,9 @@ func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error
 	own := f.filter(p.history, p.history.currentSince(f.status.SinceAt, p.own), rejected)
 	if len(own) == 0 {
 		return nil
+	}
+	if to := f.noteMovedPart(p); to != "" && f.req.SkipMoved {
+		return f.visitMovedPart(ctx, p, to, own)
 	}
 	roots := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(own[0]))
 	if len(roots) == 0 {
@@ -187,6 +192,8 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 		return nil
 	case dest.MissingParents > 0 && !f.split[path.Dir(name)]: // a missing parent stands for its contents
 		return nil
+	case f.wasGoneBefore(ctx, h, seen):
+		return nil
 	case f.passesOver(h, seen.snapshot):
 		f.passed[name] = seen.snapshot
 		f.rejected.Add(filetree.OnePath(rel))
@@ -196,6 +203,15 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 		return nil
 	}
 	return f.refill(ctx, h, name, seen, dest)
+}
+
+// wasGoneBefore reports whether an entry of h was deleted before the time from which the request wants deletions reversed.
+func (f *refilling) wasGoneBefore(ctx context.Context, h *history, seen sighting) bool {
+	if f.status.SinceAt.IsZero() {
+		return false
+	}
+	gone := h.missedAt(ctx, seen.Entry.Path, seen.snapshot)
+	return !gone.IsZero() && !gone.After(f.status.SinceAt)
 }
 
 // refill restores a missing path of the share, and records the outcome.
@@ -244,7 +260,7 @@ func (f *refilling) refill(ctx context.Context, h *history, name string, seen si
 	if base := path.Base(stored); base != path.Base(rel) {
 		f.lost.Add(filetree.Losses{Renamed: filetree.OnePath(path.Join(path.Dir(name), base))})
 	}
-	f.noteRestored(h, name, stored, seen.snapshot)
+	f.noteRestored(name, stored, seen.snapshot, h.missedAt(ctx, seen.Entry.Path, seen.snapshot))
 	return nil
 }
 
@@ -257,12 +273,12 @@ func isAboutOneEntry(err error) bool {
 	}, e.Code)
 }
 
-func (f *refilling) noteRestored(h *history, name, rel string, seen *snapshot) {
+func (f *refilling) noteRestored(name, rel string, seen *snapshot, gone time.Time) {
 	if f.req.DryRun {
 		f.passed[name] = seen
 	}
 	if f.req.At == "" { // otherwise later snapshots may have it too
-		f.deletions.add(control.EscapePath(rel), h, seen)
+		f.deletions.add(control.EscapePath(rel), seen, gone)
 	}
 	f.status.MissingPaths++
 	if len(f.status.Missing) < maxNamedPaths {

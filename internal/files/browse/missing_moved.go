@@ -5,14 +5,14 @@ import (
 	"path"
 
 	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/mesh/control"
 )
 
 // noteMoves names the missing entries of some snapshots of h that have only moved, and prepares to leave them out if that is
 // requested. at is the place of h's share in the outer one.
 func (f *refilling) noteMoves(ctx context.Context, h *history, at string, snapshots []*snapshot) error {
-	isWanted := f.req.SkipMoved || f.req.Since != ""
-	if !isWanted || !f.writesIntoLive(h, at) || f.passesOver(h, snapshots[0]) {
+	if !f.wantsMoves() || !f.writesIntoLive(h, at) || f.passesOver(h, snapshots[0]) {
 		return nil
 	}
 	q := deletedQuery{Range: filetree.Range{Dir: h.path, Recursive: true}, limit: maxMovedPaths, findsMoves: true}
@@ -21,23 +21,61 @@ func (f *refilling) noteMoves(ctx context.Context, h *history, at string, snapsh
 		return err
 	}
 	for _, s := range missing {
-		s = s.withPrefix(at)
-		if _, isKnown := f.moved[s.Entry.Path]; s.movedTo == "" || isKnown {
-			continue
-		}
-		f.moved[s.Entry.Path] = s.movedTo
-		for dir := path.Dir(s.Entry.Path); dir != "." && f.req.SkipMoved; dir = path.Dir(dir) {
-			f.split[dir] = true
-		}
-		f.status.MovedPaths++
-		if len(f.status.Moved) < maxNamedPaths {
-			rel, _ := filetree.Rel(f.history.path, s.Entry.Path)
-			to := path.Join(f.history.share.Dir, s.movedTo)
-			f.status.Moved = append(f.status.Moved, control.MovedPath{Path: control.EscapePath(rel), MovedTo: control.EscapePath(to)})
+		if s = s.withPrefix(at); s.movedTo != "" {
+			f.noteMove(s.Entry.Path, s.movedTo)
 		}
 	}
-	f.status.SkippedMoved = f.req.SkipMoved && f.status.MovedPaths > 0
 	return nil
+}
+
+// noteMove records the former and the present path of an entry in the share.
+func (f *refilling) noteMove(from, to string) {
+	if f.moved[from] != "" {
+		return
+	}
+	f.moved[from] = to
+	for dir := path.Dir(from); dir != "." && f.req.SkipMoved; dir = path.Dir(dir) {
+		f.split[dir] = true
+	}
+	f.status.MovedPaths++
+	f.status.SkippedMoved = f.req.SkipMoved
+	if len(f.status.Moved) < maxNamedPaths {
+		rel, _ := filetree.Rel(f.history.path, from)
+		absolute := path.Join(f.history.share.Dir, to)
+		f.status.Moved = append(f.status.Moved, control.MovedPath{Path: control.EscapePath(rel), MovedTo: control.EscapePath(absolute)})
+	}
+}
+
+// noteMovedPart is like noteMoves for a nested subvolume as a whole. It returns its present path if it has moved.
+func (f *refilling) noteMovedPart(p *part) string {
+	to := f.history.newPathOf(p)
+	if to == "" || !f.wantsMoves() || !f.history.isOriginalPlace(f.dest) {
+		return ""
+	}
+	f.noteMove(p.Path, to)
+	return to
+}
+
+// visitMovedPart restores the files that a moved part has lost, at its present path, unless that is outside the request.
+func (f *refilling) visitMovedPart(ctx context.Context, p *part, to string, snapshots []*snapshot) error {
+	if !nesting.Contains(f.history.path, to) {
+		return nil
+	}
+	return f.visitAll(ctx, p.history, to, snapshots)
+}
+
+func (f *refilling) wantsMoves() bool { return f.req.SkipMoved || f.req.Since != "" }
+
+// newPathOf returns the path of a part that has moved within the live share, or else "".
+func (h *history) newPathOf(p *part) string {
+	if p.history == nil || h.share.Dir == "" || p.history.share.Dir == "" {
+		return ""
+	}
+	now, isInside := filetree.Rel(h.share.Dir, p.history.share.Dir)
+	if !isInside || now == p.Path {
+		return ""
+	}
+	return now
 }
 
 // skipsAsMoved reports whether a missing path is left out, or is a directory whose entries are restored one by one.

@@ -238,7 +238,7 @@ func (f *refilling) refillParentsOf(p *part) error {
 	case dest.MissingParents == 0, dest.OtherMount && !f.browser.Root:
 		return nil
 	case f.req.DryRun:
-		f.noteRestored(p.history, p.Path, rel, p.own[0])
+		f.noteRestored(p.Path, rel, p.own[0], p.history.supersededAt(p.own[0]))
 		return nil
 	}
 	if err := f.save(); err != nil {

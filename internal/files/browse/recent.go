@@ -50,7 +50,7 @@ func (h *history) missingSince(ctx context.Context, since time.Time) (entries []
 	for _, s := range found {
 		hasBecomeSubvolume := h.share.Dir != "" && h.isPresent(s.Entry.Path)
 		if !hasBecomeSubvolume {
-			entries = append(entries, h.describeMissing(s, s.snapshot))
+			entries = append(entries, h.describeMissing(ctx, s, s.snapshot))
 		}
 	}
 	for _, p := range h.parts(snapshots, true, nesting.Options{AcceptDamage: true}) {
@@ -59,7 +59,7 @@ func (h *history) missingSince(ctx context.Context, since time.Time) (entries []
 			continue
 		}
 		for _, root := range p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(p.own[0])) {
-			entries = append(entries, h.describeMissing(root.withPrefix(p.Path), h.snapshots[p.ages[p.own[0]]]))
+			entries = append(entries, h.describeMissing(ctx, root.withPrefix(p.Path), h.snapshots[p.ages[p.own[0]]]))
 			break
 		}
 	}
@@ -68,16 +68,16 @@ func (h *history) missingSince(ctx context.Context, since time.Time) (entries []
 }
 
 // describeMissing describes a path that the present state lacks, and that last is the newest snapshot of h to have.
-func (h *history) describeMissing(s sighting, last *snapshot) control.FileEntry {
+func (h *history) describeMissing(ctx context.Context, s sighting, last *snapshot) control.FileEntry {
 	e := s.describe()
 	e.Since = control.FileDeleted
-	e.GoneAt = h.goneAt(s.Entry.Path, last).UTC()
+	e.GoneAt = h.goneAt(ctx, s.Entry.Path, last).UTC()
 	return e
 }
 
 // goneAt returns a time by which a path was gone: that of the next snapshot, or else of the last change to its directory.
-func (h *history) goneAt(name string, last *snapshot) time.Time {
-	if next := h.supersededAt(last); !next.IsZero() {
+func (h *history) goneAt(ctx context.Context, name string, last *snapshot) time.Time {
+	if next := h.missedAt(ctx, name, last); !next.IsZero() {
 		return next
 	}
 	for dir := name; dir != "." && h.share.Dir != ""; {

@@ -3,8 +3,10 @@ package browse
 import (
 	"context"
 	"path"
+	"slices"
 
 	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/snapshot/nesting"
 	"btrmesh/internal/support/seq"
 	"btrmesh/internal/text/fail"
 	"btrmesh/mesh/control"
@@ -58,7 +60,7 @@ func (b *Browser) sharesBelow(given string) ([]Share, error) {
 }
 
 // describeFates describes sightings, and says of those that the live share lacks when they went and whether they have moved.
-// An error concerns only the moves.
+// A directory that was partly moved is replaced by its entries. An error concerns only the moves.
 func (h *history) describeFates(ctx context.Context, found []sighting) ([]control.FileEntry, error) {
 	var gone []filetree.Spot
 	for _, s := range found {
@@ -67,33 +69,57 @@ func (h *history) describeFates(ctx context.Context, found []sighting) ([]contro
 		}
 	}
 	only := filetree.NewScope(gone)
-	movedTo, err := h.movesIn(ctx, only)
+	known, err := h.fatesIn(ctx, only)
 	var entries []control.FileEntry
+	isListed := map[string]bool{}
 	for _, s := range found {
 		if !only.Contains(s.Entry.Path) {
 			entries = append(entries, s.describe())
 			continue
 		}
-		for dir := s.Entry.Path; dir != "." && s.movedTo == ""; dir = path.Dir(dir) {
-			if rel, _ := filetree.Rel(dir, s.Entry.Path); movedTo[dir] != "" {
-				s.movedTo = path.Join(movedTo[dir], rel)
+		for _, one := range known.of(s) {
+			if !isListed[one.Entry.Path] {
+				isListed[one.Entry.Path] = true
+				entries = append(entries, h.describeMissing(ctx, one, one.snapshot))
 			}
 		}
-		entries = append(entries, h.describeMissing(s, s.snapshot))
 	}
 	return entries, err
 }
 
-// movesIn returns the destinations of the missing files and directories in a scope that have moved.
-func (h *history) movesIn(ctx context.Context, only filetree.Scope) (map[string]string, error) {
+// fates is a result of summarize, in walk order.
+type fates []sighting
+
+// fatesIn returns the missing files and directories in a scope.
+func (h *history) fatesIn(ctx context.Context, only filetree.Scope) (fates, error) {
 	if len(only) == 0 {
 		return nil, nil
 	}
 	q := deletedQuery{Range: filetree.Range{Dir: ".", Recursive: true}, only: only, limit: maxMovedPaths, findsMoves: true}
-	missing, err := h.deleted(ctx, h.snapshots, q)
-	movedTo := map[string]string{}
-	for _, s := range missing {
-		movedTo[s.Entry.Path] = s.movedTo
+	return h.deleted(ctx, h.snapshots, q)
+}
+
+// of returns a missing entry with its destination, or its contents if they differ in theirs.
+func (f fates) of(s sighting) []sighting {
+	name := s.Entry.Path
+	byPath := func(one sighting, name string) int { return filetree.Compare(one.Entry.Path, name) }
+	position, isListed := slices.BinarySearchFunc(f, name, byPath)
+	if isListed {
+		s.movedTo = f[position].movedTo
+		return []sighting{s}
 	}
-	return movedTo, err
+	end := position
+	for end < len(f) && nesting.Contains(name, f[end].Entry.Path) {
+		end++
+	}
+	if end > position {
+		return f[position:end]
+	}
+	if position > 0 && f[position-1].movedTo != "" {
+		above := f[position-1]
+		if rel, isInside := filetree.Rel(above.Entry.Path, name); isInside {
+			s.movedTo = path.Join(above.movedTo, rel)
+		}
+	}
+	return []sighting{s}
 }
