@@ -72,6 +72,7 @@ var systemClockUsers = map[string][]string{
 	"web/login_link.go":                          {"kindFor", "newLink"},
 	"web/session.go":                             {"begin", "find"},
 	"web/share_cache.go":                         {"content"},
+	"web/found_search.go":                        {"searchFiles", "open"},
 }
 
 // timerPackages deal only in timeouts, and have no wall clock.

@@ -175,7 +175,7 @@ func (s *Server) editPolicy(r *http.Request) (*form, error) {
 		return s.API.EditPolicy(ctx, e.request(dry))
 	}
 	return &form{
-		Title: "Settings of " + p.Name, Button: "Save", Fields: fields,
+		Title: "Settings of policy " + p.Name, Button: "Save", Fields: fields,
 		Intro: []string{"These settings apply to " + s.locale().policyScope(p) + ". A share that you have given a longer history keeps it."},
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)

@@ -81,6 +81,6 @@ func playOneNASAndADisk(t *testing.T, checkPage pageCheck) {
 	eventually(t, "the disk is unmounted", func() bool { return syscall.Unmount(usb, 0) == nil })
 	owner.click("Overview")
 	owner.waitForText("documents was last copied")
-	owner.waitForText("Plug in usb by")
+	owner.waitForText("until you plug in usb, which is due by")
 	checkPage(owner, "disk-away")
 }
