@@ -216,7 +216,7 @@ func TestAway_OnlyDiskWarnsWhenItIsOverdue(t *testing.T) {
 			a.T.Errorf("the headline is %q", text)
 		}
 		meshtest.WantProtection("away away", a)
-		a.Browse().WantText("/", "Plug in")
+		a.Browse().WantText("/", "until you plug in usb, which is due by")
 
 		disk.PlugIn()
 		for range 60 {
