@@ -1,7 +1,7 @@
 // Package preview shows what a stored file contains: a small upright copy of a picture, or the start of a text.
 //
 // Files are untrusted and may come from a slow place. A preview reads no more than it needs, has limits on bytes, memory
-// and time, and never touches a disk. Pictures are always encoded anew, so none of their own bytes reaches a browser.
+// and time, and never touches a disk. Pictures are always re-encoded, so none of their own bytes reaches a browser.
 package preview
 
 import (

@@ -46,7 +46,7 @@ func (s *sending) review(ctx context.Context) (mayPrune bool) {
 func (s *sending) startReview(ctx context.Context) (await func()) {
 	var running sync.WaitGroup
 	if !s.isForwarding() {
-		pool, share, name := s.pool, s.share.UUID, s.task.Name // the run goes on to change its task
+		pool, share, name := s.pool, s.share.UUID, s.task.Name // the run changes its task meanwhile
 		running.Go(func() {
 			if err := s.svc.review(ctx, pool, share); err != nil {
 				s.svc.Log.Warn("snapshots not checked", "task", name, "err", err)
