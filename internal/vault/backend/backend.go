@@ -52,6 +52,7 @@ const ParallelLoads = 32
 type Backend interface {
 	// Save stores a file atomically and durably. It replaces a file of the same name, which may be damaged.
 	// Each attempt reads content through throttle.Upload, so it may take hours. Only a lack of progress is a time-out.
+	// After an error, an abandoned attempt may still read content, so the caller must never change it.
 	Save(ctx context.Context, h Handle, content []byte) error
 	// Load fills buf with the bytes from offset on, bypassing any cache that could hide damage. The error wraps
 	// io.ErrUnexpectedEOF if the file is too short. It must not touch buf after it has returned.

@@ -14,45 +14,22 @@ import (
 type Watched struct {
 	Disk  Disk
 	Mount *stall.Mount
-
-	writing chan struct{} // has an element for each full pack that is being saved
 }
 
 var _ Disk = Watched{}
 
-const (
-	packRoom = 16 << 20 // bytes
-	// maxWrittenPacks keeps a disk busy: one pack is written while another is synchronised. Each costs a private copy.
-	maxWrittenPacks = 2
-)
-
-// Watch returns a Watched for a disk on the given mount.
-func Watch(disk Disk, mount *stall.Mount) Watched {
-	return Watched{Disk: disk, Mount: mount, writing: make(chan struct{}, maxWrittenPacks)}
-}
-
-// buffers holds the private copies that keep an abandoned call away from its caller's memory. One returns here only
+// buffers holds the private copies that keep an abandoned Load away from its caller's memory. One returns here only
 // after a call that succeeded.
 var buffers sync.Pool
 
 func bufferOf(size int) *[]byte {
 	buf, isReused := buffers.Get().(*[]byte)
 	if !isReused || cap(*buf) < size {
-		return new(make([]byte, size, roomFor(size)))
+		return new(make([]byte, size))
 	}
 	*buf = (*buf)[:size]
 	return buf
 }
-
-// roomFor returns the capacity of a buffer. Full packs differ in size, and must all fit the same one.
-func roomFor(size int) int {
-	if isFullPack(size) {
-		return max(size, packRoom)
-	}
-	return size
-}
-
-func isFullPack(size int) bool { return size > packRoom/2 }
 
 // Run calls work, which makes system calls on the disk. After an error, work may still be running.
 func (w Watched) Run(ctx context.Context, work func() error) error {
@@ -65,21 +42,7 @@ func (w Watched) Run(ctx context.Context, work func() error) error {
 
 // Save implements Backend.
 func (w Watched) Save(ctx context.Context, h Handle, content []byte) error {
-	if isFullPack(len(content)) {
-		select {
-		case w.writing <- struct{}{}:
-			defer func() { <-w.writing }()
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	private := bufferOf(len(content))
-	copy(*private, content)
-	if err := w.Run(ctx, func() error { return w.Disk.Save(ctx, h, *private) }); err != nil {
-		return err
-	}
-	buffers.Put(private)
-	return nil
+	return w.Run(ctx, func() error { return w.Disk.Save(ctx, h, content) })
 }
 
 // Load implements Backend.

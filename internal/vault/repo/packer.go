@@ -55,13 +55,31 @@ func (p *packer) fits(blobs int, size int64) bool {
 func (p *packer) add(e format.Entry, sealed []byte) format.Entry {
 	if needed := len(p.body) + len(sealed); needed > cap(p.body) && needed > smallBuffer {
 		room := max(p.limit(), p.size+e.PackedSize()) + format.EmptyPackSize
-		p.body = append(make([]byte, 0, room), p.body...)
+		p.body = append(newBody(room), p.body...)
 	}
 	e.Offset = uint32(len(p.body))
 	p.body = append(p.body, sealed...)
 	p.entries = append(p.entries, e)
 	p.size += e.PackedSize()
 	return e
+}
+
+// spareBodies holds buffers of packSize bytes. All Writers share it, because a spare for each would mostly lie idle.
+var spareBodies = sync.Pool{New: func() any { return new([packSize]byte) }}
+
+// newBody returns an empty buffer with a capacity of room bytes.
+func newBody(room int64) []byte {
+	if room == packSize {
+		return spareBodies.Get().(*[packSize]byte)[:0]
+	}
+	return make([]byte, 0, room)
+}
+
+// releaseBody offers the buffer of a pack for reuse. The pack must be stored, because a failed Save may still read it.
+func releaseBody(body []byte) {
+	if cap(body) == packSize {
+		spareBodies.Put((*[packSize]byte)(body[:packSize]))
+	}
 }
 
 // savePack finishes a pack and stores it. It does not change the packer, and returns the content of the file.

@@ -167,6 +167,42 @@ func TestWrite_RepeatsLittleAfterKill(t *testing.T) {
 	})
 }
 
+// abandoning fails to save packs, but keeps their content, as a disk does that hangs and later resumes.
+type abandoning struct {
+	backend.Backend
+
+	mu    sync.Mutex
+	packs map[backend.Handle][]byte
+}
+
+func (a *abandoning) Save(ctx context.Context, h backend.Handle, content []byte) error {
+	if h.Kind != backend.Pack {
+		return a.Backend.Save(ctx, h, content)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.packs[h] = content
+	return backend.ErrUnavailable
+}
+
+//test:full
+func TestWrite_LeavesAbandonedPacksUnchanged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hung := &abandoning{Backend: backendtest.NewMemory(), packs: map[backend.Handle][]byte{}}
+		_, err := newFixture(t, hung).tryBackup(seeds(1<<20, 1<<20+2*20, 2)...)
+		expectError(t, err, backend.ErrUnavailable)
+		inMemory(t).backup(seeds(2<<20, 2<<20+2*20, 2)...)
+		if len(hung.packs) == 0 {
+			t.Fatal("no pack was abandoned")
+		}
+		for h, content := range hung.packs {
+			if h != handle(backend.Pack, format.Hash(content)) {
+				t.Errorf("the content of %s changed after its upload had failed", h.Path())
+			}
+		}
+	})
+}
+
 func TestWrite_IndexesUploadsAfterCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := inMemory(t)

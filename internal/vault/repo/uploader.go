@@ -30,7 +30,6 @@ const (
 type uploader struct {
 	session  *Reader
 	queue    chan *outgoingPack
-	buffers  bufferPool
 	sent     []*outgoingPack // uploads that may be running; guarded by the Writer's turn
 	hasBegun bool            // a pack has been sent; guarded likewise
 
@@ -45,8 +44,7 @@ type uploader struct {
 
 func newUploader(s *Reader) *uploader {
 	return &uploader{
-		session: s, queue: make(chan *outgoingPack), buffers: make(bufferPool, 1),
-		window: semaphore.NewWeighted(maxUnindexedBytes), turn: newTurn(),
+		session: s, queue: make(chan *outgoingPack), window: semaphore.NewWeighted(maxUnindexedBytes), turn: newTurn(),
 	}
 }
 
@@ -104,12 +102,8 @@ func (u *uploader) finish(ctx context.Context, pack *outgoingPack, err error) {
 	close(pack.uploaded)
 }
 
-func (u *uploader) newPack(ctx context.Context, kind format.BlobType) *outgoingPack {
-	pack := &outgoingPack{packer: newPacker(ctx, kind), uploaded: make(chan struct{})}
-	if kind == format.DataBlob {
-		pack.body = u.buffers.take()
-	}
-	return pack
+func newOutgoingPack(ctx context.Context, kind format.BlobType) *outgoingPack {
+	return &outgoingPack{packer: newPacker(ctx, kind), uploaded: make(chan struct{})}
 }
 
 func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
@@ -185,9 +179,7 @@ func (u *uploader) upload(ctx context.Context, p *outgoingPack) (format.Pack, er
 	if err != nil {
 		return format.Pack{}, err
 	}
-	if body := u.session.unindexed.stored(p, pack.ID); p.kind == format.DataBlob {
-		u.buffers.put(body)
-	}
+	releaseBody(u.session.unindexed.stored(p, pack.ID))
 	return pack, nil
 }
 

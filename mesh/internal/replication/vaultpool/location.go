@@ -140,7 +140,7 @@ func (s *Set) open(a access) (backend.Backend, error) {
 	case kind == AtFriend:
 		return s.openFriend(a)
 	}
-	return backend.Watch(backend.NewDir(string(a.location)), s.MountAt(string(a.location))), nil
+	return backend.Watched{Disk: backend.NewDir(string(a.location)), Mount: s.MountAt(string(a.location))}, nil
 }
 
 func (s *Set) openBucket(a access, trust *tls.Config) (backend.Backend, error) {
