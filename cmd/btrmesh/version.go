@@ -14,7 +14,7 @@ import (
 
 // version is the release number, and is declared only here. The packages and the man page take it from the binary.
 // A packager can override it through the linker.
-var version = "1.2.0"
+var version = "1.3.0"
 
 const (
 	// maxVersionLength is the longest version, in bytes, that peers accept in a membership record.
