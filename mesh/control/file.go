@@ -153,8 +153,8 @@ type FileEntry struct {
 	// Since compares its metadata with the live share, or else with the newest snapshot. It is set only on request,
 	// and not for a directory that still exists.
 	Since FileChangeKind `json:"since,omitempty"`
-	// MovedTo is the present path of a missing entry that has only moved within its subvolume. It is relative to the share, like
-	// Path, and set only on request.
+	// MovedTo is the last path of a missing entry that has moved within its subvolume, and may have been deleted there. It is
+	// relative to the share, like Path, and set only on request.
 	MovedTo string `json:"moved_to,omitempty"`
 	// GoneAt is a time by which a missing entry was gone. It is set only in FoundFiles.
 	GoneAt time.Time `json:"gone_at,omitzero"`

@@ -33,6 +33,31 @@ type deletedQuery struct {
 // are more than q.limit, it returns at least that many.
 func (h *history) deleted(ctx context.Context, snapshots []*snapshot, q deletedQuery) ([]sighting, error) {
 	h, newest := h.withPresent()
+	examined, others, err := h.missingFrom(ctx, newest, snapshots, q)
+	if err != nil {
+		return nil, err
+	}
+	related := examined
+	if isPartial := q.After != "" || len(others) > 0; isPartial && len(examined) > 0 { // a later name may be on another page
+		q.After = ""
+		q.limit = maxMovedPaths
+		related, _, err = h.missingFrom(ctx, newest, snapshots, q)
+		if err != nil {
+			return nil, err
+		}
+	}
+	destinations, err := h.destinationsOf(ctx, newest, related)
+	if err != nil {
+		return nil, err
+	}
+	return append(summarize(examined, destinations), others...), nil
+}
+
+// missingFrom returns a page of the paths that newest lacks. Those that can be examined for moves come first, with the contents
+// of their directories.
+func (h *history) missingFrom(ctx context.Context, newest *snapshot, snapshots []*snapshot, q deletedQuery) (
+	examined, others []sighting, _ error,
+) {
 	scope := everything()
 	if len(q.only) > 0 {
 		scope = q.only
@@ -42,14 +67,13 @@ func (h *history) deleted(ctx context.Context, snapshots []*snapshot, q deletedQ
 	past := h.cursorIn(scope, q.Range, snapshots...)
 	past.query.Identify = q.findsMoves
 	present := h.cursorIn(scope, q.Range, newest)
-	var examined, others []sighting // only the first has the contents of its directories
 	var top sighting
 	start := 0 // of top in examined
 	top.Entry.Path = q.After
 	for count := 0; count < q.limit; {
 		before, now, err := nextPair(ctx, past, present)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if before == nil && now == nil {
 			break
@@ -73,11 +97,7 @@ func (h *history) deleted(ctx context.Context, snapshots []*snapshot, q deletedQ
 			others = append(others, top)
 		}
 	}
-	destinations, err := h.destinationsOf(ctx, newest, examined)
-	if err != nil {
-		return nil, err
-	}
-	return append(summarize(examined, destinations), others...), nil
+	return examined, others, nil
 }
 
 // deletedBelow is like deleted for everything below the requested path, including nested subvolumes. isAnyTime means that

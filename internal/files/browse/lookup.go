@@ -16,7 +16,7 @@ type sighting struct {
 	Match
 	snapshot *snapshot
 	holder   *holder
-	movedTo  string // the present path, if it is missing only because it has moved; see summarize
+	movedTo  string // the last path, if it is missing because it has moved; see summarize
 }
 
 // inode identifies a stored file that several snapshots of one holder may share.

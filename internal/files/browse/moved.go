@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/files/filetree"
+	"btrmesh/internal/support/seq"
 )
 
 // A missing file has only moved if the present state has the same inode with the same data under a new name. Holders prove
@@ -52,9 +53,9 @@ func isInRecycleBin(name string) bool {
 	return false
 }
 
-// destinationsOf returns the present paths of the missing files that have only moved, by their former paths.
+// destinationsOf returns the last paths of the missing files that have moved, by their former paths.
 func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing []sighting) (map[string]string, error) {
-	files := slices.DeleteFunc(slices.Clone(missing), func(s sighting) bool { return s.Entry.IsDir() })
+	files := seq.Filter(missing, func(s sighting) bool { return !s.Entry.IsDir() })
 	if len(files) == 0 {
 		return nil, nil
 	}
@@ -62,13 +63,24 @@ func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing
 	if err != nil {
 		return nil, err
 	}
+	destinations := h.presentNames(ctx, present, files, arrived)
+	deleted := seq.Filter(files, func(s sighting) bool { return destinations[s.Entry.Path] == "" })
+	outsideBins := seq.Filter(deleted, func(s sighting) bool { return !isInRecycleBin(s.Entry.Path) })
+	maps.Copy(destinations, h.laterNames(ctx, deleted, slices.Concat(outsideBins, arrived)))
+	h.dropOldLinks(ctx, destinations, files)
+	followMoves(destinations)
+	return destinations, nil
+}
+
+// presentNames returns the paths that missing files have among the arrivals, by their former paths.
+func (h *history) presentNames(ctx context.Context, present *snapshot, files, arrived []sighting) map[string]string {
 	byKey := map[fileKey]string{}
 	looks := map[fileLook]bool{}
 	for _, s := range arrived {
 		byKey[keyOf(s.Match)] = s.Entry.Path
 		looks[lookOf(s.Match)] = true
 	}
-	files = slices.DeleteFunc(files, func(s sighting) bool { return !looks[lookOf(s.Match)] })
+	files = seq.Filter(files, func(s sighting) bool { return looks[lookOf(s.Match)] })
 
 	own := h.comparerOf(present)
 	known := map[*holder]map[fileKey]string{own: byKey}
@@ -81,8 +93,7 @@ func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing
 			destinations[s.Entry.Path] = to
 		}
 	}
-	h.dropOldLinks(ctx, destinations, files)
-	return destinations, nil
+	return destinations
 }
 
 // arrivals returns the files of the present state that look like a missing one, and whose names may be newer than that.
@@ -146,17 +157,13 @@ func (h *history) translate(ctx context.Context, byKey map[fileKey]string, from,
 
 // dropOldLinks removes the destinations that were hard links to their file before it went missing.
 func (h *history) dropOldLinks(ctx context.Context, destinations map[string]string, files []sighting) {
-	type source struct {
-		holder   *holder
-		snapshot *snapshot
-	}
-	linked := map[source]map[string]sighting{} // by destination
+	linked := map[snapshotCopy]map[string]sighting{} // by destination
 	for _, s := range files {
 		to, isMoved := destinations[s.Entry.Path]
 		if !isMoved || !s.Entry.Linked {
 			continue
 		}
-		at := source{s.holder, s.snapshot}
+		at := snapshotCopy{s.holder, s.snapshot}
 		if linked[at] == nil {
 			linked[at] = map[string]sighting{}
 		}

@@ -45,9 +45,15 @@ var moveCases = map[string]struct {
 		[]string{"mv album/a kept; mv album/b album/day2 inbox; rm -r album"},
 		"album/a>kept/a album/b>inbox/b album/day2>inbox/day2 album/empty",
 	},
-	"deleted after":  {[]string{"mv album Italy", "rm Italy/b"}, "Italy/b album/a>Italy/a album/b album/day2>Italy/day2 album/empty"},
-	"deleted before": {[]string{"rm album/b", "mv album Italy"}, "album/a>Italy/a album/b album/day2>Italy/day2 album/empty"},
-	"edited":         {[]string{"mv inbox/y kept", "echo more >>kept/y"}, "inbox/y"},
+	"deleted after":           {[]string{"mv album Italy", "rm Italy/b"}, "Italy/b album>Italy"},
+	"deleted after two moves": {[]string{"mv album Italy", "mv Italy Rome", "rm Rome/b"}, "Italy>Rome Rome/b album>Rome"},
+	"album deleted after":     {[]string{"mv album Italy", "rm -r Italy"}, "Italy album>Italy"},
+	"edited, then deleted":    {[]string{"mv inbox/y kept", "echo more >>kept/y", "rm kept/y"}, "inbox/y kept/y"},
+	"deleted and restored":    {[]string{"mv album Italy", "rm Italy/b", "cp -a ../s2/Italy/b Italy"}, "album>Italy"},
+	"links deleted in turn":   {[]string{"ln inbox/y kept/y", "rm inbox/y", "rm kept/y"}, "inbox/y kept/y"},
+	"emptied recycle bin":     {[]string{"mkdir .trash; mv inbox/y .trash", "rm .trash/y"}, ".trash/y inbox/y"},
+	"deleted before":          {[]string{"rm album/b", "mv album Italy"}, "album/a>Italy/a album/b album/day2>Italy/day2 album/empty"},
+	"edited":                  {[]string{"mv inbox/y kept", "echo more >>kept/y"}, "inbox/y"},
 	"edited in place, keeping size and time": {
 		[]string{"mv inbox/x inbox/y kept", `cd kept; for n in x y; do
 			touch -r $n t; echo two | dd of=$n conv=notrunc; touch -r t $n; done; rm t`},
