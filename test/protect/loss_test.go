@@ -54,6 +54,23 @@ func TestPreview_CallsAnUnpluggedDiskUnknown(t *testing.T) {
 	})
 }
 
+func TestPreview_OmitsSnapshotsThatHaveAlreadyExpired(t *testing.T) {
+	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
+		req := control.Protect{SetPolicy: meshtest.HourlyTo("usb")}
+		req.Set.KeepTarget = new("last=24,daily=7")
+		req.Dry = onlyPreview
+		for _, version := range []string{"1", "2", "3", "4", "5", "6"} {
+			a.Write("photos/raw", map[string]string{"version": version})
+			addVersions(a, version)
+			would, err := a.Protect(a.Ctx(), req)
+			a.Check(err)
+			if would.Prunes.MayDelete() {
+				t.Errorf("after version %s, the edit deletes nothing, but its preview is:\n%s", version, textOf(would.Plan))
+			}
+		}
+	})
+}
+
 func TestVaultRemove_NamesTheHistoryThatOnlyItHas(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		addVersions(a, "1", "2", "3")

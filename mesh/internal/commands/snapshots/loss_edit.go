@@ -65,7 +65,11 @@ func (svc *Service) Editing(ctx context.Context, edits []Edit) (loss.Account, er
 			at.Change = &loss.Change{Task: e.Task.Name, Before: e.Task.Settings, After: e.After, Kept: e.Kept, Wanted: e.Wanted}
 		}
 	}
-	s.applyRetention(ctx, seq.Filter(edits, Edit.changesRetention))
+	unedited, err := svc.newSurvey(nil)
+	if err != nil {
+		return loss.Account{}, err
+	}
+	s.applyRetention(ctx, seq.Filter(edits, Edit.changesRetention), unedited)
 	if err := s.applyThinning(ctx, seq.Filter(edits, Edit.changesThinning)); err != nil {
 		return loss.Account{}, err
 	}
@@ -84,8 +88,8 @@ func (s *survey) shelfOf(t state.Task) *shelf {
 	return h.at(s.Inventory.Task(t).Route())
 }
 
-// applyRetention marks the snapshots that the edited rules do not keep.
-func (s *survey) applyRetention(ctx context.Context, edits []Edit) {
+// applyRetention marks the snapshots that the edited rules do not keep. unedited has the present rules.
+func (s *survey) applyRetention(ctx context.Context, edits []Edit, unedited *survey) {
 	edits = seq.Filter(edits, func(e Edit) bool { return s.shelfOf(e.Task) != nil })
 	var edited []*history
 	for _, e := range edits {
@@ -104,7 +108,27 @@ func (s *survey) applyRetention(ctx context.Context, edits []Edit) {
 			at.MayLoseMore = at.IsUnread && e.mayShortenCopy()
 		}
 	}
+	unedited.unmarkExpired(ctx, seq.Filter(edited, func(h *history) bool { return h.local().isAffected() }))
 	s.releaseParts(ctx)
+}
+
+// unmarkExpired unmarks the local snapshots that the rules of s do not keep either, because an edit does not cause their
+// deletion. A part has one after most runs, as its task releases a snapshot one run later than the share around it.
+func (s *survey) unmarkExpired(ctx context.Context, edited []*history) {
+	var own []*history
+	for _, h := range edited {
+		own = append(own, s.historyOfTask(h.tasks[0]))
+	}
+	s.readLocal(ctx, own)
+	for i, h := range edited {
+		isExpired := map[string]bool{}
+		for j, p := range own[i].local().Points {
+			isExpired[p.Name] = len(own[i].local().keptBy[j]) == 0
+		}
+		for j, p := range h.local().Points {
+			h.local().Points[j].Goes = p.Goes && !isExpired[p.Name]
+		}
+	}
 }
 
 func (at *shelf) dropUnkept() {
