@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/vault/backend"
 	"btrmesh/mesh/control"
 	"btrmesh/test/internal/lab"
 )
@@ -33,5 +34,30 @@ func TestVault_DiskThatIsTooSmallForTheFirstCopy(t *testing.T) {
 		if text := result + refusal + status + warnings; strings.Contains(text, useless) {
 			t.Errorf("%s cannot help:\n%s", useless, text)
 		}
+	}
+}
+
+//test:full
+func TestVault_ReportsTrueFiguresAfterARun(t *testing.T) {
+	t.Parallel()
+	disk := lab.MountExt4(t, "64M")
+	a := lab.New(t, "nas-a").Nodes[0]
+	video := filepath.Join(a.Share("photos"), "video")
+	lab.WriteRandom(t, video, 6<<20)
+	a.Start()
+	a.Must("protect", "--to", disk, "--yes")
+	a.Must("sync")
+
+	lab.WriteRandom(t, video, 6<<20)
+	if result := a.Must("sync"); !strings.Contains(result, "6.0 MiB copied") {
+		t.Errorf("after 6 MiB were replaced, sync says:\n%s", result)
+	}
+	free, _, err := backend.SpaceAt(disk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	vaults := lab.Items[control.Vault](a, "vault", "list")
+	if shown := *vaults[0].FreeBytes; shown > free+1<<20 {
+		t.Errorf("the vault claims %d free bytes, but the disk has %d", shown, free)
 	}
 }

@@ -51,7 +51,7 @@ type Request struct {
 	Distrust bool // visit every file, and read the blobs that the index lacks; implied if the repository needs a check
 	Reread   bool // read every file
 
-	// Progress, if not nil, receives the number of bytes read so far.
+	// Progress, if not nil, receives the number of bytes read so far. A range that is read twice counts once.
 	Progress func(bytesRead int64)
 	// Matched, if not nil, receives the length of each range that was read and found to equal a stored blob.
 	Matched func(bytes int64)

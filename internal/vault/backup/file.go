@@ -138,6 +138,9 @@ func (f *fileWriter) stillApplies(ctx context.Context, span tree.Span, data inod
 		if err != nil {
 			return false, err
 		}
+		if !applies {
+			f.meter.missed += blob.Len()
+		}
 	}
 	f.misses++
 	if applies {

@@ -19,6 +19,7 @@ const readSize = 128 << 10
 // meter counts the bytes read from a snapshot, and holds the buffer for data that is only inspected.
 type meter struct {
 	bytes   int64
+	missed  int64             // of those, the ones that differed from a stored blob, and are read again to be saved
 	report  func(bytes int64) // may be nil
 	matched func(bytes int64) // see Request.Matched
 	scratch []byte
@@ -27,7 +28,7 @@ type meter struct {
 func (m *meter) add(bytes int64) {
 	m.bytes += bytes
 	if m.report != nil {
-		m.report(m.bytes)
+		m.report(m.bytes - m.missed)
 	}
 }
 

@@ -54,6 +54,11 @@ func (v *Vault) Store(ctx context.Context, u Upload) (stored receive.Received, e
 		stored = s.received()
 		return err
 	})
+	if err == nil && v.State().Location.IsDirectory() { // asking a server would delay every run
+		if err := v.measureSpace(ctx); err != nil {
+			v.set.Log.Debug("space not measured", "vault", v.name, "err", err)
+		}
+	}
 	return stored, err
 }
 
