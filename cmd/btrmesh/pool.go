@@ -113,13 +113,27 @@ func runShareList(s *session) error {
 	return list(s, control.RouteShares, control.Where{On: s.text(flagOn), All: s.has(flagAll)},
 		"No shares found. Create one: sudo btrfs subvolume create POOLPATH/NAME", titles[first:],
 		func(share control.Share) row {
-			targets := each(share.ReplicatesTo, func(t control.ShareTarget) string { return t.Appliance + " " + string(t.State) })
 			return row{share.Self && s.has(flagAll), []cell{
 				textCell(share.Appliance), textCell(share.Name), textCell(share.Pool), s.bytes(share.ReferencedBytes),
-				intCell(share.Snapshots),
-				textCell(strings.Join(targets, ", ")), durationCell(share.WorstLagSeconds),
+				intCell(share.Snapshots), s.targetsCell(share), durationCell(share.WorstLagSeconds),
 			}[first:]}
 		})
+}
+
+// targetsCell lists the targets of a share with their states. A terminal names the share's own disks and vaults.
+func (s *session) targetsCell(share control.Share) cell {
+	var appliances, places []string
+	for _, t := range share.ReplicatesTo {
+		place := t.Appliance
+		if t.Appliance == share.Appliance && t.Pool != "" {
+			place = s.places(t.Appliance + ":" + t.Pool)[0]
+		}
+		appliances = append(appliances, t.Appliance+" "+string(t.State))
+		places = append(places, place+" "+string(t.State))
+	}
+	c := textCell(strings.Join(appliances, ", "))
+	c.text = cmp.Or(strings.Join(places, ", "), c.text)
+	return c
 }
 
 // checkGrantee requires an appliance or --all-members.

@@ -177,7 +177,11 @@ func causeLines(st control.Status) []string {
 	}
 	lines := []string{""}
 	for _, c := range causes {
-		lines = append(lines, c.Level+": "+c.Text)
+		label := c.Level
+		if c.Expected {
+			label = "pending"
+		}
+		lines = append(lines, label+": "+c.Text)
 		lines = append(lines, each(c.Hints, func(hint string) string { return "  hint: " + hint })...)
 	}
 	return lines

@@ -125,3 +125,25 @@ func TestSummary_QualifiesSafeWhileThereAreProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestSummary_CallsARunningFirstCopyPending(t *testing.T) {
+	st := healthyMesh(2, 1, 3)
+	st.Causes = []control.Cause{{Level: control.Critical, Text: "a first copy is running.", Expected: true}}
+	s := &session{out: screen{terminal: true, width: 80}}
+	if text := s.summary(st); !strings.Contains(text, "\npending: a first copy is running.") {
+		t.Errorf("the summary is:\n%s", text)
+	}
+}
+
+func TestTargetsCell_NamesLocalPlacesOnlyOnATerminal(t *testing.T) {
+	s := &session{out: screen{terminal: true, width: 80}}
+	s.answeredBy(control.Head{Appliance: "nas-a"})
+	c := s.targetsCell(control.Share{Appliance: "nas-a", ReplicatesTo: []control.ShareTarget{
+		{Appliance: "nas-a", Pool: "vault/cloud", State: control.StateOK},
+		{Appliance: "nas-a", Pool: "usb", State: control.StateLate},
+		{Appliance: "nas-b", Pool: "tank", State: control.StateOK},
+	}})
+	if c.text != "cloud ok, nas-a:usb late, nas-b ok" || c.raw != "nas-a ok, nas-a late, nas-b ok" {
+		t.Errorf("the cell is %+v", c)
+	}
+}
