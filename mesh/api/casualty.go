@@ -36,8 +36,9 @@ func offerCasualties(o *control.ShareOperation, result revert.Changes) {
 		}
 		address := c.PoolName + ":" + c.Share
 		o.Offered = append(o.Offered, address)
-		o.Warnings = append(o.Warnings, fmt.Sprintf("the share %s also lost %d of %s, too few for an alarm. To roll it back too, run: ",
-			c.Share, c.Lost, control.Count(c.Files, "file"))+step.RollBack(address, c.Snapshot).String())
+		change := fmt.Sprintf("in the share %s, %d of %s were also deleted or rewritten, too few for an alarm",
+			c.Share, c.Lost, control.Count(c.Files, "file"))
+		o.Warnings = append(o.Warnings, change+". If that was not your work, run: "+step.RollBack(address, c.Snapshot).String())
 		if c.PinErr != nil {
 			o.Warnings = append(o.Warnings, "snapshot "+c.Snapshot+" of "+c.Share+" was not pinned: "+control.AsError(c.PinErr).Msg)
 		}

@@ -199,7 +199,7 @@ func TestIncident_PlanOffersSmallShare(t *testing.T) {
 		if len(offers) != 1 || !strings.HasSuffix(offers[0], "sudo btrmesh rollback tank:videos --to "+good) {
 			a.T.Fatalf("the plan offers %q, want snapshot %s of videos", offers, good)
 		}
-		a.Browse().WantText("/?do=rollback&state=alarm", "videos also lost 9 of 9 files")
+		a.Browse().WantText("/?do=rollback&state=alarm", "videos, 9 of 9 files were also deleted or rewritten")
 		a.Browse().WantText("/?do=rollback&state=alarm", "Roll back to it…")
 		a.RollBack("tank:videos", good)
 		a.WantExactly("videos", meshtest.NumberedFiles(0, 9, "good"))
