@@ -79,3 +79,15 @@ func TestStatus_NotesRulesThatKeepOneSnapshot(t *testing.T) {
 		want("task edit photos-nas-b --keep-target 1y", 1)
 	})
 }
+
+func TestProtect_NamesAnotherPolicyThatExcludesTheShare(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		a.AutoPools = true
+		a.AddDisks()
+		a.MustProtect(meshtest.HourlyTo("nas-a:usb1"))
+		a.MustEditPolicy(control.SetPolicy{Exclude: []string{"docs"}})
+		change, err := a.Protect(a.Ctx(), control.Protect{Names: []string{"docs"}})
+		a.Check(err)
+		wantWords(t, strings.Join(change.Caveats, "\n"), "use --policy everything")
+	})
+}

@@ -83,7 +83,8 @@ func (w wish) passedOver(chosen string) (others []state.Policy) {
 			return g.Policy == p.Name && model.MatchesShare(cleanPatterns(w.Exclude), g.Share.PoolName, g.Share.Name)
 		})
 		lacksSettings := (w.isForAll() || w.isCoveredBy(p)) && wouldChange(w.Set, p.Settings)
-		if p.Name != chosen && !p.Disabled && (copiesExcluded || lacksSettings) {
+		excludesRequested := len(w.remainingExclusions(p)) < len(p.Exclude)
+		if p.Name != chosen && !p.Disabled && (copiesExcluded || excludesRequested || lacksSettings) {
 			others = append(others, p)
 		}
 	}
