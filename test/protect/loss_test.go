@@ -96,7 +96,7 @@ func TestFullPlace_OffersNoDeletionThatIsNotEnough(t *testing.T) {
 	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
 		p.fill(4, 0)
 		p.replaceVideo("docs", 8)
-		failure := p.a.WantSyncFailure("The copies need a disk of at least 1.3 MiB; docs has grown the most.").Error.Text()
+		failure := p.a.WantSyncFailure("needs a larger disk, of at least 1.3 MiB; docs has the most to copy.").Error.Text()
 		time.Sleep(time.Minute)
 		for _, hint := range append(append(p.a.HintsWith(""), p.b.HintsWith("")...), failure) {
 			if strings.Contains(hint, "delete ") || strings.Contains(hint, "--keep") || strings.Contains(hint, "--when-full") {

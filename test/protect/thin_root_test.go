@@ -278,7 +278,7 @@ func TestThin_IsOfferedOnlyIfItMakesRoom(t *testing.T) {
 
 			lab.Fill(t, p.path(""), "film", 13*p.videoBytes)
 			_, diag, code := a.Run("sync")
-			if code == 0 || !strings.Contains(diag, "photos has grown the most") || strings.Contains(diag, "--when-full") {
+			if code == 0 || !strings.Contains(diag, "photos has the most to copy") || strings.Contains(diag, "--when-full") {
 				t.Fatalf("with a film that cannot fit, sync exits with %d:\n%s", code, diag)
 			}
 			lab.MustRun(t, "rm", p.path("film"))

@@ -65,12 +65,13 @@ func NoThinningDuringAlarm(full *control.Error) *control.Error {
 
 // NeedsLargerDisk adds the size of a pool that would take the waiting runs, and the share with the largest of them.
 func NeedsLargerDisk(full *control.Error, share string, bytes int64) *control.Error {
-	return withSentence(full, "The copies need a disk of at least %s; %s has grown the most.", control.Size(uint64(bytes)), share)
+	const sentence = "With all that it holds, the pool needs a larger disk, of at least %s; %s has the most to copy."
+	return withSentence(full, sentence, control.Size(uint64(bytes)), share)
 }
 
 // NeedsMoreRoom is like NeedsLargerDisk for a vault, which may share its storage with other files.
 func NeedsMoreRoom(full *control.Error, share string, missingBytes int64) *control.Error {
-	return withSentence(full, "The copies need about %s more room; %s has grown the most.", control.Size(uint64(missingBytes)), share)
+	return withSentence(full, "The copies need about %s more room; %s has the most to copy.", control.Size(uint64(missingBytes)), share)
 }
 
 // FirstCopyTooLarge rewords the error about a full place for a share that has no history there to shorten.
