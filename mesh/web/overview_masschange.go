@@ -167,7 +167,11 @@ func withLocalAnswers(card causeCard, self string, hasEarlier bool) []string {
 	}
 	hints := seq.Filter(card.Hints, func(hint string) bool { return remedy.Of(hint).Label != remedy.Routine })
 	isAcknowledgement := func(hint string) bool { return remedy.Of(hint).Label == remedy.Acknowledge }
-	if !slices.ContainsFunc(card.Alarms, func(a control.Alarm) bool { return a.Holder == self }) {
+	if slices.ContainsFunc(card.Alarms, func(a control.Alarm) bool { return a.Holder != self }) {
+		// The answer for one local replica would leave the card, because it does not accept the alarms of other appliances.
+		hints = slices.DeleteFunc(hints, func(hint string) bool { return strings.HasPrefix(hint, "sudo btrmesh replica acknowledge ") })
+	}
+	if !slices.ContainsFunc(hints, func(hint string) bool { return isAcknowledgement(hint) && remedy.Of(hint).On == "" }) {
 		var only []string
 		if hasEarlier {
 			only = alarmedShares(card.Alarms)

@@ -223,6 +223,22 @@ func TestWebMassChange_IsNeutralWithoutEvidence(t *testing.T) {
 }
 
 //test:full
+func TestWebMassChange_OneAnswerSufficesWithALocalPlace(t *testing.T) {
+	scans := letters("inbox/", 40)
+	withShares(t, map[string]map[string]string{"scans": scans}, func(a, _ *meshtest.Browser) {
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		syncAndSettle(a)
+		remove(a, "scans", scans)
+		syncAndSettle(a)
+		labels, links := warningCards(a, 1)[0].buttons()
+		a.Submit(a.OpenForm(links[slices.Index(labels, "This was me…")]))
+		time.Sleep(time.Minute)
+		warningCards(a, 0)
+	})
+}
+
+//test:full
 func TestWebMassChange_KeepsAnEarlierWarningApart(t *testing.T) {
 	shares := map[string]map[string]string{"scans": letters("", 40), "docs": letters("", 24), "notes": letters("", 4)}
 	withShares(t, shares, func(a, b *meshtest.Browser) {
