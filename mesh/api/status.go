@@ -134,7 +134,11 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		st.Protection = append(st.Protection, a.svc.View.Protection(p))
 	}
 	for _, d := range checked.Disks {
-		st.Disks = append(st.Disks, a.svc.View.Disk(d))
+		disk := a.svc.View.Disk(d)
+		disk.HasShares = slices.ContainsFunc(st.Protection, func(p control.Protection) bool {
+			return p.Appliance == disk.Appliance && p.Pool == disk.Pool
+		})
+		st.Disks = append(st.Disks, disk)
 	}
 	shares := a.sharesWith(ctx, st.Send)
 	st.Destinations = a.destinationsBeside(shares)

@@ -23,4 +23,5 @@ type Disk struct {
 	AsOf      time.Time `json:"as_of,omitzero"` // the time of its oldest copy; zero if it has none
 	DueAt     time.Time `json:"due_at"`         // by when it must have been updated again
 	Overdue   bool      `json:"overdue,omitempty"`
+	HasShares bool      `json:"has_shares,omitempty"` // it also has replicated shares of its own, so it must stay mounted
 }

@@ -11,6 +11,9 @@ func Disk(d control.Disk, now time.Time) string {
 	name := d.Appliance + ":" + d.Pool
 	switch d.State {
 	case control.DiskReady:
+		if d.HasShares {
+			return name + " was updated " + control.Ago(now.Sub(d.AsOf)) + "; it has shares of its own, so leave it mounted."
+		}
 		return name + " can be unmounted and unplugged; it was updated " + control.Ago(now.Sub(d.AsOf)) + "."
 	case control.DiskInUse:
 		return name + " is in use; leave it plugged in."

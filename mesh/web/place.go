@@ -38,7 +38,8 @@ type storagePlace struct {
 
 	Policies []string // that copy to it from this appliance, sorted
 
-	Held int64 // shares in a vault of another appliance
+	Held     int64 // shares in a vault of another appliance
+	HasDisks bool  // some pools of this appliance are places of their own
 }
 
 // IsAppliance reports whether the place is a member of the mesh.
@@ -52,6 +53,18 @@ func (p storagePlace) IsVault() bool { return p.Kind == vaultPlace }
 func (p storagePlace) SyncTarget() string {
 	if p.Disk.Pool == "" || p.Absent || p.Out == 0 {
 		return ""
+	}
+	return p.Host.Name + ":" + p.pool
+}
+
+// MissingDisk returns the value of control.ForgetPool.Pool for a disk that is unplugged from an appliance that is there.
+// It returns "" for other places.
+func (p storagePlace) MissingDisk() string {
+	switch {
+	case p.Kind != diskPlace || !p.Absent || p.Host.State != control.Online:
+		return ""
+	case p.Host.Self:
+		return p.pool
 	}
 	return p.Host.Name + ":" + p.pool
 }
@@ -93,6 +106,7 @@ func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 		}
 		places = append(places, vaultPlacesOf(a, st, vaults)...)
 		own := places[first:]
+		own[0].HasDisks = slices.ContainsFunc(own, func(p storagePlace) bool { return p.Kind == diskPlace })
 		find := func(pool string) *storagePlace {
 			return &own[max(0, slices.IndexFunc(own, func(p storagePlace) bool { return !p.IsAppliance() && p.pool == pool }))]
 		}
@@ -128,7 +142,7 @@ func withPoliciesOf(tasks []control.Task, policies []string) []string {
 	return policies
 }
 
-// disksIn returns the disks that may be away, and the local pools that only take copies of local shares.
+// disksIn returns the pools that only take copies: those that may be away, and the local ones for local shares.
 func disksIn(st control.Status) []control.Disk {
 	disks := slices.Clone(st.Disks)
 	known := map[poolName]bool{}
@@ -145,7 +159,7 @@ func disksIn(st control.Status) []control.Disk {
 			disks = append(disks, control.Disk{Appliance: t.Target, Pool: t.TargetPool})
 		}
 	}
-	return slices.DeleteFunc(disks, func(d control.Disk) bool { return model.IsVault(d.Pool) })
+	return slices.DeleteFunc(disks, func(d control.Disk) bool { return model.IsVault(d.Pool) || d.HasShares })
 }
 
 func appliancePlaceOf(a control.Appliance) storagePlace {

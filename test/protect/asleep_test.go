@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 	"btrmesh/state/task"
 )
 
@@ -166,5 +167,35 @@ func TestSleepingNAS_IsCalmBesideAVault(t *testing.T) {
 			return nil
 		})
 		m.A.Check(err)
+	})
+}
+
+func TestSleepingNAS_NeedsOnlyItsTimeAway(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		browser := a.Browse()
+		form := browser.OpenForm("/places?do=edit-policy&policy=everything")
+		form.Values.Set("away", "7d")
+		browser.Submit(form)
+		time.Sleep(time.Minute)
+		if disks := a.Overview().Disks; len(disks) != 1 || disks[0].Appliance != "nas-b" || disks[0].Pool != "tank" {
+			t.Errorf("these places may be away: %+v", disks)
+		}
+		browser.WantText("/places", "Its pools are listed below.")
+	})
+}
+
+func TestSleepingNAS_WithItsOwnSharesIsNoDisk(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.MustEditPolicy(sleepsFor(time.Hour))
+		b.NewShare("office", map[string]string{"letter": "first"})
+		meshtest.Allow(t, a, control.AllowPool{Appliance: "nas-b"})
+		b.Add("office", a, 60)
+		time.Sleep(2 * time.Minute)
+		page := meshtest.Text(t, a.Browse().Get("/places").Body.String())
+		text := page + strings.Join(say.Disks(a.Overview().Disks, time.Now()), " ")
+		wantWords(t, text, "All 2 places are connected", "leave it mounted")
+		if strings.Contains(text, "unplug") || strings.Contains(text, "no pool") {
+			t.Errorf("nas-b counts as a disk:\n%s", text)
+		}
 	})
 }

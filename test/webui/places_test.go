@@ -1,7 +1,9 @@
 package webui
 
 import (
+	"html"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +41,24 @@ func TestWeb_AddDisk(t *testing.T) {
 		r.A.Check(err)
 		page.Does("/places", "add-disk", url.Values{"pool": {"usb1"}, "away": {"2 days"}})
 		wantTargets(1, 2*24*3600)
+	})
+}
+
+func TestWeb_ForgetsADiskThatIsNotOverdue(t *testing.T) {
+	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
+		browser := r.A.Browse()
+		forget := regexp.MustCompile(`href="([^"]+)" aria-label="Forget the disk (\w+)"`)
+		links := forget.FindAllStringSubmatch(browser.Get("/places").Body.String(), -1)
+		if len(links) != 1 || links[0][2] != "usb2" {
+			t.Fatalf("the page offers to forget %q, want only the absent disk", links)
+		}
+		form := browser.OpenForm(html.UnescapeString(links[0][1]))
+		form.Values.Set("typed", "usb2")
+		browser.Submit(form)
+		time.Sleep(time.Minute)
+		if disks := r.A.Overview().Disks; len(disks) != 1 || disks[0].Pool != "usb1" {
+			t.Errorf("the disks are %+v, want only usb1", disks)
+		}
 	})
 }
 

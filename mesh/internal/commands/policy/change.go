@@ -112,6 +112,9 @@ func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, er
 		return Change{}, err
 	}
 	defer done()
+	if p, err := r.find(req.Name); err == nil { // edit reports a missing policy
+		req = withPresentPool(req, p, r.tasksOf(p.Name))
+	}
 	return svc.edit(ctx, r, req, dry)
 }
 

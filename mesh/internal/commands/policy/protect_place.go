@@ -127,3 +127,26 @@ func withPools(req Request, all []state.Task) []state.PolicyTarget {
 	}
 	return targets
 }
+
+// withPresentPool returns an edit of p that names the pool in use, if it sets a time away, which needs that name, and chooses no
+// other places. With several pools it stays as it is, because they would take turns instead of each getting a copy.
+func withPresentPool(req Request, p state.Policy, own []state.Task) Request {
+	setsAway := req.Set.AwaySeconds != nil && *req.Set.AwaySeconds > 0
+	repeatsCopies := len(p.Targets) == 0 && req.Copies == p.Copies // as a form does
+	choosesPlaces := len(req.Targets) > 0 || (req.Copies > 0 && !repeatsCopies)
+	if !setsAway || choosesPlaces || namesPools(p) {
+		req.Targets = withPools(req, own)
+		return req
+	}
+	var used []state.PolicyTarget
+	for _, t := range own {
+		if t.Phase != task.Archived {
+			used = appendNew(used, []state.PolicyTarget{{Appliance: t.Target, Pool: t.TargetPool}})
+		}
+	}
+	if len(used) == 1 && p.Copies == 1 {
+		req.Targets = used
+		req.Copies = 0
+	}
+	return req
+}

@@ -128,8 +128,7 @@ func checkRequest(req Request) error {
 func checkTargets(p state.Policy) error {
 	const example = "for example: sudo btrmesh protect --to APPLIANCE:usb1 --to APPLIANCE:usb2 --away 14d"
 	rotates := p.Settings.MayBeAway()
-	lacksPool := func(t state.PolicyTarget) bool { return t.Pool == "" }
-	if rotates && (len(p.Targets) == 0 || slices.ContainsFunc(p.Targets, lacksPool)) {
+	if rotates && !namesPools(p) {
 		return control.Usage("--away needs each disk to be named with --to APPLIANCE:POOL.").Hint(example)
 	}
 	if len(p.Targets) == 0 {
@@ -150,6 +149,11 @@ func checkTargets(p state.Policy) error {
 		}
 	}
 	return nil
+}
+
+// namesPools reports whether p names its targets, each with its pool.
+func namesPools(p state.Policy) bool {
+	return len(p.Targets) > 0 && !slices.ContainsFunc(p.Targets, func(t state.PolicyTarget) bool { return t.Pool == "" })
 }
 
 func cleanPatterns(patterns []string) (clean []string) {
