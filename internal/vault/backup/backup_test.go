@@ -161,7 +161,7 @@ func TestWrite_Increments(t *testing.T) {
 		f.check(f.pool.CreateShare("photos/c/nested/deeper"))
 		var reported int64
 		second, result := f.store(backup.Request{Parent: first, Progress: func(bytes int64) { reported = bytes }})
-		if result.ReadBytes > 6 || reported != result.ReadBytes {
+		if result.ReadBytes > 6 || reported != int64(len("two")) {
 			t.Errorf("read %d bytes and reported %d, want only the edited file", result.ReadBytes, reported)
 		}
 		f.wantRestores(first)
