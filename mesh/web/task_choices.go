@@ -44,8 +44,13 @@ var usualChoices = map[string][]option{
 var (
 	usualIntervals = []option{{"5m", "Every 5 minutes"}, {"15m", "Every 15 minutes"}, {"1h", "Every hour"}, {"1d", "Every day"}}
 	usualHistories = []option{
-		{"1w", "1 week"}, {"1mo", "1 month"}, {"2mo", "2 months"}, {setting.Defaults(false).KeepTarget, "4 months"},
-		{"1y", "1 year"}, {"2y", "2 years"}, {"5y", "5 years"},
+		{"1w", "1 week"},
+		{"1mo", "1 month"},
+		{"2mo", "2 months"},
+		{setting.Defaults(false).KeepTarget, "4 months"},
+		{"1y", "1 year"},
+		{"2y", "2 years"},
+		{"5y", "5 years"},
 	}
 )
 

@@ -65,12 +65,14 @@ func (p *packer) add(e format.Entry, sealed []byte) format.Entry {
 }
 
 // spareBodies holds buffers of packSize bytes. All Writers share it, because a spare for each would mostly lie idle.
-var spareBodies = sync.Pool{New: func() any { return new([packSize]byte) }}
+var spareBodies sync.Pool
 
 // newBody returns an empty buffer with a capacity of room bytes.
 func newBody(room int64) []byte {
 	if room == packSize {
-		return spareBodies.Get().(*[packSize]byte)[:0]
+		if spare, exists := spareBodies.Get().(*[packSize]byte); exists {
+			return spare[:0]
+		}
 	}
 	return make([]byte, 0, room)
 }
