@@ -301,7 +301,7 @@ func TestRollback_BeforeAlarmOffersSmallShare(t *testing.T) {
 	inPool(`for file in photos/{1..40} videos/{1..9}; do echo encrypted >$file.locked; rm $file; done`)
 	a.Must("sync")
 	plan := a.Must("rollback", "--before-alarm", "--dry-run")
-	_, hint, isOffered := strings.Cut(plan, "too, run: sudo btrmesh ")
+	_, hint, isOffered := strings.Cut(plan, "not your work, run: sudo btrmesh ")
 	if !isOffered {
 		t.Fatalf("the plan does not offer videos:\n%s", plan)
 	}
