@@ -3,9 +3,10 @@ package readahead
 import "golang.org/x/sys/unix"
 
 // A client of the same disk waits behind the requests that are in flight. They are limited to two strides, each of which takes
-// a spinning disk a fraction of a second. A small request may need a seek, so it counts as minCost.
+// a spinning disk a fraction of a second, because three runs may share it. A small request may need a seek, so it
+// counts as minCost.
 const (
-	strideBytes = 8 << 20
+	strideBytes = 4 << 20
 	minCost     = 128 << 10
 )
 
