@@ -18,11 +18,13 @@ const (
 )
 
 // Codec compresses and encrypts blobs and files. It is safe for concurrent use, and starts no goroutine.
-// It keeps a few megabytes for each concurrent caller, so drop it when the work is done.
+// It needs a few megabytes for each concurrent caller.
 type Codec struct {
-	key      *Key
-	encoders freeList[*encoder]
-	decoders freeList[*zstd.Decoder]
+	key *Key
+
+	// A sync.Pool keeps each value on one CPU. An encoder that moves between CPUs takes twice as long for a small blob.
+	encoders sync.Pool // of *encoder
+	decoders sync.Pool // of *zstd.Decoder
 }
 
 type encoder struct {
@@ -138,7 +140,7 @@ func (c *Codec) decompressFile(frame []byte, limit int) ([]byte, error) {
 
 // decompress decodes frame into the capacity of dst, and fails if that is too small.
 func (c *Codec) decompress(frame, dst []byte) ([]byte, error) {
-	decoder, found := c.decoders.take()
+	decoder, found := c.decoders.Get().(*zstd.Decoder)
 	if !found {
 		var err error
 		decoder, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true),
@@ -147,7 +149,7 @@ func (c *Codec) decompress(frame, dst []byte) ([]byte, error) {
 			return nil, fmt.Errorf("set up decompression: %w", err)
 		}
 	}
-	defer c.decoders.put(decoder)
+	defer c.decoders.Put(decoder)
 	plaintext, err := decoder.DecodeAll(frame, dst)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
@@ -156,7 +158,7 @@ func (c *Codec) decompress(frame, dst []byte) ([]byte, error) {
 }
 
 func (c *Codec) encoder() (*encoder, error) {
-	if e, found := c.encoders.take(); found {
+	if e, found := c.encoders.Get().(*encoder); found {
 		return e, nil
 	}
 	// The MAC and the hash make a checksum redundant.
@@ -171,28 +173,5 @@ func (c *Codec) release(e *encoder) {
 	if cap(e.scratch) > maxScratch {
 		e.scratch = nil
 	}
-	c.encoders.put(e)
-}
-
-// freeList holds idle values for reuse.
-type freeList[T any] struct {
-	mu   sync.Mutex
-	idle []T
-}
-
-func (l *freeList[T]) take() (value T, found bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.idle) == 0 {
-		return value, false
-	}
-	value = l.idle[len(l.idle)-1]
-	l.idle = l.idle[:len(l.idle)-1]
-	return value, true
-}
-
-func (l *freeList[T]) put(value T) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.idle = append(l.idle, value)
+	c.encoders.Put(e)
 }
