@@ -12,6 +12,8 @@ description: |
   whether each has a current copy. Needs Linux 6.1 or newer with btrfs.
 license: Apache-2.0
 recommends: [btrfs-progs]
+deb: {compression: xz}
+rpm: {compression: xz}
 
 contents:
   - {src: "${FILES}/btrmesh", dst: /usr/bin/btrmesh, expand: true, file_info: {mode: 0755}}

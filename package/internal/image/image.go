@@ -60,7 +60,10 @@ type manifest struct {
 
 func (img image) write(w io.Writer, binary []byte) error {
 	var layer bytes.Buffer
-	compressor := gzip.NewWriter(&layer) // podman 4.3 fails to load an archive that is compressed as a whole
+	compressor, err := gzip.NewWriterLevel(&layer, gzip.BestCompression) // podman 4.3 fails to load an archive that is compressed as a whole
+	if err != nil {
+		return err
+	}
 	digest := sha256.New()
 	if err := img.writeTar(io.MultiWriter(compressor, digest), rootFiles(binary)); err != nil {
 		return err
