@@ -16,6 +16,21 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
+// shortTempDir is like t.TempDir, but leaves room for the sockets of daemons, whose paths are limited to 107 bytes.
+func shortTempDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "") //nolint:usetesting // t.TempDir contains the name of the test
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
+}
+
 // wantNothingLeft checks that no mount, loop device or file remains in dir, and that process pid
 // left no namespace behind.
 func wantNothingLeft(t *testing.T, dir string, pid int) {
@@ -79,7 +94,7 @@ func TestDisks_CleansUp(t *testing.T) {
 // wantRows runs a benchmark and checks that it prints the rows and cleans up.
 func wantRows(t *testing.T, line string, rows ...string) {
 	t.Helper()
-	dir := t.TempDir()
+	dir := shortTempDir(t)
 	var out, errs strings.Builder
 	if code := run(append(strings.Fields(line), "-dir", dir), &out, &errs); code != 0 {
 		t.Fatalf("%s: exit code %d: %s", line, code, errs.String())
@@ -105,7 +120,7 @@ func TestRun_CleansUpAfterInterrupt(t *testing.T) {
 // interrupt sends SIGINT to a benchmark during its second run and checks that it cleans up.
 func interrupt(t *testing.T, program string, line ...string) {
 	t.Helper()
-	dir := t.TempDir()
+	dir := shortTempDir(t)
 	cmd := exec.CommandContext(t.Context(), program,
 		append(line, "-runs", "1000", "-only", "small", "-scale", "0.01", "-dir", dir)...)
 	messages, err := cmd.StderrPipe()
