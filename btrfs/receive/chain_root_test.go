@@ -107,10 +107,13 @@ func (c *lineage) grow(t *testing.T) {
 	must(t, btrfstest.Mutate(c.dir(), c.rng.Uint64(), 20+c.rng.IntN(100)))
 	snap := c.snapshot(t)
 	want := digest(t, c.at(snap))
-	plain := c.send(t, formatPlain, snap, c.parent)
 	for _, w := range c.variants {
 		stream := c.send(t, w.f, snap, c.parent)
-		links := w.byProgs(t, snap, plain)
+		uncompressed := stream // of the same version, because the kernel may clone a range in only one of them
+		if w.f.compressed {
+			uncompressed = c.send(t, formatPlain, snap, c.parent)
+		}
+		links := w.byProgs(t, snap, uncompressed)
 		whole := w.whole.receiveStream(t, w.whole.spec(snap, c.parent), stream)
 		c.compare(t, want, links, w.whole, whole)
 		w.cut.cut(t, w.f, snap, c.parent, c.rng)
