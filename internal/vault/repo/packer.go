@@ -108,10 +108,11 @@ type placement struct {
 	pack  *outgoingPack
 }
 
-// outgoingPack is a pack of a Writer. unindexed.mu guards changes to its fields.
+// outgoingPack is a pack of a Writer. unindexed.mu guards changes to its packer and id.
 type outgoingPack struct {
 	packer
 	id       format.ID     // zero until the pack is stored; then the body is gone
+	transit  transit       // set before the upload begins
 	uploaded chan struct{} // closed when the upload has ended, even if it failed
 }
 

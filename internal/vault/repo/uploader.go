@@ -34,6 +34,7 @@ type uploader struct {
 	hasBegun bool            // a pack has been sent; guarded likewise
 
 	window     *semaphore.Weighted // of maxUnindexedBytes
+	paced      transit             // for the packs that the Writer's own limit slows down
 	deliveries deliveries
 
 	turn     turn          // for the fields below
@@ -45,6 +46,7 @@ type uploader struct {
 func newUploader(s *Reader) *uploader {
 	return &uploader{
 		session: s, queue: make(chan *outgoingPack), window: semaphore.NewWeighted(maxUnindexedBytes), turn: newTurn(),
+		paced: make(transit, pacedUploads),
 	}
 }
 
@@ -83,7 +85,7 @@ func (u *uploader) serve(ctx context.Context) {
 		select {
 		case pack := <-u.queue:
 			stored, err := u.upload(ctx, pack)
-			u.session.repo.transit.leave(&pack.packer)
+			pack.transit.leave()
 			if err != nil {
 				u.finish(ctx, pack, err)
 				continue
@@ -107,14 +109,14 @@ func newOutgoingPack(ctx context.Context, kind format.BlobType) *outgoingPack {
 }
 
 func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
-	transit := u.session.repo.transit
-	if isLarge(&pack.packer) {
-		if err := offer(ctx, u, transit, struct{}{}); err != nil {
+	pack.transit = u.transitOf(ctx, &pack.packer)
+	if pack.transit != nil {
+		if err := offer(ctx, u, pack.transit, struct{}{}); err != nil {
 			return err
 		}
 	}
 	if err := offer(ctx, u, u.queue, pack); err != nil {
-		transit.leave(&pack.packer)
+		pack.transit.leave()
 		return err
 	}
 	u.hasBegun = true
@@ -131,18 +133,6 @@ func offer[T any](ctx context.Context, u *uploader, to chan<- T, value T) error 
 		return context.Cause(ctx)
 	case <-u.session.done:
 		return u.stopped()
-	}
-}
-
-// transit has an element for each large pack that any Writer of a repository is uploading. They share one disk or link, so
-// further uploads would only take memory.
-type transit chan struct{}
-
-func isLarge(p *packer) bool { return p.size > smallBuffer }
-
-func (t transit) leave(p *packer) {
-	if isLarge(p) {
-		<-t
 	}
 }
 
