@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"reflect"
 
 	"github.com/fxamacker/cbor/v2"
 )
@@ -70,6 +71,9 @@ func (c codec) decode(value []byte, v any) error {
 		return fmt.Errorf("value version %d, this release supports %d", value[0], valueVersion)
 	}
 	if err := c.dec.Unmarshal(value[1:], v); err != nil {
+		return err
+	}
+	if err := checkTimes(reflect.ValueOf(v)); err != nil {
 		return err
 	}
 	return unpackValue(v)

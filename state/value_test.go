@@ -58,6 +58,29 @@ func TestDecode_IgnoresUnknownFields(t *testing.T) {
 	})
 }
 
+func TestDecode_RejectsTimeThatCannotBeWritten(t *testing.T) {
+	c, err := newCodec()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const created, clockStepsBack = 6, 46 // fields of Appliance
+	for name, fields := range map[string]map[int]any{
+		"seconds":          {created: int64(1) << 50},
+		"negative seconds": {created: -int64(1) << 50},
+		"zone":             {created: "9999-12-31T23:59:59-01:00"},
+		"in a list":        {clockStepsBack: []map[int]int64{{1: 1 << 50}}},
+	} {
+		body, err := cbor.Marshal(fields)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = c.decode(append([]byte{valueVersion}, body...), &Appliance{})
+		if err == nil || !strings.Contains(err.Error(), "outside the years 0 to 9999") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
 func TestCodec_RejectsLargeValue(t *testing.T) {
 	s := memory(t)
 	err := s.Update(func(tx *Tx) error {
