@@ -36,13 +36,13 @@ func BenchmarkGatewayPath(b *testing.B) {
 	}
 	b.Cleanup(func() { _ = line.Close() })
 	lab.MustRun(b, "ip", "-n", source.Namespace, "route", "replace", "default", "dev", "eth0")
-	if err := line.Set(shaper.Profile{Rate: 100e6, Delay: 25 * time.Millisecond}); err != nil {
-		b.Fatal(err)
-	}
 	server, target := n.AddGateway(), n.AddServer("nas-b")
 	source.Start()
 	target.Start()
-	lab.PairThrough(server, source, target)
+	lab.PairThrough(server, source, target) // before the delay, or the invite would reach the target sooner than the gateway
+	if err := line.Set(shaper.Profile{Rate: 100e6, Delay: 25 * time.Millisecond}); err != nil {
+		b.Fatal(err)
+	}
 	n.WaitForPath(control.PathDirect, source, target)
 	task, share := source.Replicates("photos", target)
 
