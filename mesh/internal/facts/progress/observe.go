@@ -53,6 +53,11 @@ func transferOf(run *runs.Run) transfer {
 	rec := run.Record()
 	t := storedTransfer(rec)
 	t.moved = traffic{data: max(t.done-rec.ResumedBytes-run.ReusedBytes.Load(), 0), wire: rec.DataBytes}
+	// A member applies only whole chunks, so the first seconds on a slow line would seem slower still. Its wire bytes are a
+	// lower bound for the data, unlike those of a vault, which include trees.
+	if rec.Lanes > 0 {
+		t.moved.data = max(t.moved.data, t.moved.wire)
+	}
 	return t
 }
 
