@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"btrmesh/internal/support/throttle"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
 )
@@ -17,6 +16,7 @@ const (
 	smallBuffer  = 1 << 20 // a pack that outgrows this gets its full size at once
 
 	// Below slowRate bytes per second, smaller packs keep each request short, and an interruption wastes less time.
+	// A Writer with a limit of its own uses them too, because no transit bounds the memory of its waiting packs.
 	slowRate     = 2 << 20
 	slowPackSize = 4 << 20
 )
@@ -24,16 +24,15 @@ const (
 // packer assembles one pack.
 type packer struct {
 	kind    format.BlobType
-	isSlow  bool // see slowRate
+	isSlow  bool // see isSlowedDown
 	body    []byte
 	entries []format.Entry
 	size    int64 // of the blobs and their header entries
 }
 
 // newPacker returns an empty pack whose size suits the bandwidth limits of ctx.
-func newPacker(ctx context.Context, kind format.BlobType) packer {
-	limit := throttle.Of(ctx).Lowest()
-	return packer{kind: kind, isSlow: limit > 0 && limit < slowRate}
+func (r *Repository) newPacker(ctx context.Context, kind format.BlobType) packer {
+	return packer{kind: kind, isSlow: r.isSlowedDown(ctx)}
 }
 
 func (p *packer) limit() int64 {
@@ -108,11 +107,10 @@ type placement struct {
 	pack  *outgoingPack
 }
 
-// outgoingPack is a pack of a Writer. unindexed.mu guards changes to its packer and id.
+// outgoingPack is a pack of a Writer. unindexed.mu guards changes to its fields.
 type outgoingPack struct {
 	packer
 	id       format.ID     // zero until the pack is stored; then the body is gone
-	transit  transit       // set before the upload begins
 	uploaded chan struct{} // closed when the upload has ended, even if it failed
 }
 

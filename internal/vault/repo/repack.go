@@ -87,13 +87,14 @@ func usedBytes(packs []packUsage) (total int64) {
 // copyBatch stores and indexes new packs, and returns the old ones that are now dispensable and those that are not.
 // After backend.ErrFull it has stored nothing.
 func (r *repacker) copyBatch(ctx context.Context, batch []packUsage, tight bool) (good, bad []packUsage, err error) {
+	repo := r.editor.session.repo
 	if tight {
-		if err := r.editor.session.repo.shrinkReserve(ctx); err != nil {
+		if err := repo.shrinkReserve(ctx); err != nil {
 			return nil, nil, err
 		}
 	}
 	r.saved = nil
-	r.open = [2]packer{newPacker(ctx, format.DataBlob), newPacker(ctx, format.TreeBlob)}
+	r.open = [2]packer{repo.newPacker(ctx, format.DataBlob), repo.newPacker(ctx, format.TreeBlob)}
 	next := 0
 	err = r.view.eachPack(ctx, packIDs(batch), r.wanted, func(pack format.Pack) error {
 		old := batch[next]

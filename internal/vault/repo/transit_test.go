@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/support/throttle"
+	"btrmesh/internal/vault/backend"
 )
 
 func TestWrite_DoesNotWaitForTheLimitOfAnotherWriter(t *testing.T) {
@@ -35,6 +36,40 @@ func TestWrite_DoesNotWaitForTheLimitOfAnotherWriter(t *testing.T) {
 				time.Sleep(startDelay)
 				write(fileBytes+2*files, limit)
 				slow.Wait()
+			})
+		})
+	}
+}
+
+func TestWrite_UsesSmallPacksOutsideTheTransit(t *testing.T) {
+	const files, fileBytes, highLimit = 40, 1 << 20, 5 * slowRate
+	for name, c := range map[string]struct {
+		sharedLimit, ownLimit int64
+		wantSmall             bool
+	}{
+		"no limit":            {},
+		"high shared limit":   {sharedLimit: highLimit},
+		"own limit is higher": {sharedLimit: highLimit, ownLimit: 2 * highLimit},
+		"low shared limit":    {sharedLimit: slowRate / 2, wantSmall: true},
+		"only an own limit":   {ownLimit: highLimit, wantSmall: true},
+		"own limit is lower":  {sharedLimit: 2 * highLimit, ownLimit: highLimit, wantSmall: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := inMemory(t)
+				f.options.Limit = throttle.New(c.sharedLimit)
+				f.restart()
+				f.must(f.Write(throttle.With(t.Context(), throttle.New(c.ownLimit)), func(ctx context.Context, w *Writer) error {
+					_, err := writeSnapshot(ctx, w, seeds(fileBytes, fileBytes+2*files, 2))
+					return err
+				}))
+				var largest int
+				for _, pack := range f.memory.Handles(backend.Pack) {
+					largest = max(largest, len(f.memory.Get(pack)))
+				}
+				if areSmall := largest <= slowPackSize; areSmall != c.wantSmall {
+					t.Errorf("the largest pack has %d bytes; want small packs: %t", largest, c.wantSmall)
+				}
 			})
 		})
 	}

@@ -34,7 +34,6 @@ type uploader struct {
 	hasBegun bool            // a pack has been sent; guarded likewise
 
 	window     *semaphore.Weighted // of maxUnindexedBytes
-	paced      transit             // for the packs that the Writer's own limit slows down
 	deliveries deliveries
 
 	turn     turn          // for the fields below
@@ -46,7 +45,6 @@ type uploader struct {
 func newUploader(s *Reader) *uploader {
 	return &uploader{
 		session: s, queue: make(chan *outgoingPack), window: semaphore.NewWeighted(maxUnindexedBytes), turn: newTurn(),
-		paced: make(transit, pacedUploads),
 	}
 }
 
@@ -85,7 +83,7 @@ func (u *uploader) serve(ctx context.Context) {
 		select {
 		case pack := <-u.queue:
 			stored, err := u.upload(ctx, pack)
-			pack.transit.leave()
+			u.session.repo.transit.leave(&pack.packer)
 			if err != nil {
 				u.finish(ctx, pack, err)
 				continue
@@ -104,19 +102,19 @@ func (u *uploader) finish(ctx context.Context, pack *outgoingPack, err error) {
 	close(pack.uploaded)
 }
 
-func newOutgoingPack(ctx context.Context, kind format.BlobType) *outgoingPack {
-	return &outgoingPack{packer: newPacker(ctx, kind), uploaded: make(chan struct{})}
+func (u *uploader) newPack(ctx context.Context, kind format.BlobType) *outgoingPack {
+	return &outgoingPack{packer: u.session.repo.newPacker(ctx, kind), uploaded: make(chan struct{})}
 }
 
 func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
-	pack.transit = u.transitOf(ctx, &pack.packer)
-	if pack.transit != nil {
-		if err := offer(ctx, u, pack.transit, struct{}{}); err != nil {
+	transit := u.session.repo.transit
+	if pack.needsTransit() {
+		if err := offer(ctx, u, transit, struct{}{}); err != nil {
 			return err
 		}
 	}
 	if err := offer(ctx, u, u.queue, pack); err != nil {
-		pack.transit.leave()
+		transit.leave(&pack.packer)
 		return err
 	}
 	u.hasBegun = true

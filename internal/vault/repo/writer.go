@@ -135,7 +135,7 @@ func (w *Writer) place(ctx context.Context, entry format.Entry, sealed []byte) e
 		}
 	}
 	if w.open[slot] == nil {
-		w.open[slot] = newOutgoingPack(ctx, entry.Type)
+		w.open[slot] = w.uploader.newPack(ctx, entry.Type)
 	}
 	w.unindexed.add(w.open[slot], entry, sealed)
 	w.newBlobs.Add(1)
