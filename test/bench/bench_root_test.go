@@ -88,7 +88,7 @@ func TestPictures_CleansUp(t *testing.T) {
 
 //test:long
 func TestDisks_CleansUp(t *testing.T) {
-	wantRows(t, "disks -runs 1 -scale 0.01 -only household", " of restic", " of scrub", " of one after the other", "longest read")
+	wantRows(t, "disks -runs 1 -scale 0.01 -only household", " of restic", " of scrub", " of one after the other", "longest read", "--bwlimit")
 }
 
 // wantRows runs a benchmark and checks that it prints the rows and cleans up.

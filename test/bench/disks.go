@@ -101,6 +101,7 @@ func (costs diskCosts) print(t *table, name string) {
 		{verifyJob, []string{scrubJob}, "scrub"},
 		{bothFirst, []string{nasFirst, vaultFirst}, "one after the other"},
 		{twoVaultsFirst, []string{vaultFirst, vaultFirst}, "one after the other"},
+		{job: limitedFirst},
 		{job: vaultFirst + withViewer},
 		{job: nasFirst + withViewer},
 		{job: verifyJob + withViewer},

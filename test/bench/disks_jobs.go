@@ -17,6 +17,9 @@ const (
 	verifyJob       = "verify --deep"
 	bothFirst       = "NAS and vault at once"
 	twoVaultsFirst  = "two vaults at once"
+	limitedFirst    = "two vaults, --bwlimit " + runLimit
+
+	runLimit = "10M"
 
 	withViewer = ", viewer"
 )
@@ -34,6 +37,7 @@ func diskCases() []diskCase {
 		{run: (*diskRig).copyToNAS},
 		{run: (*diskRig).copyToBoth},
 		{run: (*diskRig).copyToTwoVaults},
+		{run: (*diskRig).copyWithLimit},
 		{(*diskRig).copyToVault, true},
 		{(*diskRig).copyToNAS, true},
 		{(*diskRig).copyToBoth, true},
@@ -84,18 +88,35 @@ func (r *diskRig) copyToBoth(ctx context.Context) error {
 	return r.measure(ctx, bothFirst, func() error { return r.protect(ctx, r.holder.name, "usb") })
 }
 
-// copyToTwoVaults takes the most memory. The second vault borrows the disk of the second NAS.
+// copyToTwoVaults takes the most memory.
 func (r *diskRig) copyToTwoVaults(ctx context.Context) error {
-	if err := r.owner.run(ctx, "vault", "add", "second", filepath.Join(r.backup.dir, ownVault), "--key-file", r.path("second-key")); err != nil {
+	if err := r.addSecondVault(ctx); err != nil {
 		return err
 	}
 	return r.measure(ctx, twoVaultsFirst, func() error { return r.protect(ctx, "usb", "second") })
 }
 
+// copyWithLimit reads faster than it may write, so every run keeps its buffers full.
+func (r *diskRig) copyWithLimit(ctx context.Context) error {
+	if err := r.addSecondVault(ctx); err != nil {
+		return err
+	}
+	return r.measure(ctx, limitedFirst, func() error { return r.protectWith(ctx, []string{"--bwlimit", runLimit}, "usb", "second") })
+}
+
+// addSecondVault borrows the disk of the second NAS.
+func (r *diskRig) addSecondVault(ctx context.Context) error {
+	return r.owner.run(ctx, "vault", "add", "second", filepath.Join(r.backup.dir, ownVault), "--key-file", r.path("second-key"))
+}
+
 // protect makes the first copies in some places. sync fails unless each place has every share.
 func (r *diskRig) protect(ctx context.Context, places ...string) error {
+	return r.protectWith(ctx, nil, places...)
+}
+
+func (r *diskRig) protectWith(ctx context.Context, flags []string, places ...string) error {
 	for _, place := range places {
-		if err := r.owner.run(ctx, "protect", "--to", place, "--every", "1d", "--yes"); err != nil {
+		if err := r.owner.run(ctx, append([]string{"protect", "--to", place, "--every", "1d", "--yes"}, flags...)...); err != nil {
 			return err
 		}
 	}
