@@ -47,9 +47,11 @@ func FindKeys(store *state.Store, now time.Time, paths ...string) (Keys, error) 
 
 // merge adds the current places to the stored ones, and dates those that the state directory has left.
 func (keys Keys) merge(stored []state.KeyPlace, now time.Time) []state.KeyPlace {
+	// The times of snapshots are rounded down to seconds, and the first one may follow the daemon's start at once.
+	beforeStart := now.Truncate(time.Second).Add(-time.Nanosecond)
 	for i, place := range stored {
 		if len(place.Paths) > 0 && place.LeftAt.IsZero() {
-			stored[i].LeftAt = now
+			stored[i].LeftAt = beforeStart
 		}
 	}
 	for _, found := range keys.current {
