@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/machine/mkfs"
+	"btrmesh/test/support/btrfstest"
 )
 
 // raidPool mounts a pool on sparse disks with the given sizes in GiB.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/files/scramble"
+	"btrmesh/internal/scramble"
 )
 
 // SampleChanges compares two snapshots like [Pool.CountChanges], and examines some of the lost files for signs of encryption.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // estimateError returns the error of the estimate as a percentage of the actual stream size.

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/test/support/btrfstest"
 )
 
 func TestFreeze_RequiresNoWriters(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/test/support/btrfstest"
 )
 
 // mixedSnapshot snapshots a new share with all file types, many shared extents and partly

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 func TestOpenInode_WaitsForAFileThatIsBeingCreated(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // BenchmarkOccupancy measures a share of small files with 50 snapshots, with the time budget of the daemon.

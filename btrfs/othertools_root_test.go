@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 func TestShares_IgnoreSnapshotsOfOtherTools(t *testing.T) {

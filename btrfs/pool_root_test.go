@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/image"
+	"btrmesh/test/support/btrfstest"
 )
 
 // newPool mounts a fresh image for one test.

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/snapshot/inodes"
-	"btrmesh/internal/snapshot/readahead"
+	"btrmesh/btrfs/snapshot/inodes"
+	"btrmesh/btrfs/snapshot/readahead"
 )
 
 // SEND reads synchronously on one thread. On its own, it never queues two disk requests, and it sleeps once for every small

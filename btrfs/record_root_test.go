@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 func TestRecord_IsReplacedAndRemoved(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/ignore"
 )
 
 // RevertRequest asks to make a live subvolume equal to a read-only one, in place.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/ignore"
 )
 
 // IgnoredConflictError reports that a snapshot has a file in the place of a directory with files that it leaves out.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/ignore"
 )
 
 // revertPlan lists the steps that make a live subvolume equal to a snapshot.

@@ -21,8 +21,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 var revertSeeds = flag.Uint64("revert.seeds", 4, "seeds for each ancestry in TestRevert_RandomTrees")

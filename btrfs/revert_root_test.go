@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // revertCase is a share with a snapshot.

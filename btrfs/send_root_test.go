@@ -21,8 +21,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/test/support/btrfstest"
 )
 
 // history makes a share with two snapshots: some files, then a few changes.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/btrfs/snapshot/inodes"
 )
 
 // OpenSource opens a read-only subvolume for reading by inode. Both arguments are local UUIDs. parent is any other

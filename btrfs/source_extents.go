@@ -4,7 +4,7 @@ import (
 	"context"
 	"iter"
 
-	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/btrfs/snapshot/inodes"
 )
 
 // mapping is a range of a file with the place that its bytes come from.

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/snapshot/inodes"
+	"btrmesh/btrfs/snapshot/inodes"
 )
 
 // Inode reads the items of an inode up to its first extent. For most small files, that one system call yields everything.

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 func wantChanged(t *testing.T, p *btrfs.Pool, share btrfs.Share, since btrfs.Snapshot, want bool) {

@@ -3,11 +3,11 @@ package mesh
 import (
 	"context"
 
-	"btrmesh/internal/machine/platform"
 	"btrmesh/mesh/api"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/services"
-	"btrmesh/mesh/metrics"
+	"btrmesh/mesh/api/metrics"
+	"btrmesh/mesh/api/services"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/platform"
 	"btrmesh/mesh/web"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // Limitations returns a warning for each problem that restricts the daemon without preventing

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/pools"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/web"
 )
 

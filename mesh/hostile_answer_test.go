@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/places"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/replication/places"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/meshtest"
 )
 
 // hostileResponder is a node that gives arbitrary answers to status queries.

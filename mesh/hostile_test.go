@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/runs"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/replication/places"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/meshtest"
 )
 
 // forgeRecords returns invalid records: random bytes, and valid records with one bit flipped.

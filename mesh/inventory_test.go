@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/test/support/meshtest"
 )
 
 // A policy edit asks about every replica, so those that the last report lacks must not each cost a listing of all.

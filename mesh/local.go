@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/replication/source"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )

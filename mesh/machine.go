@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 
 	"btrmesh/internal/machine/rockstor"
-	"btrmesh/mesh/internal/facts/shares"
-	"btrmesh/mesh/internal/text/warning"
+	"btrmesh/mesh/facts/shares"
+	"btrmesh/mesh/text/warning"
 )
 
 // machine describes the machine as it is when the node starts.

@@ -3,7 +3,7 @@ package mesh_test
 import (
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/metrics"
+	"btrmesh/mesh/api/metrics"
+	"btrmesh/mesh/core/control"
 )
 
 // testAlerts sends a test alert. It fails unless there is a channel and every channel accepts the alert.

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/files/browse"
-	"btrmesh/internal/support/stall"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/vaultpool"
+	"btrmesh/files/browse"
+	"btrmesh/internal/stall"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/stream"
+	"btrmesh/vault/recoverykey"
 )
 
 // ReadVault opens a vault for reading, without a node. It exists for this module's command line. It calls askKey once the

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/certs"
-	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 )
 

@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/mesh/api"
-	"btrmesh/mesh/internal/commands/hosting"
-	"btrmesh/mesh/internal/commands/policy"
-	"btrmesh/mesh/internal/facts/traffic"
-	"btrmesh/mesh/internal/text/warning"
+	"btrmesh/mesh/commands/hosting"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/facts/traffic"
+	"btrmesh/mesh/text/warning"
 )
 
 // run serves until ctx is done and waits for all of its goroutines before returning.

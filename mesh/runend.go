@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/mesh/hook"
-	"btrmesh/mesh/internal/support/contact"
-	"btrmesh/mesh/internal/support/event"
-	"btrmesh/mesh/runs"
+	"btrmesh/mesh/cluster/contact"
+	"btrmesh/mesh/core/event"
+	"btrmesh/mesh/core/hook"
+	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
 )
 

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/source"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/replication/source"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestFanout_SurvivesReceiveError(t *testing.T) {

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/pools"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/replication/places"
+	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/vault/recoverykey"
 )
 
 func visitVault(m *meshtest.Member, v meshtest.Vault) (*places.Visit, func()) {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/model"
 )
 
 // Appliance is the single record in which a node describes itself.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // A byte flipped on the underlying device makes btrfs return EIO.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // fillUp fills a pool with one file and returns its path.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/model"
 )
 
 // Grant allows a peer to write replicas into a local pool. There is at most one per peer and pool.

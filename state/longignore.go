@@ -3,7 +3,7 @@ package state
 import (
 	"encoding/json"
 
-	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/ignore"
 )
 
 // packValue returns the stored form of a value; see ignore.Stow.

@@ -3,8 +3,8 @@ package state
 import (
 	"time"
 
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/model"
 	"btrmesh/state/task"
 )
 

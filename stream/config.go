@@ -11,7 +11,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
-	"btrmesh/internal/gateway"
+	"btrmesh/stream/gateway"
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )

@@ -3,7 +3,7 @@ package stream
 import (
 	"testing"
 
-	"btrmesh/mesh/gossip"
+	"btrmesh/mesh/cluster/gossip"
 )
 
 func TestDatagram_FitsLargestGossipPacket(t *testing.T) {

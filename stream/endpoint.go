@@ -13,7 +13,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
-	"btrmesh/internal/gateway"
+	"btrmesh/stream/gateway"
 	"btrmesh/stream/wire"
 )
 

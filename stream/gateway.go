@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/gateway"
+	"btrmesh/stream/gateway"
 	"btrmesh/stream/wire"
 )
 

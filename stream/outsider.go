@@ -10,7 +10,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
-	"btrmesh/internal/gateway"
+	"btrmesh/stream/gateway"
 )
 
 // An outsider is an appliance that is not a member, and of which only a key and one address are known. The address is

@@ -9,7 +9,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
-	"btrmesh/internal/support/jitter"
+	"btrmesh/internal/jitter"
 	"btrmesh/stream/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/support/jitter"
+	"btrmesh/internal/jitter"
 	"btrmesh/stream/wire"
 )
 

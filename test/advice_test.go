@@ -39,7 +39,7 @@ func (r rule) violations(t *testing.T, config types.Config, files *token.FileSet
 func (r rule) enforce(t *testing.T, isOwner func(pkg string) bool, problem string, samples map[string]bool) {
 	t.Helper()
 	const header = `package reader
-		import ("btrmesh/mesh/control"; "btrmesh/mesh/internal/facts/inventory"; "btrmesh/mesh/internal/facts/loss"; "btrmesh/state/task")
+		import ("btrmesh/mesh/core/control"; "btrmesh/mesh/facts/inventory"; "btrmesh/mesh/facts/loss"; "btrmesh/state/task")
 		func read(reported inventory.Task, shown control.Task, stored task.Phase, verb string, account loss.Account) {`
 	files := token.NewFileSet()
 	config := types.Config{Importer: exportData(t, files)}
@@ -84,7 +84,7 @@ func spellsRecoveryCommand(node ast.Node, info *types.Info) (isBroken, descends 
 
 //test:full
 func TestLayers_OnePackageWritesRecoveryHints(t *testing.T) {
-	isOwner := func(pkg string) bool { return pkg == "internal/text/step" }
+	isOwner := func(pkg string) bool { return pkg == "internal/step" }
 	rule(spellsRecoveryCommand).enforce(t, isOwner, "spells out a command; use package advice or step", map[string]bool{
 		`_ = "then: sudo btrmesh pool adopt tank"`: true,
 		`_ = "btrmesh " + control.KindFailback`:    true,

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/manual"
+	"btrmesh/test/support/manual"
 )
 
 // readTree returns the contents of the repository's files that end in suffix, by path.

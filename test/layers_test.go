@@ -18,169 +18,169 @@ import (
 // layers says which of our packages each package may import. A package that is
 // not listed fails the test: a new one has to state its place first.
 var layers = map[string][]string{
-	"cmd/btrmesh/demo": {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
+	"cmd/btrmesh/demo": {"btrfs", "btrfs/image", "mesh/core/control", "mesh/text/say"},
 	"cmd/btrmesh": {
 		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "internal/machine/mounts",
-		"btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers",
-		"mesh/plan", "mesh/pools", "mesh/say", "internal/files/browse", "internal/vault/recoverykey", "stream", "stream/transfer", "stream/wire",
-		"internal/files/ondisk",
-		"internal/vault/sftp",
+		"btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/core/control", "mesh/cluster/peers",
+		"mesh/core/plan", "mesh/core/pools", "mesh/text/say", "files/browse", "vault/recoverykey", "stream", "stream/transfer", "stream/wire",
+		"files/ondisk",
+		"vault/sftp",
 	},
 	"mesh": {
-		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control",
-		"mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools",
-		"mesh/runs", "mesh/web", "internal/machine/platform", "state", "state/task", "stream", "stream/transfer", "stream/wire",
-		"internal/files/browse", "internal/vault/recoverykey",
+		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/core/control",
+		"mesh/cluster/discover", "mesh/cluster/gossip", "mesh/core/hook", "mesh/cluster/member", "mesh/api/metrics", "mesh/cluster/peers", "mesh/core/plan", "mesh/core/pools",
+		"mesh/core/runs", "mesh/web", "mesh/core/platform", "state", "state/task", "stream", "stream/transfer", "stream/wire",
+		"files/browse", "vault/recoverykey",
 	},
-	"mesh/alert": {"mesh/control", "mesh/plan", "state"},
+	"mesh/alert": {"mesh/core/control", "mesh/core/plan", "state"},
 	"mesh/api": {
-		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/files/browse", "internal/snapshot/nesting", "mesh/alert", "mesh/control",
-		"mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state",
-		"stream", "stream/transfer", "stream/wire", "internal/vault/recoverykey", "internal/vault/repo", "internal/gateway",
-		"internal/files/ondisk", "internal/files/filetree", "internal/files/foldersize",
-		"internal/vault/sftp",
+		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "files/browse", "btrfs/snapshot/nesting", "mesh/alert", "mesh/core/control",
+		"mesh/cluster/discover", "mesh/cluster/member", "mesh/cluster/peers", "mesh/core/plan", "mesh/core/pools", "mesh/core/runs", "mesh/text/say", "state",
+		"stream", "stream/transfer", "stream/wire", "vault/recoverykey", "vault/repo", "stream/gateway",
+		"files/ondisk", "btrfs/filetree", "files/foldersize",
+		"vault/sftp",
 	},
-	"mesh/control":  {"btrfs", "certs", "state/task"},
-	"mesh/discover": {"certs"},
-	"mesh/gossip":   {"certs"},
-	"mesh/hook":     {},
-	"mesh/metrics":  {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
-	"mesh/member":   {"certs", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/peers": {
-		"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "internal/gateway",
+	"mesh/core/control":     {"btrfs", "certs", "state/task"},
+	"mesh/cluster/discover": {"certs"},
+	"mesh/cluster/gossip":   {"certs"},
+	"mesh/core/hook":        {},
+	"mesh/api/metrics":      {"mesh/api", "mesh/core/control", "state", "state/task", "stream/wire"},
+	"mesh/cluster/member":   {"certs", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/cluster/peers": {
+		"certs", "mesh/core/control", "mesh/cluster/discover", "mesh/cluster/gossip", "mesh/cluster/member", "state", "stream", "stream/gateway",
 		"stream/transfer", "stream/wire",
 	},
-	"mesh/plan": {"btrfs", "certs", "mesh/control"},
-	"mesh/pools": {
-		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire",
-		"internal/files/scramble",
+	"mesh/core/plan": {"btrfs", "certs", "mesh/core/control"},
+	"mesh/core/pools": {
+		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/core/control", "stream", "stream/transfer", "stream/wire",
+		"internal/scramble",
 	},
-	"mesh/runs": {
-		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan",
-		"mesh/pools", "state", "stream", "stream/transfer", "stream/wire",
+	"mesh/core/runs": {
+		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/core/control", "mesh/core/hook", "mesh/core/plan",
+		"mesh/core/pools", "state", "stream", "stream/transfer", "stream/wire",
 	},
-	"mesh/say": {"internal/snapshot/nesting", "mesh/control"},
+	"mesh/text/say": {"btrfs/snapshot/nesting", "mesh/core/control"},
 	"mesh/web": {
-		"internal/files/browse", "internal/files/ondisk", "internal/files/preview", "internal/vault/s3",
-		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
-		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
-		"internal/vault/sftp",
+		"files/browse", "files/ondisk", "files/preview", "vault/s3",
+		"mesh/alert", "mesh/api", "mesh/core/control", "mesh/text/say", "state", "state/task",
+		"mesh/web/columns", "mesh/web/placemap", "mesh/web/remedy", "mesh/web/timeline",
+		"vault/sftp",
 	},
-	"internal/gateway":            {"certs", "stream/transfer"},
-	"internal/machine/platform":   {"certs", "mesh/control", "mesh/pools", "state"},
-	"internal/testkit/simtcp":     {},
-	"stream":                      {"btrfs", "certs", "internal/gateway", "stream/transfer", "stream/wire"},
-	"stream/transfer":             {"stream/wire"},
-	"stream/wire":                 {"btrfs", "certs"},
-	"state":                       {"btrfs", "certs", "state/task"},
-	"state/task":                  {},
-	"certs":                       {},
-	"internal/text/fail":          {"mesh/control"},
-	"internal/support/seq":        {},
-	"internal/machine/rockstor":   {"internal/machine/mounts"},
-	"internal/text/input":         {"mesh/control", "mesh/plan", "state/task"},
-	"internal/text/setting":       {"mesh/control", "mesh/plan", "state/task"},
-	"internal/text/parse":         {},
-	"internal/snapshot/ignore":    {},
-	"internal/snapshot/inodes":    {},
-	"internal/snapshot/readahead": {},
-	"internal/machine/mounts":     {},
-	"internal/machine/blockdev":   {},
-	"internal/machine/mkfs":       {},
-	"internal/machine/openfiles":  {},
-	"internal/machine/caller":     {},
-	"internal/machine/container":  {"internal/machine/mounts"},
-	"package/internal/image":      {},
-	"internal/support/jitter":     {},
-	"internal/support/stall":      {},
-	"internal/support/throttle":   {},
-	"internal/support/wallclock":  {},
-	"internal/text/step":          {},
-	"internal/text/shell":         {},
-	"internal/snapshot/model":     {"btrfs"},
+	"stream/gateway":             {"certs", "stream/transfer"},
+	"mesh/core/platform":         {"certs", "mesh/core/control", "mesh/core/pools", "state"},
+	"test/support/simtcp":        {},
+	"stream":                     {"btrfs", "certs", "stream/gateway", "stream/transfer", "stream/wire"},
+	"stream/transfer":            {"stream/wire"},
+	"stream/wire":                {"btrfs", "certs"},
+	"state":                      {"btrfs", "certs", "state/task"},
+	"state/task":                 {},
+	"certs":                      {},
+	"mesh/core/fail":             {"mesh/core/control"},
+	"internal/seq":               {},
+	"internal/machine/rockstor":  {"internal/machine/mounts"},
+	"mesh/core/input":            {"mesh/core/control", "mesh/core/plan", "state/task"},
+	"mesh/core/setting":          {"mesh/core/control", "mesh/core/plan", "state/task"},
+	"internal/parse":             {},
+	"internal/ignore":            {},
+	"btrfs/snapshot/inodes":      {},
+	"btrfs/snapshot/readahead":   {},
+	"internal/machine/mounts":    {},
+	"internal/machine/blockdev":  {},
+	"internal/machine/mkfs":      {},
+	"internal/machine/openfiles": {},
+	"internal/machine/caller":    {},
+	"internal/machine/container": {"internal/machine/mounts"},
+	"package/internal/image":     {},
+	"internal/jitter":            {},
+	"internal/stall":             {},
+	"internal/throttle":          {},
+	"internal/wallclock":         {},
+	"internal/step":              {},
+	"internal/shell":             {},
+	"btrfs/snapshot/model":       {"btrfs"},
 	"btrfs": {
 		"btrfs/internal/alias", "btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream",
-		"internal/machine/mounts", "internal/files/scramble",
+		"internal/machine/mounts", "internal/scramble",
 	},
-	"btrfs/internal/alias":      {},
-	"btrfs/internal/memo":       {},
-	"btrfs/internal/property":   {},
-	"internal/snapshot/nesting": {"btrfs"},
-	"internal/text/glossary":    {},
-	"internal/text/sharecount":  {"btrfs", "mesh/control"},
-	"internal/files/scramble":   {},
-	"internal/files/preview":    {},
-	"internal/files/filetree":   {"btrfs"},
-	"internal/files/foldersize": {"btrfs"},
-	"internal/files/ondisk":     {"btrfs", "btrfs/receive", "certs", "internal/vault/backend", "internal/vault/format", "internal/vault/repo"},
-	"internal/files/browse": {
-		"btrfs", "btrfs/receive", "certs", "internal/files/filetree", "internal/snapshot/nesting", "mesh/control", "state/task",
-		"internal/machine/mounts", "internal/vault/format", "internal/vault/repo", "internal/vault/tree",
+	"btrfs/internal/alias":    {},
+	"btrfs/internal/memo":     {},
+	"btrfs/internal/property": {},
+	"btrfs/snapshot/nesting":  {"btrfs"},
+	"mesh/text/glossary":      {},
+	"mesh/text/sharecount":    {"btrfs", "mesh/core/control"},
+	"internal/scramble":       {},
+	"files/preview":           {},
+	"btrfs/filetree":          {"btrfs"},
+	"files/foldersize":        {"btrfs"},
+	"files/ondisk":            {"btrfs", "btrfs/receive", "certs", "vault/backend", "vault/format", "vault/repo"},
+	"files/browse": {
+		"btrfs", "btrfs/receive", "certs", "btrfs/filetree", "btrfs/snapshot/nesting", "mesh/core/control", "state/task",
+		"internal/machine/mounts", "vault/format", "vault/repo", "vault/tree",
 	},
 	"btrfs/sendstream": {},
 	"btrfs/digest":     {"btrfs", "btrfs/internal/property"},
 	"btrfs/image":      {"internal/machine/mkfs"},
 	"btrfs/receive":    {"btrfs", "btrfs/internal/alias", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
-	"btrfs/btrfstest": {
-		"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "internal/files/scramble", "internal/testkit/testimage",
+	"test/support/btrfstest": {
+		"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "internal/scramble", "test/support/testimage",
 	},
 	"test/bench": {
-		"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/internal/daemon", "test/shaper",
-		"internal/vault/sftp/sftptest", "internal/files/preview/previewtest",
+		"btrfs", "test/support/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/core/control", "test/support/daemon", "test/support/shaper",
+		"test/support/sftptest", "test/support/previewtest",
 	},
-	"test/drills":  {"btrfs/image", "test/internal/daemon", "test/internal/distro"},
-	"test/journal": {},
-	"test/shaper":  {},
-	"test":         {},
+	"test/drills":          {"btrfs/image", "test/support/daemon", "test/support/distro"},
+	"test/support/journal": {},
+	"test/support/shaper":  {},
+	"test":                 {},
 
 	"btrfs/internal/decompress": {"btrfs/sendstream"},
 	"btrfs/internal/delta":      {"btrfs/internal/decompress", "btrfs/sendstream"},
 
-	"mesh/web/internal/columns":  {},
-	"mesh/web/internal/placemap": {},
-	"mesh/web/internal/remedy":   {"internal/text/setting"},
-	"mesh/web/internal/timeline": {},
+	"mesh/web/columns":  {},
+	"mesh/web/placemap": {},
+	"mesh/web/remedy":   {"mesh/core/setting"},
+	"mesh/web/timeline": {},
 
-	"internal/vault":                     {},
-	"internal/vault/backup":              {"btrfs", "internal/files/filetree", "internal/vault/format", "internal/vault/repo", "internal/vault/tree"},
-	"internal/vault/backend":             {},
-	"internal/vault/backend/backendtest": {"internal/vault/backend"},
-	"internal/vault/rest":                {"internal/vault/backend"},
-	"internal/vault/sftp":                {"internal/vault/backend"},
-	"internal/vault/sftp/sftptest":       {"internal/vault/sftp"},
-	"internal/vault/host":                {"internal/vault/backend", "internal/vault/rest"},
-	"internal/vault/format":              {},
-	"internal/vault/repo":                {"internal/vault/backend", "internal/vault/format"},
-	"internal/vault/s3":                  {"internal/vault/backend"},
-	"internal/vault/s3/s3test":           {"internal/vault/s3"},
-	"internal/vault/tree":                {"btrfs", "btrfs/sendstream", "internal/files/filetree", "internal/vault/format", "internal/vault/repo"},
+	"vault":                    {},
+	"vault/backup":             {"btrfs", "btrfs/filetree", "vault/format", "vault/repo", "vault/tree"},
+	"vault/backend":            {},
+	"test/support/backendtest": {"vault/backend"},
+	"vault/rest":               {"vault/backend"},
+	"vault/sftp":               {"vault/backend"},
+	"test/support/sftptest":    {"vault/sftp"},
+	"vault/host":               {"vault/backend", "vault/rest"},
+	"vault/format":             {},
+	"vault/repo":               {"vault/backend", "vault/format"},
+	"vault/s3":                 {"vault/backend"},
+	"test/support/s3test":      {"vault/s3"},
+	"vault/tree":               {"btrfs", "btrfs/sendstream", "btrfs/filetree", "vault/format", "vault/repo"},
 
-	"internal/vault/recoverykey": {},
+	"vault/recoverykey": {},
 
-	"internal/files/preview/previewtest": {},
+	"test/support/previewtest": {},
 
-	"test/internal/chores":     {},
-	"test/internal/daemon":     {},
-	"test/internal/distro":     {"btrfs/image", "test/internal/daemon"},
-	"test/internal/runner":     {"internal/testkit/testimage", "internal/testkit/testtier", "test/internal/daemon"},
-	"test/internal/formats":    {},
-	"test/internal/manual":     {},
-	"internal/testkit/ptytest": {},
+	"test/support/chores":  {},
+	"test/support/daemon":  {},
+	"test/support/distro":  {"btrfs/image", "test/support/daemon"},
+	"test/support/runner":  {"test/support/testimage", "test/support/testtier", "test/support/daemon"},
+	"test/formats":         {},
+	"test/support/manual":  {},
+	"test/support/ptytest": {},
 
-	"internal/testkit/testtier":  {},
-	"internal/testkit/testimage": {"btrfs/image"},
-	"test/internal/ownersim": {
-		"btrfs", "btrfs/btrfstest", "internal/testkit/testtier", "mesh/control",
-		"internal/vault/backend", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo", "internal/vault/tree",
+	"test/support/testtier":  {},
+	"test/support/testimage": {"btrfs/image"},
+	"test/support/ownersim": {
+		"btrfs", "test/support/btrfstest", "test/support/testtier", "mesh/core/control",
+		"vault/backend", "vault/format", "vault/recoverykey", "vault/repo", "vault/tree",
 	},
 
-	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan", "mesh/web"},
+	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/core/plan", "mesh/web"},
 	"cmd/btrmesh/internal/unpack": {"btrfs", "btrfs/receive", "btrfs/sendstream"},
 }
 
 // fixtures build whole appliances for tests. Like tests, they may import any package. No line of layers
 // names them, so only tests can import them.
-var fixtures = []string{"mesh/internal/facts/sharetree/treetest", "internal/testkit/meshtest", "test/internal/lab"}
+var fixtures = []string{"test/support/treetest", "test/support/meshtest", "test/support/lab"}
 
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
@@ -208,11 +208,11 @@ func inFolder(folder string, names ...string) []string {
 
 var foundation = []string{
 	"btrfs", "btrfs/digest", "btrfs/receive", "btrfs/sendstream", "certs", "state", "state/task",
-	"stream", "stream/transfer", "stream/wire", "internal/files/browse", "internal/files/filetree", "internal/machine/mounts", "internal/snapshot/nesting",
-	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
-	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
-	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway", "internal/files/ondisk",
-	"internal/files/foldersize", "internal/files/scramble", "internal/vault/sftp",
+	"stream", "stream/transfer", "stream/wire", "files/browse", "btrfs/filetree", "internal/machine/mounts", "btrfs/snapshot/nesting",
+	"mesh/core/control", "mesh/core/hook", "mesh/cluster/member", "mesh/cluster/peers", "mesh/core/plan", "mesh/core/pools", "mesh/core/runs",
+	"vault/backend", "vault/backup", "vault/format", "vault/recoverykey", "vault/repo",
+	"vault/s3", "vault/tree", "vault/rest", "vault/host", "stream/gateway", "files/ondisk",
+	"files/foldersize", "internal/scramble", "vault/sftp",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.
@@ -222,9 +222,9 @@ func allowedImports(name string) (allowed []string, known bool) {
 	if i := slices.Index(serviceOrder, strings.TrimPrefix(name, "mesh/internal/")); i >= 0 {
 		allowed, known, below = foundation, true, serviceOrder[:i]
 		if !returnsValues(name) {
-			allowed = append(slices.Clone(allowed), "mesh/say")
+			allowed = append(slices.Clone(allowed), "mesh/text/say")
 		}
-	} else if slices.Contains([]string{"mesh", "mesh/api", "mesh/metrics", "mesh/web"}, name) {
+	} else if slices.Contains([]string{"mesh", "mesh/api", "mesh/api/metrics", "mesh/web"}, name) {
 		below = serviceOrder
 	}
 	allowed = slices.Clone(allowed)
@@ -237,11 +237,11 @@ func allowedImports(name string) (allowed []string, known bool) {
 // identifiers lists, for packages that may know another one by its identifiers
 // only, the selectors they may use.
 var identifiers = map[string]map[string][]string{
-	"mesh/control": {
+	"mesh/core/control": {
 		"btrfs": {"UUID", "ParseUUID"},
 		"certs": {"ID", "ParseID", "CheckName"},
 	},
-	"mesh/plan": {
+	"mesh/core/plan": {
 		"btrfs": {"UUID", "ParseUUID"},
 		"certs": {"ID", "ParseID"},
 	},
@@ -257,21 +257,21 @@ var identifiers = map[string]map[string][]string{
 // import it.
 var owners = map[string][]string{
 	"github.com/quic-go/quic-go":         {"stream"},
-	"github.com/hashicorp/mdns":          {"mesh/discover"},
-	"github.com/hashicorp/memberlist":    {"mesh/gossip"},
+	"github.com/hashicorp/mdns":          {"mesh/cluster/discover"},
+	"github.com/hashicorp/memberlist":    {"mesh/cluster/gossip"},
 	"github.com/dgraph-io/badger/v4":     {"state"},
 	"github.com/urfave/cli/v2":           {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2":   {"cmd/btrmesh"},
-	"github.com/gabriel-vasile/mimetype": {"internal/files/scramble"},
-	"golang.org/x/image":                 {"internal/files/preview"},
-	"github.com/pkg/sftp":                {"internal/vault/sftp"},
-	"github.com/minio/minio-go/v7":       {"internal/vault/s3", "internal/vault/s3/s3test"},
-	"github.com/restic/chunker":          {"internal/vault/format", "internal/vault/repo", "internal/vault/backup"},
+	"github.com/gabriel-vasile/mimetype": {"internal/scramble"},
+	"golang.org/x/image":                 {"files/preview"},
+	"github.com/pkg/sftp":                {"vault/sftp"},
+	"github.com/minio/minio-go/v7":       {"vault/s3", "test/support/s3test"},
+	"github.com/restic/chunker":          {"vault/format", "vault/repo", "vault/backup"},
 	"golang.org/x/sys/unix": {
-		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/files/filetree",
-		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
-		"internal/vault/backend", "internal/vault/repo", "internal/testkit/ptytest", "btrfs/internal/alias", "internal/files/foldersize",
-		"internal/machine/blockdev", "internal/snapshot/readahead",
+		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "test/support/btrfstest", "btrfs/internal/delta", "btrfs/filetree",
+		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/support/shaper",
+		"vault/backend", "vault/repo", "test/support/ptytest", "btrfs/internal/alias", "files/foldersize",
+		"internal/machine/blockdev", "btrfs/snapshot/readahead",
 	},
 }
 
@@ -317,16 +317,16 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		// Any package may use these.
-		allowed = append(allowed, "internal/text/step", "internal/machine/openfiles", "internal/machine/blockdev",
-			"internal/text/shell", "internal/text/parse", "internal/snapshot/model", "internal/snapshot/inodes", "internal/snapshot/ignore",
-			"internal/snapshot/readahead",
-			"internal/support/jitter", "internal/support/wallclock", "internal/support/seq", "internal/support/stall", "internal/support/throttle",
-			"internal/text/glossary", "internal/machine/caller", "internal/machine/container", "internal/machine/rockstor")
-		if slices.Contains(allowed, "mesh/control") {
-			allowed = append(allowed, "internal/text/fail", "internal/text/input", "internal/text/setting", "internal/text/sharecount", "state/task")
+		allowed = append(allowed, "internal/step", "internal/machine/openfiles", "internal/machine/blockdev",
+			"internal/shell", "internal/parse", "btrfs/snapshot/model", "btrfs/snapshot/inodes", "internal/ignore",
+			"btrfs/snapshot/readahead",
+			"internal/jitter", "internal/wallclock", "internal/seq", "internal/stall", "internal/throttle",
+			"mesh/text/glossary", "internal/machine/caller", "internal/machine/container", "internal/machine/rockstor")
+		if slices.Contains(allowed, "mesh/core/control") {
+			allowed = append(allowed, "mesh/core/fail", "mesh/core/input", "mesh/core/setting", "mesh/text/sharecount", "state/task")
 		}
 		if strings.HasPrefix(p.name(), "mesh") {
-			allowed = append(allowed, "mesh/internal/support/event")
+			allowed = append(allowed, "mesh/core/event")
 		}
 		for _, imp := range p.Imports {
 			if ours, ok := strings.CutPrefix(imp, "btrmesh/"); ok && !slices.Contains(allowed, ours) {

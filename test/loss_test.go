@@ -35,13 +35,13 @@ func fills(pkg string, names ...string) rule {
 
 //test:full
 func TestLayers_OnePackageDecidesWhatIsLost(t *testing.T) {
-	isLoss := func(pkg string) bool { return pkg == "mesh/internal/facts/loss" }
+	isLoss := func(pkg string) bool { return pkg == "mesh/facts/loss" }
 	fills("loss", "Account", "Share", "Deletion").enforce(t, isLoss, "decides what is lost; use loss.Of", map[string]bool{
 		`_ = loss.Share{LastCopy: true}`:     true,
 		`account.Shares[0].LastCopy = false`: true,
 		`account = loss.Account{}`:           false,
 	})
-	isView := func(pkg string) bool { return pkg == "mesh/internal/text/apiview" }
+	isView := func(pkg string) bool { return pkg == "mesh/text/apiview" }
 	shown := fills("control", "HistoryChange", "ShareHistory", "PlaceChange", "Period", "Pruning", "PrunedSnapshots")
 	shown.enforce(t, isView, "describes a loss without a loss.Account", map[string]bool{
 		`_ = &control.Pruning{Source: 1}`:         true,

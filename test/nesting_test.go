@@ -13,7 +13,7 @@ import (
 
 // buildsTree reports whether a package reads the disks, the records or the reports from which the tree of shares is made.
 func buildsTree(pkg string) bool {
-	return strings.HasPrefix(pkg, "btrfs") || slices.Contains(inFolder("mesh/internal/facts", "shares", "inventory", "sharetree"), pkg)
+	return strings.HasPrefix(pkg, "btrfs") || slices.Contains(inFolder("mesh/facts", "shares", "inventory", "sharetree"), pkg)
 }
 
 // servesEarlierReleases reports whether a file handles the data or the Go API of releases that have only names.
@@ -45,7 +45,7 @@ func TestLayers_OnlyTheTreeInfersNesting(t *testing.T) {
 //test:full
 func TestLayers_NestingCheckTellsSharesFromFiles(t *testing.T) {
 	const header = `package reader
-		import ("path"; "slices"; "strings"; "btrmesh/btrfs"; "btrmesh/internal/snapshot/nesting"; "btrmesh/state")
+		import ("path"; "slices"; "strings"; "btrmesh/btrfs"; "btrmesh/btrfs/snapshot/nesting"; "btrmesh/state")
 		var _, _, _ = path.Dir, nesting.Parents, slices.Max[[]int]
 		func within(a, b string) bool { return strings.HasPrefix(b, a+"/") }
 		func nameOf(t state.Task) string { return t.Share }

@@ -17,8 +17,8 @@ func readsPartList(node ast.Node, info *types.Info) (isBroken, descends bool) {
 func TestLayers_OnlyTheRestorePointReadsTheListOfParts(t *testing.T) {
 	isOwner := func(pkg string) bool {
 		// A vault writes the record again after restic has replaced the snapshots of its parts.
-		isWriter := pkg == "mesh/internal/replication/source" || pkg == "mesh/internal/replication/vaultpool"
-		return isWriter || strings.HasPrefix(pkg, "internal/snapshot/")
+		isWriter := pkg == "mesh/replication/source" || pkg == "mesh/replication/vaultpool"
+		return isWriter || strings.HasPrefix(pkg, "btrfs/snapshot/")
 	}
 	rule(readsPartList).enforce(t, isOwner, "reads the list of parts; use nesting.Resolve", map[string]bool{
 		`_ = new(inventory.Replica).NewestEntry().Provenance.Parts`: true,

@@ -24,11 +24,11 @@ var controlForErrors = []string{"Error", "Errorf", "Usage", "AsError", "Find", "
 // controlExceptions lists the further names that a service needs, because released daemons exchange their
 // lists in the types of the API.
 var controlExceptions = map[string][]string{
-	"mesh/internal/replication/places":    {"HistoryRequest", "Replica", "Silence", "Snapshot", "StateFailed"},
-	"mesh/internal/facts/inventory":       {"Replica", "Task", "Seconds", "StateFailed", "StatePromoted", "StateRefused"},
-	"mesh/internal/support/contact":       {"PoolReadOnly"},                           // the state of a pools.View
-	"mesh/internal/replication/vaultpool": {"PoolOpen", "PoolAbsent", "PoolReadOnly"}, // the same
-	"mesh/internal/commands/files":        {"IsRoot"},                                 // the caller's role
+	"mesh/replication/places":    {"HistoryRequest", "Replica", "Silence", "Snapshot", "StateFailed"},
+	"mesh/facts/inventory":       {"Replica", "Task", "Seconds", "StateFailed", "StatePromoted", "StateRefused"},
+	"mesh/cluster/contact":       {"PoolReadOnly"},                           // the state of a pools.View
+	"mesh/replication/vaultpool": {"PoolOpen", "PoolAbsent", "PoolReadOnly"}, // the same
+	"mesh/commands/files":        {"IsRoot"},                                 // the caller's role
 }
 
 //test:full
@@ -52,11 +52,11 @@ func TestLayers_ServicesReturnValues(t *testing.T) {
 func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 	reserved := []string{"ReleaseSnapshot", "ReleaseAll", "DeleteAll", "WriteRecord", "RemoveRecord", "WriteMeta", "WriteNote", "ErasePrivateData"}
 	exceptions := map[string]string{
-		"mesh/internal/replication/guard/tally.go":  "WriteNote", // its own change counts
-		"mesh/internal/replication/places/fetch.go": "DeleteAll", // the temporary replica of a restore
+		"mesh/replication/guard/tally.go":  "WriteNote", // its own change counts
+		"mesh/replication/places/fetch.go": "DeleteAll", // the temporary replica of a restore
 	}
 	for _, p := range packages(t) {
-		if !strings.HasPrefix(p.name(), "mesh") || p.name() == "mesh/pools" || p.name() == "mesh/internal/facts/catalog" {
+		if !strings.HasPrefix(p.name(), "mesh") || p.name() == "mesh/core/pools" || p.name() == "mesh/facts/catalog" {
 			continue
 		}
 		eachSelector(t, p, func(file string, selector *ast.SelectorExpr) {
@@ -71,12 +71,12 @@ func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 }
 
 // compatibilityFile copies share records to and from the task fields of earlier releases.
-const compatibilityFile = "mesh/internal/facts/shares/legacy.go"
+const compatibilityFile = "mesh/facts/shares/legacy.go"
 
 //test:full
 func TestLayers_FewPackagesWriteSharesAndTasks(t *testing.T) {
-	ofShares := []string{"mesh/internal/facts/shares"}
-	ofTasks := []string{"mesh/internal/commands/tasks", "mesh/internal/replication/source", compatibilityFile}
+	ofShares := []string{"mesh/facts/shares"}
+	ofTasks := []string{"mesh/commands/tasks", "mesh/replication/source", compatibilityFile}
 	writers := map[string][]string{"PutShare": ofShares, "ForgetShare": ofShares, "PutTask": ofTasks, "ChangeTask": ofTasks, "DeleteTask": ofTasks}
 	for _, p := range packages(t) {
 		if !strings.HasPrefix(p.name(), "mesh") {

@@ -45,7 +45,7 @@ func textOf(t *testing.T, expr ast.Expr) string {
 // isProductCode reports whether a Go file is neither a test nor a program that checks the product's messages.
 func isProductCode(path string) bool {
 	isInside := func(dir string) bool { return strings.HasPrefix(path, dir) }
-	checkers := []string{"../test/", "../internal/testkit/meshtest/", "../cmd/btrmesh/demo/"}
+	checkers := []string{"../test/", "../cmd/btrmesh/demo/"}
 	return !strings.HasSuffix(path, "_test.go") && !strings.Contains(path, "/testdata/") && !slices.ContainsFunc(checkers, isInside)
 }
 

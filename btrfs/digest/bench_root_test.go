@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/image"
+	"btrmesh/test/support/btrfstest"
 )
 
 // BenchmarkDirectories alternates between this package and parallel sha256sum processes, each

@@ -7,7 +7,7 @@ import (
 	"os"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 func TestTree_ReportsDamageAndContinues(t *testing.T) {

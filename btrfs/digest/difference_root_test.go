@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // someACL is an ACL with one named user; see linux/posix_acl_xattr.h.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/inodes"
-	"btrmesh/internal/snapshot/readahead"
+	"btrmesh/btrfs/snapshot/inodes"
+	"btrmesh/btrfs/snapshot/readahead"
 )
 
 // Entry is the digest of one directory entry. A directory's metadata is in its own "." entry; its

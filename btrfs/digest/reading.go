@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"btrmesh/internal/snapshot/readahead"
+	"btrmesh/btrfs/snapshot/readahead"
 )
 
 // A sum does not depend on the order of its files, and keeps none of their data. So the files of many directories are read in

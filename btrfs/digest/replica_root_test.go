@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 // pair is a share on one pool and its replica on another.

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/digest"
+	"btrmesh/test/support/btrfstest"
 )
 
 func open(tb testing.TB, at string, stubs uint64) *digest.Tree {

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 func TestAssembly_PublishesIntoMountedShareAndOverwritesNothing(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 // BenchmarkReceive_BusyPool receives 4 KiB into a pool under a concurrent write load of 64

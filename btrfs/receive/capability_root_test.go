@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 func TestReceive_MissingCapability(t *testing.T) {

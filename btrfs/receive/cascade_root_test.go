@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/testtier"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/testtier"
 )
 
 // TestReceive_Cascade replicates a share from A to B, and B's replica to C.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/testtier"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/testtier"
 )
 
 var chainSeed = flag.Uint64("chain.seed", 0, "the one chain that TestReceive_MatchesSource runs; 0: several")

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/testtier"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/testtier"
 )
 
 // formatPlain is formatV2 without compression.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 // BenchmarkCheckpoints measures checkpoint overhead at a higher frequency than in production.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/image"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 // deleteAll deletes all but the newest snapshot of each replica.

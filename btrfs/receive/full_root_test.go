@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // fullPool is a site whose target has no room for the second snapshot.

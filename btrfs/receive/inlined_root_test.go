@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/test/support/btrfstest"
 )
 
 // receiver receives the snapshot "x" into a site's pool and returns its directory. During the

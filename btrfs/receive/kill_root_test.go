@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/testtier"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/testtier"
 )
 
 // receiveInto runs the test binary as a child that receives standard input until it is killed.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // piece is a data range in a sparse file.

@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/image"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/testtier"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/testtier"
 )
 
 // mount uses an image as the target while f runs. A copy of an image can be mounted only after

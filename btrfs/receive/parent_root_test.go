@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/test/support/btrfstest"
 )
 
 // corrupt modifies a received snapshot by making it temporarily writable, which preserves its

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/test/support/btrfstest"
 )
 
 // remount changes the options of the target's pool.

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/test/support/btrfstest"
 )
 
 // streamGenerator writes random valid streams. Unlike the kernel, it creates, writes,

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // followMutations sends a full stream and three increments of a tree that

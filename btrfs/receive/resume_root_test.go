@@ -16,10 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/testkit/testtier"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/testtier"
 )
 
 // often is a checkpoint interval, in bytes, that yields many checkpoints for small trees.

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 // replaced is the number of bytes exclusive to each retained snapshot.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 // confusingPaths returns the paths below .btrmesh that Rockstor misreads, that end like a share, or that end like another.

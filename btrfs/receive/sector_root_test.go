@@ -9,9 +9,9 @@ import (
 	"os"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/test/support/btrfstest"
 )
 
 // Most kernels mount only sectors of 4 KiB, so the applier is told that the pool has larger ones.

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/image"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/btrfstest"
 )
 
 // faultyDisk is an image on a size-limited tmpfs. Its metadata is preallocated, so only data

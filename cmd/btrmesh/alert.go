@@ -8,12 +8,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/parse"
+	"btrmesh/internal/parse"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/input"
 )
 
 const (

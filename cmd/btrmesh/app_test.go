@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // runArgs runs a command line in this process. It fails the test if the library tries to exit.

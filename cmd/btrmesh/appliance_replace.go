@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
 )
 
 func runApplianceReplace(s *session) error {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/text/parse"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/core/control"
 )
 
 // maxManifest limits the size of a file to apply, in bytes.

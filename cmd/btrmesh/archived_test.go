@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestAlternatives_NameEachArchivedTask(t *testing.T) {

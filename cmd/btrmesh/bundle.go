@@ -14,8 +14,8 @@ import (
 
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // urlParseError matches an error of url.Parse inside a quoted log or JSON value, up to the end of that value.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // forEachTask makes a command act on all tasks of a share. It stays ambiguous with any of the flags unless.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestForEachTask_RunsAllAndKeepsFailures(t *testing.T) {

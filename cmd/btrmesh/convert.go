@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func runShareConvert(s *session) error {

@@ -16,11 +16,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func daemonCommand() *cli.Command {

@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 func debugCommand() *cli.Command {

@@ -14,8 +14,8 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/cmd/btrmesh/internal/unpack"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
 )
 
 func debugReceiveCommand() leaf {

@@ -14,9 +14,9 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
 )
 
 // The programs that send and receive.

@@ -13,8 +13,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
 )
 
 func debugSendCommand() leaf {

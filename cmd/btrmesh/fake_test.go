@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // fake is a daemon with canned responses that describe a sample mesh as seen by nas-a. Names that begin with

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // registerAlerts answers the routes of the alert commands. Adding accepts only the secrets of the scripts.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // samplePools returns the pools of the mesh, in which nas-c is unreachable.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func registerEveryday(s *control.Server) {

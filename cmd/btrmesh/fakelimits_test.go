@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // edit changes photos-nas-b, or vm-nas-b, which has an active run.

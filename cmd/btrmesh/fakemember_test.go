@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // idD is an appliance that was removed.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // ids of the samples' appliances, in the form of certs.ID.

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // registerMoves answers the operations on whole shares. Each has work to do for photos.

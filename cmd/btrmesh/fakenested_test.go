@@ -1,6 +1,6 @@
 package main
 
-import "btrmesh/mesh/control"
+import "btrmesh/mesh/core/control"
 
 // nestedRuns answers the requests for the sample tasks that have nested subvolumes.
 func nestedRuns(task string) (control.RunStarted, bool) {

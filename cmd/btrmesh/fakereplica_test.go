@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // newest is when the newest snapshot of the samples was taken.

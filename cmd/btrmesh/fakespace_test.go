@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // registerSpace answers for an appliance with a full pool, a replica on nas-b, and an unplugged disk.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

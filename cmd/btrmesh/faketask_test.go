@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // vmProgress returns the active run of the samples.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // verify succeeds for photos@nas-a and reports problems for other replicas.

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/files/browse"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/text/say"
 )
 
 const noMatches = "No matching files."

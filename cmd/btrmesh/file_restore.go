@@ -12,9 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/files/browse"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // restoreCommand is file restore with safer defaults.

@@ -3,9 +3,9 @@ package main
 import (
 	"slices"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/parse"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 // Flags without a value.

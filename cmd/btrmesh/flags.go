@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/text/input"
+	"btrmesh/mesh/core/input"
 )
 
 // namedFlag is a flag of any type. flagnames.go declares the name and type of each flag once. Commands define

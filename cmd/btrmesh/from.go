@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/mesh/control"
+	"btrmesh/files/browse"
+	"btrmesh/mesh/core/control"
 )
 
 // diskHandler answers a request as the daemon would, but from a disk or a vault.

@@ -12,12 +12,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/internal/files/ondisk"
-	"btrmesh/internal/text/parse"
-	"btrmesh/internal/text/shell"
+	"btrmesh/files/browse"
+	"btrmesh/files/ondisk"
+	"btrmesh/internal/parse"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func fromFlags() []cli.Flag {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 // runTaskHandOver starts a handover, or finds one that has begun, and follows it to its end.

@@ -1,6 +1,6 @@
 package main
 
-import "btrmesh/mesh/say"
+import "btrmesh/mesh/text/say"
 
 var vaultDocs = map[string]commandDoc{
 	"vault": {group: groupSetUp, summary: "Keep encrypted copies on a disk, server or bucket, or at a friend's"},

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
 )
 
 // withWholeCommands replaces each hint that is only a flag, such as "--as photos-2", with the command line that

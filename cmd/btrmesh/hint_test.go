@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestWithWholeCommands(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/snapshot/ignore"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/ignore"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 const (

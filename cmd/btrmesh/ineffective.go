@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // A mode is a way to call a command.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // interrupted runs btrmesh against a fake daemon and sends SIGINT once the output contains until. It returns

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // nestedRuns returns the runs of the subvolumes inside the share of outer. It requests them itself from a

@@ -3,9 +3,9 @@ package main
 import (
 	"cmp"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 func runApplianceLimit(s *session) error {

@@ -13,8 +13,8 @@ import (
 	_ "time/tzdata" // the container image has no zone files
 
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
 )
 
 func init() { runtime.LockOSThread() } //nolint:gochecknoinits // only init is sure to run on the main thread

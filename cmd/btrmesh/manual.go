@@ -6,7 +6,7 @@ import (
 
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // exitCodes documents every exit code.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
 )
 
 func answerWith[Req, Resp any](s *control.Server, route control.Route[Req, Resp], response Resp) {

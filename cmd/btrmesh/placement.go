@@ -3,8 +3,8 @@ package main
 import (
 	"cmp"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func runApplianceSite(s *session) error {

@@ -9,10 +9,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/say"
 )
 
 const (

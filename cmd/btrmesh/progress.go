@@ -6,7 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // Intervals between progress updates on a terminal and elsewhere. Without a terminal, every 10% is also

@@ -12,8 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"btrmesh/internal/testkit/ptytest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/ptytest"
 )
 
 func TestInterrupt_StopsPrompt(t *testing.T) {

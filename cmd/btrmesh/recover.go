@@ -7,11 +7,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/text/sharecount"
 )
 
 func recoverCommand() *cli.Command {

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/certs"
-	"btrmesh/internal/files/ondisk"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/files/ondisk"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // openSource prepares the place that --from names, and completes scope. It reports false if a dry run ends with that.

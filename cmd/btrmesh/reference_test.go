@@ -12,7 +12,7 @@ import (
 	"text/template"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent -update"
@@ -138,7 +138,7 @@ func routeRows(t *testing.T, api surface) string {
 	roles := map[string]string{"Read": "read", "Change": "admin"}
 	route := regexp.MustCompile(`\{"(\w+)", "(\S+)", (\w+), "(\S+)"\}`) // addAPI checks that every route has this form
 	var rows strings.Builder
-	for _, m := range route.FindAllStringSubmatch(readText(t, "../../mesh/control/routes.go"), -1) {
+	for _, m := range route.FindAllStringSubmatch(readText(t, "../../mesh/core/control/routes.go"), -1) {
 		method, path, access, kind := m[1], m[2], m[3], m[4]
 		parameter := `^request ` + regexp.QuoteMeta(kind) + ` \.(\w+) `
 		if method == "GET" {
@@ -153,7 +153,7 @@ func routeRows(t *testing.T, api surface) string {
 // errorRows takes the meaning of each error code from the comment on its constant.
 func errorRows(t *testing.T, api surface) string {
 	t.Helper()
-	source := readText(t, "../../mesh/control/code.go")
+	source := readText(t, "../../mesh/core/control/code.go")
 	return strings.Join(each(api.matching(`^error (\w+)`), func(code string) string {
 		comment := regexp.MustCompile(`"` + code + `" +// (.+)`).FindStringSubmatch(source)
 		if comment == nil {

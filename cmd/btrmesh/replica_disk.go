@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/files/browse"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/files/browse"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // listOrRead is like list, but with --from it gets the items from read.

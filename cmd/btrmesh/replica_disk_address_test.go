@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/files/browse"
+	"btrmesh/files/browse"
 )
 
 func TestFindNamed_AddressStaysWithItsReplica(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/machine/rockstor"
-	"btrmesh/internal/text/fail"
+	"btrmesh/mesh/core/fail"
 )
 
 // checkNameOnRockstor applies Rockstor's rules to the absolute path of a share that is restored without the daemon.

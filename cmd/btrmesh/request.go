@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // call sends a request to the daemon.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/text/say"
 )
 
 func runTaskRun(s *session) error {

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/term"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/say"
 )
 
 const shortIDLength = 7

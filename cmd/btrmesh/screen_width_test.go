@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"btrmesh/internal/testkit/ptytest"
+	"btrmesh/test/support/ptytest"
 )
 
 func TestScreen_DetectsWidth(t *testing.T) {

@@ -16,12 +16,12 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"btrmesh/internal/files/browse"
+	"btrmesh/files/browse"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/glossary"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/text/glossary"
+	"btrmesh/mesh/text/say"
 )
 
 const maxInputLine = 4096 // bytes

@@ -15,10 +15,10 @@ import (
 
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/peers"
-	"btrmesh/mesh/pools"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/pools"
 )
 
 // poolsVariable holds NAME=PATH,NAME=PATH. Unlike --pool, it is split at commas.

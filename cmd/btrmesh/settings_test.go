@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // config writes a configuration file.

@@ -3,8 +3,8 @@ package main
 import (
 	"slices"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/mesh/control"
+	"btrmesh/files/browse"
+	"btrmesh/mesh/core/control"
 )
 
 func snapshotDiffLeaf() leaf {

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestSocket_DeniedUserGetsHint(t *testing.T) {

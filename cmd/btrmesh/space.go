@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // showFolders measures a folder of a share, and prints its largest subfolders.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // spaceOnScreen returns the terminal's view of three pools with 40 shares each. The first has the given free space.

@@ -1,6 +1,6 @@
 package main
 
-import "btrmesh/mesh/control"
+import "btrmesh/mesh/core/control"
 
 func (s *session) measureVault(vault string) (control.Answer[control.VaultSpace], error) {
 	return measure(s, control.RouteSpaceVault, control.MeasureVault{Vault: vault, Share: s.arg(0)},

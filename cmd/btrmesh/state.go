@@ -13,9 +13,9 @@ import (
 	"btrmesh/certs"
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/text/fail"
 	"btrmesh/mesh"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 func initCommand() *cli.Command {

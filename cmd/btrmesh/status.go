@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/text/sharecount"
 )
 
 const watchInterval = 2 * time.Second

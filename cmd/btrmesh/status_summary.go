@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // The summary leaves out places to stay within summaryLines, but always shows minPlaces.

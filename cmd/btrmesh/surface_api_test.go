@@ -18,7 +18,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // surface is a set of lines, each describing one thing that a script can depend on.
@@ -77,7 +77,7 @@ func controlScope(t *testing.T) *types.Scope {
 			return nil, err
 		}
 		return os.Open(strings.TrimSpace(string(file)))
-	}).Import("btrmesh/mesh/control")
+	}).Import("btrmesh/mesh/core/control")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func controlScope(t *testing.T) *types.Scope {
 func (s surface) addAPI(t *testing.T) {
 	t.Helper()
 	scope := controlScope(t)
-	source, err := os.ReadFile("../../mesh/control/routes.go")
+	source, err := os.ReadFile("../../mesh/core/control/routes.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ const maxJSONDepth = 8
 
 // addJSON adds the value at path and everything inside it.
 func (s surface) addJSON(path string, t types.Type, presence string) {
-	shared := sharedTypes[strings.TrimPrefix(indirect(t).String(), "btrmesh/mesh/control.")]
+	shared := sharedTypes[strings.TrimPrefix(indirect(t).String(), "btrmesh/mesh/core/control.")]
 	kind := cmp.Or(shared, jsonType(t))
 	line := strings.TrimSpace(path) + " " + kind + presence
 	if s[line] || strings.Count(path, ".") > maxJSONDepth {

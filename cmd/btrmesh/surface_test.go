@@ -15,8 +15,8 @@ import (
 
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/metrics"
+	"btrmesh/mesh/api/metrics"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // cell is one value of a table.

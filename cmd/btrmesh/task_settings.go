@@ -8,10 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/text/setting"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
 

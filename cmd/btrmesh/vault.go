@@ -8,11 +8,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/text/parse"
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/parse"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func vaultCommand() *cli.Command {

@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"slices"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func runVaultRekey(s *session) error {

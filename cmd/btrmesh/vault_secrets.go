@@ -11,10 +11,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/internal/vault/sftp"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/vault/recoverykey"
+	"btrmesh/vault/sftp"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/vault/sftp"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/vault/sftp"
 )
 
 // askForSSHAccess completes the dry run of adding a vault with the answers that its SSH server needs, if someone can give them.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/glossary"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
 )
 
 // answeredBy notes the appliance that has answered. A terminal then gets the words of its owner.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

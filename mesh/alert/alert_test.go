@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

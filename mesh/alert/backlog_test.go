@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"btrmesh/mesh/plan"
+	"btrmesh/mesh/core/plan"
 )
 
 // Config selects how alerts are delivered. The zero Config sends none.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/text/glossary"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

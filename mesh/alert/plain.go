@@ -2,7 +2,7 @@ package alert
 
 import (
 	"btrmesh/internal/machine/container"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // plain returns m without control characters, with which the name of a share could forge a line or drive a terminal.

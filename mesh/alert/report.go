@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/support/wallclock"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/wallclock"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // reporting is an appliance whose clock a test sets. It starts on a Friday.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"sync"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

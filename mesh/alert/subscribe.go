@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

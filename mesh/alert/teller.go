@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/support/wallclock"
-	"btrmesh/internal/text/glossary"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/wallclock"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
 	"btrmesh/state"
 )
 

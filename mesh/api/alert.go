@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/text/warning"
-	"btrmesh/mesh/peers"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/text/warning"
 	"btrmesh/state"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // SetAlertReport changes how often a channel gets a report.

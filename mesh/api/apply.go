@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/manifest"
-	"btrmesh/mesh/internal/commands/tasks"
-	"btrmesh/mesh/internal/facts/loss"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/commands/manifest"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/loss"
+	"btrmesh/mesh/text/say"
 )
 
 // Export returns the policies, tasks, grants and holders of this appliance as TOML.

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/policy"
-	"btrmesh/mesh/internal/facts/coverage"
-	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/coverage"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/text/apiview"
 )
 
 // copyNote returns the note about a restored or moved-aside share. now is its present state, and shares are all that exist.

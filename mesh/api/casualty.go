@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/revert"
-	"btrmesh/mesh/internal/commands/snapshots"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/commands/snapshots"
+	"btrmesh/mesh/core/control"
 )
 
 func (a *API) findCasualties(ctx context.Context) ([]revert.Casualty, error) {

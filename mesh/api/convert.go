@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/convert"
+	"btrmesh/mesh/commands/convert"
+	"btrmesh/mesh/core/control"
 )
 
 // ConvertFolder turns a folder into a share.

@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/snapshot/nesting"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/coverage"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/internal/text/warning"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/coverage"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/mesh/text/warning"
 )
 
 // coverageWarnings looks at the mounts again, and describes the findings that need a decision.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestReplicaState_StateAndReason(t *testing.T) {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/pools"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/mesh/text/say"
 )
 
 // Destinations lists the places of this appliance that could take copies, and get none.

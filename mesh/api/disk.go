@@ -9,13 +9,13 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/files/ondisk"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/support/stall"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/pools"
+	"btrmesh/files/ondisk"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/stall"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
 )
 

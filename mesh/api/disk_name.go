@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/pools"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 

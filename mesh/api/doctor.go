@@ -3,7 +3,7 @@ package api
 import (
 	"context"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // Doctor runs the diagnostic checks and returns their results. If req names a peer, that peer also

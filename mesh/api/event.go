@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/internal/support/wallclock"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/support/event"
+	"btrmesh/internal/wallclock"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/event"
 )
 
 // MostEvents is the maximum number of events kept in memory.

@@ -5,9 +5,9 @@ import (
 	"io"
 	"slices"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/files/browse"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/operation"
 )
 
 // FileSnapshots lists the snapshots of a share in all locations, newest first.

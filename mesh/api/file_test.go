@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 func TestRestoreFiles_KeepsItsResultsWhenCancelled(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/internal/support/stall"
-	"btrmesh/mesh/control"
+	"btrmesh/files/browse"
+	"btrmesh/internal/stall"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"path"
 
-	"btrmesh/internal/files/filetree"
-	"btrmesh/internal/files/foldersize"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/space"
-	"btrmesh/mesh/internal/support/operation"
+	"btrmesh/btrfs/filetree"
+	"btrmesh/files/foldersize"
+	"btrmesh/mesh/commands/space"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/operation"
 )
 
 // MeasureFolders sends the progress of measuring a folder, and then its largest subfolders.

@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/pools"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/placement"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/text/apiview"
 )
 
 // frozenNotes returns a note for each read-only share that a failback has left behind.

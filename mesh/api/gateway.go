@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/gateway"
-	"btrmesh/internal/text/setting"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/peers"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/stream"
+	"btrmesh/stream/gateway"
 )
 
 // The usual and the longest lifetime of a code that goes to another person.

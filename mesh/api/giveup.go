@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/policy"
-	"btrmesh/mesh/pools"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/pooladmin"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/pools"
+	"btrmesh/mesh/commands/pooladmin"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/hosting"
+	"btrmesh/mesh/commands/hosting"
+	"btrmesh/mesh/core/control"
 )
 
 // Guests lists those who keep a vault on this appliance.

@@ -6,10 +6,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/openfiles"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/tasks"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state"
 )
 

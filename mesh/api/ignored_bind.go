@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"btrmesh/internal/snapshot/ignore"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/manifest"
-	"btrmesh/mesh/internal/facts/ignored"
+	"btrmesh/internal/ignore"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/manifest"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/ignored"
 	"btrmesh/state/task"
 )
 

@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/files/foldersize"
-	"btrmesh/internal/snapshot/ignore"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/ignored"
-	"btrmesh/mesh/say"
+	"btrmesh/files/foldersize"
+	"btrmesh/internal/ignore"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/ignored"
+	"btrmesh/mesh/text/say"
 )
 
 // countedSubvolume is the effect of some patterns on one subvolume.

@@ -5,8 +5,8 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/revert"
+	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/control"
 )
 
 // findRollbackTargets is like findTargets, but also accepts folders in shares.

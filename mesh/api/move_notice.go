@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/control"
 )
 
 // describeMoveNotice is describeNotice for the kinds that belong to a rollback, handover, failover or failback.

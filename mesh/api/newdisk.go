@@ -3,12 +3,12 @@ package api
 import (
 	"context"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/newdisk"
-	"btrmesh/mesh/pools"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/newdisk"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
 )
 
 // continueCopies is AdoptPool for a disk to which the owner has copied the shares.

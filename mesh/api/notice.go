@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // Notices lists the current notices, including dismissed ones.

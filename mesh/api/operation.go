@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/restore"
-	"btrmesh/mesh/internal/commands/verify"
-	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/commands/verify"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/operation"
+	"btrmesh/mesh/text/apiview"
 )
 
 // Operations lists the running verifications and restores.

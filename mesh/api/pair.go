@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/discover"
-	"btrmesh/mesh/internal/commands/roster"
-	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/peers"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/cluster/discover"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/commands/roster"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/operation"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	membership "btrmesh/mesh/member"
-	"btrmesh/mesh/runs"
+	membership "btrmesh/mesh/cluster/member"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/runs"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )

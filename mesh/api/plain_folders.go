@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/support/stall"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/warning"
+	"btrmesh/internal/stall"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/warning"
 )
 
 // PlainFolders returns the paths of the folders that the notes of a status name as not being shares.

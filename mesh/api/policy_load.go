@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/policy"
-	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/plan"
-	"btrmesh/mesh/runs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/plan"
+	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/placement"
 )
 
 // addLoads describes the first copies of a change for each place, and warns of the vaults that are too small.

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/setting"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/policy"
-	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
 )
 

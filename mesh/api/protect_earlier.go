@@ -5,11 +5,11 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/internal/files/ondisk"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
+	"btrmesh/files/ondisk"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
 )
 
 // checkNoEarlierVault fails if this appliance is about to start new copies beside a vault that seems to have its earlier

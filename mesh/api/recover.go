@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
-	"btrmesh/mesh/internal/commands/restore"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/commands/recovery"
+	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/operation"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state"
 )
 

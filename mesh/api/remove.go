@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/roster"
+	"btrmesh/mesh/commands/roster"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

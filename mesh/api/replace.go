@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"btrmesh/certs"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/recovery"
-	"btrmesh/mesh/internal/facts/inventory"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/recovery"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 )
 

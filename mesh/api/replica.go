@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/snapshots"
-	"btrmesh/mesh/internal/commands/verify"
-	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/commands/snapshots"
+	"btrmesh/mesh/commands/verify"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/replication/places"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/mesh/text/say"
 )
 
 // Replicas lists the replicas of this appliance, of another, or of all.

@@ -4,12 +4,12 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/files/browse"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/files/browse"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

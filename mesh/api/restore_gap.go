@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"btrmesh/internal/snapshot/nesting"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/internal/commands/restore"
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/restore"
 )
 
 // describeGapNotice says what a result lacks, and what the owner must do about it. It reports false for any other notice.

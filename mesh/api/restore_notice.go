@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/setting"
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/restore"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/say"
 )
 
 // joinNotices returns the distinct notices of a restore as one line.

@@ -3,11 +3,11 @@ package api
 import (
 	"strings"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/support/contact"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/cluster/contact"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 

@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/samba"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/samba"
 )
 
 // Samba returns the configuration that shows the snapshots of a share or replica as Previous Versions.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"btrmesh/certs"
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/internal/replication/thinning"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/replication/places"
+	"btrmesh/mesh/replication/thinning"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )

@@ -9,13 +9,13 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/catalog"
-	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/facts/inventory"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/pools"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/catalog"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
 )
 
 // overviews holds shares by their addresses.

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/snapshots"
-	"btrmesh/mesh/internal/facts/lifecycle"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/snapshots"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/space"
+	"btrmesh/mesh/commands/space"
+	"btrmesh/mesh/core/control"
 )
 
 // Space describes what uses the local pools and the vaults, and the space of this appliance's replicas on other members.

@@ -1,8 +1,8 @@
 package api
 
 import (
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/apiview"
 )
 
 // placeProgress returns the progress of the copies that this appliance sends, and then of those that it receives.

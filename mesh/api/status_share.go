@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/snapshots"
-	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/commands/snapshots"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/text/apiview"
 )
 
 // measureTime limits the time that the status of a share spends on its size.

@@ -8,11 +8,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/places"
-	"btrmesh/mesh/peers"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/replication/places"
 	"btrmesh/state"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/tasks"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

@@ -3,10 +3,10 @@ package api
 import (
 	"cmp"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 )
 

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/health"
-	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/pools"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/operation"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
 )
 

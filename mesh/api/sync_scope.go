@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/sharetree"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

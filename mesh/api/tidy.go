@@ -3,10 +3,10 @@ package api
 import (
 	"context"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/tidy"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/tidy"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // Tidy deletes what ended failovers have left on this appliance.

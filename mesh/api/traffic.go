@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/traffic"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/traffic"
 )
 
 // Totals sums up the local runs by hour, day or month, in the time zone of the appliance.

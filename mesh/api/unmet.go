@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/internal/commands/policy"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/policy"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )

@@ -3,12 +3,12 @@ package api
 import (
 	"context"
 
-	"btrmesh/internal/text/fail"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/mesh/text/say"
+	"btrmesh/vault/recoverykey"
 )
 
 func parseKey(text string) (recoverykey.Key, error) {

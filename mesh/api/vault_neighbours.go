@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/shell"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/text/apiview"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state"
 )
 

@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/space"
-	"btrmesh/mesh/internal/facts/sharetree"
-	"btrmesh/mesh/internal/replication/vaultpool"
-	"btrmesh/mesh/internal/support/operation"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/space"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/operation"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/mesh/text/apiview"
 )
 
 // vaultSpaces describes what uses each available vault. With a share, it omits the other replicas.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"btrmesh/internal/vault/repo"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/vault/repo"
 )
 
 // UnlockVault removes the locks of other appliances from a vault. That takes 15 seconds if there are any.

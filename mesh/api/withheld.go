@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/commands/tasks"
-	"btrmesh/mesh/internal/facts/placement"
-	"btrmesh/mesh/internal/text/apiview"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/placement"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // moveDelay lets a browser load the page that announces a new address before the old one closes.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"net/http"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // actions maps the values of the parameter "do" to the functions that build their forms. Building

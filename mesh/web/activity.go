@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
 )
 
 // batchGap is the longest pause between two runs that one sentence describes.

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/text/input"
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 func (s *Server) addChannel(*http.Request) (*form, error) {

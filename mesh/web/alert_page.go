@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 )
 
 const heartbeatKind = "heartbeat"

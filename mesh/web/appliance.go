@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 type shownAppliances struct {

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"btrmesh/mesh/api"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/web/internal/columns"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/columns"
 )
 
 // columnChart is the data of the partial "column-chart".

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func (s *Server) convertFolder(*http.Request) (*form, error) {

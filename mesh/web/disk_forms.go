@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/say"
 )
 
 // addDisk copies all shares to a local disk that may be unplugged: to its pool, or else to a new vault on it. If there are

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // syncShares copies the latest changes of one share, or of all.

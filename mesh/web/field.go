@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // fieldKind selects the control of a field. The zero value is a line of text. There is no kind for

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/text/parse"
-	"btrmesh/internal/text/setting"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
 )
 
 // keepField shows a retention policy as one number per rule.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // pickField shows a list of names as checkboxes. Names without a checkbox, such as patterns, stay text.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // location is a path in a share or replica.

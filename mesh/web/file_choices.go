@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // maxNameBytes is the length of the longest file name.

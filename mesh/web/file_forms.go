@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // restoreFile restores the parameter "file" from "snapshot". They default to the path and time of the page.

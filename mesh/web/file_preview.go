@@ -5,8 +5,8 @@ import (
 	"io"
 	"net/http"
 
-	"btrmesh/internal/files/preview"
-	"btrmesh/mesh/control"
+	"btrmesh/files/preview"
+	"btrmesh/mesh/core/control"
 )
 
 // The routes of previews, and the picture that stands in for a missing one.

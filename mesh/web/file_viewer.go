@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"path"
 
-	"btrmesh/internal/files/preview"
-	"btrmesh/mesh/control"
+	"btrmesh/files/preview"
+	"btrmesh/mesh/core/control"
 )
 
 // viewerPage shows one version of a file.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 // form describes an action. Its fields parse the input into a request that its functions share.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/mesh/web/internal/remedy"
+	"btrmesh/mesh/web/remedy"
 )
 
 // narrow reduces the form to the decision that a link asks for, if it names any of the fields. The other fields keep

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 )
 
 const (

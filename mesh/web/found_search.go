@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"context"
 	"net/http"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 const gatewaysPath = "/gateways"

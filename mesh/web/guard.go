@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/files/preview"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/files/preview"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // ServeHTTP implements http.Handler. It sets the security headers, checks the host name and limits

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
 )
 
 func (s *Server) setGuard(r *http.Request) (*form, error) {

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 const guestsPath = "/guests"

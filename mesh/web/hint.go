@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/machine/container"
-	"btrmesh/mesh/web/internal/remedy"
+	"btrmesh/mesh/web/remedy"
 )
 
 // shownRemedy is a hint on a page: a link if the web UI can do it, and otherwise a command.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/web/internal/remedy"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/web/remedy"
 )
 
 // terminalOnly lists the commands in hints that the web UI does not offer.
@@ -30,7 +30,7 @@ func hintsInSource(t *testing.T) (hints []string) {
 	command := regexp.MustCompile(`sudo btrmesh [a-z][^"\\]*`)
 	variable := regexp.MustCompile(`%(\[\d\])?s|\{[^}]*\}`)
 	root := os.DirFS("../..")
-	for _, dir := range []string{"internal/text/fail", "mesh/internal", "mesh/api", "mesh/control", "mesh/pools"} {
+	for _, dir := range []string{"mesh/core", "mesh/cluster/contact", "mesh/facts", "mesh/replication", "mesh/commands", "mesh/text/apiview", "mesh/text/doctor", "mesh/text/samba", "mesh/text/warning", "mesh/api"} {
 		err := fs.WalkDir(root, dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err

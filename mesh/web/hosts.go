@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

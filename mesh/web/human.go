@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/text/glossary"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
+	"btrmesh/mesh/text/say"
 )
 
 const day = 24 * time.Hour

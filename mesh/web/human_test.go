@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/text/parse"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func TestLocale_Formats(t *testing.T) {

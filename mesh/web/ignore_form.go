@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/ignore"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/setting"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
-	"btrmesh/mesh/web/internal/remedy"
+	"btrmesh/internal/ignore"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/remedy"
 	"btrmesh/state/task"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 func (s *Server) limitVault(v control.Vault) *form {

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"slices"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // URLs within this package omit the base path. Templates and redirect add it.

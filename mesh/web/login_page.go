@@ -7,8 +7,8 @@ import (
 	"path"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/support/event"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/event"
 )
 
 type sessionKey struct{}

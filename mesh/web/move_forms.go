@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/api"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // shareWork is an API method that changes shares. No shares select its default.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // movePlan describes the plan or the result of a rollback, handover, failover or failback.

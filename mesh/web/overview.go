@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // overview is the data of the first page.

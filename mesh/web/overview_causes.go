@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/web/internal/remedy"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/remedy"
 )
 
 // Codes of the causes that the overview treats specially.

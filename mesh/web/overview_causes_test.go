@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestOverview_ShowsEachButtonOnce(t *testing.T) {

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/web/internal/remedy"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
+	"btrmesh/mesh/web/remedy"
 )
 
 // maxRoutineButtons limits the shares for which one card offers the answer that their change is normal.

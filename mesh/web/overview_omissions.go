@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // filteredPlace is a vault that leaves files out. The overview only names it, and its page has the patterns.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // pinState says what is known about the restore points from before a mass change.

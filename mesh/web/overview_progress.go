@@ -1,8 +1,8 @@
 package web
 
 import (
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
 )
 
 // placeProgress is the progress bar of one place in the overview.

@@ -10,10 +10,10 @@ import (
 	"path"
 	"strings"
 
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 //go:embed templates

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/support/seq"
+	"btrmesh/internal/seq"
 )
 
 const rowsPerPage = 50

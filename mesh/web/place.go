@@ -5,10 +5,10 @@ import (
 	"html/template"
 	"slices"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
 )
 
 // placeKind says what a place is.

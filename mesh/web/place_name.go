@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/glossary"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
+	"btrmesh/mesh/text/say"
 )
 
 // The daemon reports a vault as a pool of the appliance that writes it. The pages show it as a place of its own.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
-	"btrmesh/mesh/web/internal/placemap"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/placemap"
 )
 
 // placesPage is the data of /places.

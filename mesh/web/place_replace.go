@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"slices"
 
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/text/sharecount"
 )
 
 // replaceURL returns the page that guides the replacement of a target.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 var placesLocale = locale{Now: time.Date(2027, time.March, 1, 12, 0, 0, 0, time.UTC)}

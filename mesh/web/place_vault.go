@@ -3,9 +3,9 @@ package web
 import (
 	"slices"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 )
 
 // vaultStanding translates the state of a vault.

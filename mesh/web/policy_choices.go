@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/facts/placement"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/placement"
 )
 
 // policyChoices are the shares and places that a policy form offers.

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestPolicyEditor_KeepsPoolLabelsWithSpaces(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 )
 
 type shownPools struct {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 // poolOptions lists pools after an empty choice with the label none.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // protectShare creates or extends a policy for some shares, or for all.

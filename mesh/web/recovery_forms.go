@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/files/ondisk"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/files/ondisk"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/text/sharecount"
 )
 
 func (s *Server) replaceAppliance(r *http.Request) (*form, error) {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"net/http"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // These forms are offered only as remedies.

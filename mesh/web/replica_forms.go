@@ -8,10 +8,10 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/say"
 )
 
 func rescueName(share string) string { return path.Base(share) + "-rescue" }

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/text/setting"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // routineLimit returns the largest loss that raises no alarm because the owner has called it normal, or zero.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 const historyPage = 50 // runs

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"btrmesh/internal/support/wallclock"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/wallclock"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

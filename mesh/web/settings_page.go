@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 )
 
 // settingsEntry is one part of the settings, with its state.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 

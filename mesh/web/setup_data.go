@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
 )
 
 // maxListedFolders limits the folders that the set-up shows at once. Converted ones make room for the others.

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 )
 
 // roomiestPool returns the name of the usable pool with the most free space, or "".

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func TestSetupSteps(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 )
 

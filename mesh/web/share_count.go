@@ -3,8 +3,8 @@ package web
 import (
 	"slices"
 
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
 )
 
 // Every count on a page takes a nested subvolume for a part of its share.

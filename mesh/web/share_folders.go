@@ -6,9 +6,9 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // sizesParam selects the folder whose largest subfolders the page of a share shows.

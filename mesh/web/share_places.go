@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // sharePlace is a pool that has snapshots of a share, or is meant to.

@@ -3,7 +3,7 @@ package web
 import (
 	"slices"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // sortSilences separates the places that deserve a warning from the disks that are away as planned. It drops the places

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // placeColumn is a pool that holds copies.

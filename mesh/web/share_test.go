@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
 

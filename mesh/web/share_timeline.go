@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/setting"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/web/internal/timeline"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/web/timeline"
 )
 
 // timelineCard shows the restore points of a share.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/input"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 )
 
 // snapshotField offers a choice of snapshots by their local time.

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // spacePlace is a pool or a vault on the page about space.

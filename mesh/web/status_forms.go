@@ -3,7 +3,7 @@ package web
 import (
 	"net/http"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func (s *Server) setService(r *http.Request) (*form, error) {

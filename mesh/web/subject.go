@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 	"btrmesh/state/task"
 )
 

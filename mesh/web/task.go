@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 type shownTasks struct {

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/text/setting"
+	"btrmesh/mesh/core/setting"
 	"btrmesh/state/task"
 )
 

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
 

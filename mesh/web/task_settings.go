@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/internal/text/setting"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
 	"btrmesh/state/task"
 )
 

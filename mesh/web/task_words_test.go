@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func TestTaskNote_DoesNotDependOnTheWordsOfTheReason(t *testing.T) {

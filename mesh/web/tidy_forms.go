@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 func (s *Server) tidy(r *http.Request) (*form, error) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"html/template"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // tone is the CSS class that colours a state.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/text/say"
 )
 
 // vaultOf returns the vault with exactly the name that a request gives.

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"unicode"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/text/input"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/internal/vault/s3"
-	"btrmesh/internal/vault/sftp"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/sharecount"
+	"btrmesh/vault/s3"
+	"btrmesh/vault/sftp"
 )
 
 // vaultAccess is the input of the forms that create or open a vault. Its secrets are in secretFields, which no page,

@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/files/ondisk"
-	"btrmesh/internal/text/parse"
-	"btrmesh/internal/text/step"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/files/ondisk"
+	"btrmesh/internal/parse"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 const takeOverLabel = "Take it over from the appliance that writes it, which then stops"

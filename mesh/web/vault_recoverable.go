@@ -3,8 +3,8 @@ package web
 import (
 	"context"
 
-	"btrmesh/internal/text/fail"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 )
 
 // checkRecoverable fails if no choice in the recovery form would restore a share from a vault.

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"strings"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/vault/sftp"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/vault/sftp"
 )
 
 func (a *vaultAccess) isSSH() bool { return storageOf(a.Location) == onSSHServer }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/internal/vault/s3"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/vault/s3"
 )
 
 func TestPlaces_ListsVaultsAsPlaces(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
-	"btrmesh/internal/support/stall"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/stall"
+	"btrmesh/mesh/core/control"
 )
 
 // view describes a page.

@@ -18,10 +18,10 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"btrmesh/internal/files/preview"
-	"btrmesh/internal/text/fail"
+	"btrmesh/files/preview"
 	"btrmesh/mesh/api"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"strconv"
 
-	"btrmesh/internal/snapshot/ignore"
+	"btrmesh/internal/ignore"
 )
 
 // Lower limits of the settings.

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"btrmesh/internal/support/throttle"
+	"btrmesh/internal/throttle"
 )
 
 const (

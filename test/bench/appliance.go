@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/daemon"
 )
 
 // poolName is the name of every appliance's pool.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // shortTempDir is like t.TempDir, but leaves room for the sockets of daemons, whose paths are limited to 107 bytes.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // endpoint is the network location of a daemon.

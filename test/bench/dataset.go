@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // dataset describes the files to send and the options to send them with.

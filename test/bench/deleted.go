@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // The sizes of the benchmark deleted. The scale applies only to the files.

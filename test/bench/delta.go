@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"btrmesh/state/task"
-	"btrmesh/test/shaper"
+	"btrmesh/test/support/shaper"
 )
 
 const deltaRowFormat = "%-10s  %-20s  %12v  %24s"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // diskCosts has the samples of each job.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // fleet is a mesh of daemons in a network namespace of its own. Each has a pool that it grants to all.

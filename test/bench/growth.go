@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // growthFactor is the size of the large case relative to the small one.

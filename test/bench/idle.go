@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/daemon"
 )
 
 // The work of each member, which is the same at every size of the mesh.

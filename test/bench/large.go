@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // largeFiles is the number of files in the smaller of the two shares, at full scale.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // largeCase measures related jobs and checks their results. It starts and ends with current copies in both places.

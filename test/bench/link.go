@@ -9,7 +9,7 @@ import (
 const linkDevice = "wire0"
 
 // connect joins two namespaces like a cable of the given rate, without delay or loss. The kernel shapes the
-// traffic, because test/shaper would use a whole core at a gigabit.
+// traffic, because test/support/shaper would use a whole core at a gigabit.
 func connect(ctx context.Context, a, b *netns, mbit uint) ([]endpoint, error) {
 	err := runTool(ctx, "ip", "link", "add", linkDevice, "netns", a.name, "type", "veth", "peer", "name", linkDevice, "netns", b.name)
 	if err != nil {

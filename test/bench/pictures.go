@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"btrmesh/internal/files/preview/previewtest"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
+	"btrmesh/test/support/previewtest"
 )
 
 // The grid of photos, and the memory that the daemon may use for it.

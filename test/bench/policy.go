@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // policyCost is the CPU time of a source and its two targets.

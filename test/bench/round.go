@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // A round covers roundShares shares of roundFiles small files. In one share of roundChangeEvery, a file has changed.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // smallFiles is the number of files, each of 1 to 16 KiB, in the share used for small runs.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // source is a data set on its file system, ready to be sent.

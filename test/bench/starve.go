@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/daemon"
 
 	"golang.org/x/sync/errgroup"
 )

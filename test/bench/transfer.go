@@ -9,7 +9,7 @@ import (
 	"os/exec"
 
 	"btrmesh/btrfs"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // loopbacks returns n endpoints with distinct loopback addresses.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // ownVault is the repository that the source appliance writes.

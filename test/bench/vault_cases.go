@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
+	"btrmesh/test/support/btrfstest"
 )
 
 // vaultCase fills the shares of a rig and measures some work.

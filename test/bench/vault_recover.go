@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/btrfs"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
 )
 
 // copiedVault is the repository that a recovery takes over.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/vault/sftp/sftptest"
+	"btrmesh/test/support/sftptest"
 )
 
 const sftpAddress = "127.0.0.1:2222"

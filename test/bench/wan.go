@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/test/internal/daemon"
-	"btrmesh/test/shaper"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/daemon"
+	"btrmesh/test/support/shaper"
 )
 
 // The simulated link has a 50 ms round trip and a 50 ms queue.

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
-	"btrmesh/internal/testkit/testimage"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
+	"btrmesh/test/support/testimage"
 )
 
 // appliance is a daemon with its own pool on a small btrfs file system.

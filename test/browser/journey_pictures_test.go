@@ -11,7 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"btrmesh/internal/files/preview/previewtest"
+	"btrmesh/test/support/previewtest"
 )
 
 func landscape(seed, width, height int) string {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/vault/sftp/sftptest"
+	"btrmesh/test/support/sftptest"
 )
 
 //test:full

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/peers"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // Both machines have more container bridges than an appliance advertises addresses. The bridges have

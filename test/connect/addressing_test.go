@@ -7,8 +7,8 @@ import (
 
 	"github.com/quic-go/quic-go/testutils/simnet"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:full

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/test/internal/lab"
-	"btrmesh/test/shaper"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/shaper"
+	"btrmesh/test/support/testtier"
 )
 
 // badLinks returns network faults that last for a whole run.

@@ -21,9 +21,9 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 // floodTarget names the environment variable that turns the test binary into a load generator. The

@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/gateway"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
-	"btrmesh/test/shaper"
+	"btrmesh/mesh/core/control"
+	"btrmesh/stream/gateway"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/shaper"
 )
 
 // BenchmarkGatewayPath copies 200 MB over a link of 100 Mbit/s with a round trip of 50 ms, directly and through a gateway.

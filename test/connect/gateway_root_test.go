@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // receivedBytes returns the bytes that an appliance's network interface has received.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // usage holds the resources that a daemon has consumed since it started.

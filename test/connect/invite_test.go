@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:race

@@ -9,10 +9,10 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/api"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:full

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // withMassRemoval runs test on a mesh of six whose founder admitted all members and then removed four. The fourth

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // addBehindRouter creates an appliance behind a NAT router that drops inbound connections. Peers can

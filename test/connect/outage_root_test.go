@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 //test:full

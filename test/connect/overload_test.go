@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // workDuring returns the scans of the busiest member, and the fetches of all, while do runs.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	membership "btrmesh/mesh/member"
+	membership "btrmesh/mesh/cluster/member"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // applianceList returns the name and state of every appliance that m lists, separated by commas.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 // withQuietMesh runs test on an idle mesh that is large enough for slow keep-alives. The source sends a share

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/runs"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 // removalTimeout is the time allowed for a removal to reach all connected members.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 // UDP is dropped at the receiver, so the sender sees no error. The connection must fall back to TCP, and

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"btrmesh/test/internal/daemon"
-	"btrmesh/test/internal/distro"
+	"btrmesh/test/support/daemon"
+	"btrmesh/test/support/distro"
 )
 
 // An appliance is a daemon with the pool tank and one USB port.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs/image"
-	"btrmesh/test/internal/distro"
+	"btrmesh/test/support/distro"
 )
 
 const diskSize = 512 << 20 // sparse

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/test/internal/daemon"
+	"btrmesh/test/support/daemon"
+	"btrmesh/test/support/testtier"
 )
 
 var (

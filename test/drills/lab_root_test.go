@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/test/internal/distro"
+	"btrmesh/test/support/distro"
 )
 
 // hangTimeout only catches hangs.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/support/seq"
+	"btrmesh/internal/seq"
 )
 
 // maxHints is the number of hints that the owner pastes on each appliance, besides those that list the changes behind an alarm.

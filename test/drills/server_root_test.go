@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"btrmesh/internal/vault/sftp/sftptest"
+	"btrmesh/test/support/sftptest"
 )
 
 // serveVaultFromSource moves a vault to an SSH server on the source, which stores it on the disk of the shares, and back.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func handOver(from, to *meshtest.Member, shares ...string) (last control.ShareOperation) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // moveAndReturn takes the quick start's shares to b and back, and then saves the file "later" in docs.

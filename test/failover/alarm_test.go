@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // withWorkOnStandIn runs test once nas-a is off, and nas-b has a snapshot of new work in photos and photos/raw.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/text/sharecount"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/text/sharecount"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:full

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // leftForGood returns a pair whose share photos, with two levels of parts and a copy in a vault, has moved to nas-b.

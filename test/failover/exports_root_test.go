@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 func wantExports(t *testing.T, where, text string) {

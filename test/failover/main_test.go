@@ -4,7 +4,7 @@ package failover
 import (
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestMain(m *testing.M) { meshtest.Main(m) }

@@ -5,7 +5,7 @@ package failover
 import (
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // On Rockstor, a part with a space in its name is restored without a parent in btrfs.

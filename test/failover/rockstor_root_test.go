@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 // startRockstor starts a as a Rockstor with a second pool, main, that has the given shares. btrmesh uses only tank.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh/api"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 // longSearch outlasts the patience of a takeover with a silent source.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 // withReplacedStandIn runs test where the stand-in of withFailover has copied its work to nas-a, and has then got a successor.

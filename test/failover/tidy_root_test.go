@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // Only on real btrfs does a failback without changes leave the sequence of a share as it was.

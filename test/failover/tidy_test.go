@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/test/support/meshtest"
 )
 
 func tidyUp(m *meshtest.Member, shares ...string) control.Tidied {

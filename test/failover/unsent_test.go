@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // giveUpUnsentWork checks that status has one notice about work that a takeover left out, and follows its last hint.

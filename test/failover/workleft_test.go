@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 const codeWorkLeft = "share.work_left"

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // applications are three databases in the share apps that keep writing.

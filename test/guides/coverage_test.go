@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // referenceCommands returns the commands that the generated pages of docs/reference describe, and the lines of their shell blocks.

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // outputOf runs a program and returns its trimmed output.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"btrmesh/internal/machine/mkfs"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // mountAs mounts a disk at a new path with a given last element.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 // withForeignCopy returns two appliances. Another tool has sent photos with a video to foreign/photos.1 on the second.

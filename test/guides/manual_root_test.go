@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 func wantPhoto(r *lab.Reader, a *lab.Appliance, dir, want string) {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/lifecycle"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/s3test"
 )
 
 const (

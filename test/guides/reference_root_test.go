@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/s3test"
 )
 
 // mockServices replaces the outside services that examples name with servers on an appliance's loopback interface.

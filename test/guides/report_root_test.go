@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 // rockstorReplica is the share on nas-b into which Rockstor's replication receives photos.

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 // rockstorReader returns paired Rockstor appliances that have followed the manual. The pool of nas-a has quotas, with

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // serveNtfy stands in for an ntfy server on the appliance's loopback interface. It delivers each request as "PATH: BODY".

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // newExt4Image returns a file with an empty file system.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/vault/sftp/sftptest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/sftptest"
 )
 
 //test:full

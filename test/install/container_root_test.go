@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"btrmesh/internal/machine/container"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 // startInContainer starts a daemon that takes the root of its System for that of the image.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/daemon"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/daemon"
+	"btrmesh/test/support/lab"
 )
 
 // service is a daemon without pools, with a stand-in for systemd.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // The test process has more capabilities than the daemon, so the daemon needs CAP_SYS_PTRACE

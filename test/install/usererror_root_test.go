@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // during lets time pass and returns the alerts and the number of heartbeats that arrived meanwhile.

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/mesh"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/plan"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/plan"
 	"btrmesh/state/task"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 func protect(m *meshtest.AlertMesh, to ...string) {

@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/chores"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/chores"
+	"btrmesh/test/support/lab"
 )
 
 const (

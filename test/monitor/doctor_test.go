@@ -9,8 +9,8 @@ import (
 
 	"github.com/quic-go/quic-go/testutils/simnet"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // Each fault is injected and repaired in turn.

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/files/scramble"
-	"btrmesh/test/internal/lab"
+	"btrmesh/internal/scramble"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 var (

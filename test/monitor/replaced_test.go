@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 // wantCause checks that m shows only one cause apart from its lack of alert channels, with the given text and exactly these hints.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 // withDumps gives nas-a a local-only share. dump replaces all its files, and runs its tasks.

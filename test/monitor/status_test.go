@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/peers"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestStatus_HealthyPair(t *testing.T) {

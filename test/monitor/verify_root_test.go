@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

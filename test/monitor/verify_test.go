@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:race

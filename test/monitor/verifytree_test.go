@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // rotPart makes one subvolume of the tree, such as "/raw", read back wrongly on m.

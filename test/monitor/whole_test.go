@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestWhole_PartsOnAnotherApplianceDoNotCount(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 // reporter adds an alert channel to a, and returns a function that sends a report and returns its text.

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // The disk that holds the state is not mounted when the daemon starts. The daemon finds an empty

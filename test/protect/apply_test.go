@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 const sampleManifest = `[[grant]]

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // sleepsFor returns a policy that lets nas-b be off for a time.

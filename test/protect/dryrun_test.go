@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/pools"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestDryRun_ChangesNothing(t *testing.T) {

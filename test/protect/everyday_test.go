@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // withHolders runs test on nas-a, which has the shares photos and music, and two appliances that grant it a pool.

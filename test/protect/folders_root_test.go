@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 func TestFolders_IncludeNestedSubvolumesButNoMountsOrSnapshots(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/runs"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestGrant_RequiredForWrites(t *testing.T) {

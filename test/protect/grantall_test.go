@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // withOpenPool runs test in a mesh where nas-b has granted its pool to all members, and nas-c joined later through nas-a.

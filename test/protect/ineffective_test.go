@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:full

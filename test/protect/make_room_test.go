@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestFullPlace_MakeRoomShowsTheMeasuredResult(t *testing.T) {

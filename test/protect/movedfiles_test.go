@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // hasCopyOf reports whether a snapshot of a share on b has a file.

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestPin_StopsEveryDeletion(t *testing.T) {

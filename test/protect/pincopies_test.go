@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func pinLatest(a *meshtest.Member, req control.PinSnapshot) control.SnapshotChange {

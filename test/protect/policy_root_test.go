@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:full

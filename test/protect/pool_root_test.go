@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // removablePool is a fixture in which a replicates to a pool on b's removable disk.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/pools"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 // The task runs once a day, and the disk of its replica is replaced soon after a run.

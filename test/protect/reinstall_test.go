@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/vault/recoverykey"
 )
 
 // withVaultDisk runs test after a has copied a share to a disk. other is an empty appliance, and sees that disk too.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:full

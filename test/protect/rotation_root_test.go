@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // A disk that the status calls ready can be unmounted. It catches up incrementally after it was away across a restart.

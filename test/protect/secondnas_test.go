@@ -3,8 +3,8 @@ package protect
 import (
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestProtect_AddsAPeerBesideADisk(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestHandover_SettingsSurviveBothDirections(t *testing.T) {

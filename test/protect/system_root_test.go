@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/text/shell"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 // pairOn returns two paired appliances, of which the first runs on a layout and has the share photos.

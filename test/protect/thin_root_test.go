@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // thinnedPlace is a small pool or vault that receives photos, in whose nested part a video is replaced again and again.

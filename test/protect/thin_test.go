@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 const videoBytes = 100 << 10

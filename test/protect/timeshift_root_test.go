@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestWrongClock_ReachesEveryRecord(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 // corrupt changes every checkpoint's fingerprint so that it no longer matches its stream.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 // halfSentWith is like HalfSent but first calls prepare on the target.

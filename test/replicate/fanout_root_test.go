@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 // twoTargets returns a lab whose first appliance replicates one share to the other two. Both tasks

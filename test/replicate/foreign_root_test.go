@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // The share is replicated with btrfs send and receive before the task is added.

@@ -11,8 +11,8 @@ import (
 	"unsafe"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // The share is deduplicated, rolled back and renamed. Each following run must be incremental and send

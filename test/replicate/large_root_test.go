@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 // startIdlePair gives a many tasks to b and a long history.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // Only the upper bound is tested, because a busy machine cannot violate it.

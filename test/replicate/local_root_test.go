@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 // An unpaired appliance replicates a share to a second local pool.

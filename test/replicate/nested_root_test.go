@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/runs"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 // The window closes at 00:01, during the first run, and opens two minutes later.

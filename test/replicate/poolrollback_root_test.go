@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // useSubvolumeAsPool makes a mount of the subvolume @ the appliance's pool.

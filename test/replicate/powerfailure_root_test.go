@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 // writeAndLosePower makes a file durable, and remounts the disk as if the power had failed before the next commit.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 // makeImage creates a share with large files and many small ones.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/meshtest"
 )
 
 // cloneShare makes a share from another and changes it.

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 func TestRun_ReplicaEqualsShare(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/runs"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 // requestTree requests a run of photos-nas-b and returns the runs of its nested subvolumes.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // changeFor changes the share "photos" every 30 s for the duration d.

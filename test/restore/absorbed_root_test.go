@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // newNestedLab copies photos with the part raw to two places.

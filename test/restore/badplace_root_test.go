@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"btrmesh/internal/machine/mkfs"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // mountFUSE mounts a new directory through rclone. hang stops its server.

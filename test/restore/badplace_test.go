@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/support/seq"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
+	"btrmesh/vault/recoverykey"
 )
 
 // promptly is the longest that a place may delay the work that does not need it, in virtual time.

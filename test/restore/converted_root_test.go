@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // newFolderLab copies photos with the folder raw by means of a command, and returns the name of that snapshot. The

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // wantJournalRefusal checks that a command refuses and changes nothing. It returns the error.

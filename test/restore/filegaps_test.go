@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // withOfflineHistory runs test while nas-b is off. Only it has the versions 1 to 3 of the file draft, which is deleted.

@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 // awaitPruned waits until only the target has the older snapshots.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // BenchmarkFileFind compares the CPU time that both daemons spend on file find with 20 and 200 snapshots on

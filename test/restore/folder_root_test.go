@@ -9,9 +9,9 @@ import (
 	"regexp"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 // appScript defines shell functions for an application that keeps a database and a repository in the folder app.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestRecover_SuggestsAddingSpaceBeforeRepeatingIt(t *testing.T) {

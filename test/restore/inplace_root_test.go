@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 // inPlaceTree is the subvolumes of the share that these tests change.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs/digest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/meshtest"
 )
 
 const (

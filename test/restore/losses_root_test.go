@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

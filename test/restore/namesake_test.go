@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // withMovedShare runs test after photos has moved by hand from tank to usb. Only tank:photos had the file old.

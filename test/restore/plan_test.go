@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/pools"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/test/support/meshtest"
 )
 
 // planBed is a mesh in which nas-a sends photos and photos/raw to nas-b and nas-c. nas-d is a spare.

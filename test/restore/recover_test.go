@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 // withLostSource loses nas-a after it has sent version 2 to nas-c, but only version 1 to nas-b.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/stream/wire"
+	"btrmesh/test/support/meshtest"
 )
 
 func protectByTask(a, c *meshtest.Member) { a.Add("photos", c, 60) }

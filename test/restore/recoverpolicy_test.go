@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // wantOmission recovers m, and checks that the plan and the result both give the command that adds the lost policy.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestRecoveryTest_OnASpareMachineLeavesTheVaultToItsWriter(t *testing.T) {

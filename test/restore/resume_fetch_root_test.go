@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/s3test"
 )
 
 const fetchedBytes = 112 << 20 // the first checkpoint comes after 64 MiB

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/meshtest"
 )
 
 // wantNoRestoreLeftovers checks that a restore from m left no task, snapshot or replica on either side.

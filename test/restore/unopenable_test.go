@@ -3,8 +3,8 @@ package restore
 import (
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestRestoreTask_FetchesASnapshotThatCannotBeOpenedLocally(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 // withFoundDisk runs test on a single appliance that has copied a tree to the btrfs disk usb, a pool that it has found by

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // copies returns the files of each snapshot in the second pool, by subvolume.

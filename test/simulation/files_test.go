@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/testtier"
 )
 
 var fileSeeds = flag.Uint64("owner.file-seeds", testtier.Choose[uint64](12, 1000), "number of simulations that follow single files")

@@ -12,9 +12,9 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"btrmesh/certs"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/testtier"
 )
 
 var (

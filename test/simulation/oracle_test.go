@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/ownersim"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/ownersim"
 )
 
 // With real daemons, the run that follows a rollback can end before the oracle reads the disks.

@@ -23,9 +23,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/test/internal/lab"
-	"btrmesh/test/internal/ownersim"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/ownersim"
 )
 
 var realOwnerSeeds = flag.Uint64("owner.real-seeds", 2, "number of owner simulations on real daemons; select one with -run")

@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/ownersim"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/ownersim"
+	"btrmesh/test/support/testtier"
 )
 
 // testCommand starts the commands that repeat a failed simulation.

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 var (

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
 )
 
 // read returns the contents of a subvolume as one string.

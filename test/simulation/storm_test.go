@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/testtier"
 )
 
 // TestSimulation_FaultsLoseNoData applies random share, task and replica operations to three

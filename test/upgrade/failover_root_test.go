@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 // protectedPair returns two appliances, of which the first protects photos and photos/raw. The named ones run the last release.

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/snapshot/model"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/chores"
-	"btrmesh/test/internal/lab"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/chores"
+	"btrmesh/test/support/lab"
 )
 
 // The release in these tests is the last whose guard only counts files.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"btrmesh/state"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 const migratedShares = 12

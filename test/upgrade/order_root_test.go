@@ -5,8 +5,8 @@ package upgrade
 import (
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // The share is idle, so the two holders have different snapshots of one state. Only the source can tell that.

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 var beforeRockstorNames = lab.Release{Commit: "09c29e16"}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/testtier"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/testtier"
 )
 
 var currentRelease = flag.String("sequences.current", "", "let this `release` play the current code in TestSequences")

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
 )
 
 // quietMoment returns a time that lies between two runs.

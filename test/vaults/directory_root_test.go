@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/backend"
-	"btrmesh/internal/vault/repo"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/vault/backend"
+	"btrmesh/vault/repo"
 )
 
 // keepVaultAt protects the shares of a in a directory of host.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestRestic_EditedOutFileIsNotTakenForDeleted(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/s3"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
+	"btrmesh/vault/s3"
 )
 
 var accessDenied = s3test.Refuse(http.StatusForbidden, "AccessDenied", "Access Denied")

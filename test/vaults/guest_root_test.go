@@ -15,11 +15,11 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/backend"
-	"btrmesh/internal/vault/backend/backendtest"
-	"btrmesh/internal/vault/rest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/backendtest"
+	"btrmesh/test/support/lab"
+	"btrmesh/vault/backend"
+	"btrmesh/vault/rest"
 )
 
 // capture records the packets in the appliance's network namespace until stop is called.

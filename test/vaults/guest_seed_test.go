@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestGuest_HostAcceptsAVaultThatCameOnADisk(t *testing.T) {

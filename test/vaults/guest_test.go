@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/backend"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/vault/backend"
+	"btrmesh/vault/recoverykey"
 )
 
 // friends is an appliance that protects a share in a vault at b's home, which it reaches through the server.

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/distro"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/distro"
+	"btrmesh/test/support/lab"
 )
 
 // beforeBindings is the last release that stored patterns without bindings, and at most 4 KiB of them.

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/snapshot/ignore"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/internal/ignore"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // ignoring is an appliance whose vault leaves out some files of photos and of its part raw.

@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/backend"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/internal/vault/repo"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
+	"btrmesh/vault/backend"
+	"btrmesh/vault/recoverykey"
+	"btrmesh/vault/repo"
 )
 
 func wantOpens(t *testing.T, v meshtest.Vault, want bool) {

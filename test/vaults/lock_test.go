@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/backend"
-	"btrmesh/internal/vault/repo"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
+	"btrmesh/vault/backend"
+	"btrmesh/vault/repo"
 )
 
 // lockLeaver leaves its lock files behind, like a process that is killed.

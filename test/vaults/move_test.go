@@ -11,9 +11,9 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
 )
 
 const untilChecked = "does not count as a copy until it is checked"

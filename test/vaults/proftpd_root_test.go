@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/sftp/sftptest"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/sftptest"
 )
 
 //test:full

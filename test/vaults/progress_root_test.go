@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/s3test"
 )
 
 // BenchmarkFirstCopy measures how well real daemons estimate the time left, and how evenly a bucket receives the data.

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/sftp"
-	"btrmesh/internal/vault/sftp/sftptest"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/sftptest"
+	"btrmesh/vault/sftp"
 )
 
 // OpenSSH imitates the layouts of the servers in the manual, whose own software is not available.

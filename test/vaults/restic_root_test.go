@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/backend"
-	"btrmesh/internal/vault/repo"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/vault/backend"
+	"btrmesh/vault/repo"
 )
 
 // resticUser runs stock restic on the vault of a simulated appliance, which has two states of photos and photos/raw.

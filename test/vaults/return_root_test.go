@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

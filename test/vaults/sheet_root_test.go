@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/s3test"
+	"btrmesh/vault/recoverykey"
 )
 
 // sheetReader runs commands as a user who has no daemon and no privileges, and types the recovery key.

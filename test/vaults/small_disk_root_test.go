@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/vault/backend"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/vault/backend"
 )
 
 //test:full

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/test/support/meshtest"
 )
 
 func measureVault(m *meshtest.Member, share string) (last control.VaultSpace) {

@@ -12,11 +12,11 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/testkit/ptytest"
-	"btrmesh/internal/vault/sftp"
-	"btrmesh/internal/vault/sftp/sftptest"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/ptytest"
+	"btrmesh/test/support/sftptest"
+	"btrmesh/vault/sftp"
 )
 
 var publicKey = regexp.MustCompile(`ssh-ed25519 \S+ btrmesh`)

@@ -16,11 +16,11 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
-	"btrmesh/internal/vault/backend"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/s3test"
+	"btrmesh/vault/backend"
 )
 
 //test:full

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
 )
 
 // wantSyncGivesUp begins an outage during a slow sync, which must then fail soon with text.

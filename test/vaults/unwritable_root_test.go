@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/sftp/sftptest"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/sftptest"
 )
 
 // The storage is a read-only subvolume, which statvfs does not reveal.

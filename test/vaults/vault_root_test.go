@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
+	"btrmesh/test/support/s3test"
 )
 
 //test:full

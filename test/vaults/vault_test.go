@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/recoverykey"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/vault/recoverykey"
 )
 
 // skipDays moves the wall clock ahead, which costs far less than simulating the days, and waits for the daily work.

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
-	source, err := os.ReadFile("../../mesh/control/routes.go")
+	source, err := os.ReadFile("../../mesh/core/control/routes.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/text/setting"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/s3test"
 )
 
 const editEverything = "/places?do=edit-policy&policy=everything"

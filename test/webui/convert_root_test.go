@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/test/internal/lab"
+	"btrmesh/test/support/lab"
 )
 
 //test:full

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
+	"btrmesh/test/support/meshtest"
 )
 
 //test:full

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestWeb_FindsFilesInAllShares(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 const targetWebURL = "https://nas-b.example:8485"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestFailoverForm_ListsEachShareOnce(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/test/internal/lab"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/lab"
 )
 
 // BenchmarkOverviewPage loads the overview and the list of shares from a real source and its target, with 500 shares.

@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/files/preview/previewtest"
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/internal/vault/s3/s3test"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/test/support/previewtest"
+	"btrmesh/test/support/s3test"
 )
 
 // greyPNG returns a picture of the given size.

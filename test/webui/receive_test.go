@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 var runLink = regexp.MustCompile(`href="([^"]+/runs/(\d+))"`)

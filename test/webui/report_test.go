@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"testing"
 
-	"btrmesh/internal/testkit/meshtest"
+	"btrmesh/test/support/meshtest"
 )
 
 func TestWeb_TurnsOnAndSendsAReport(t *testing.T) {

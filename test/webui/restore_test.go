@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/net/html"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 var confirmationToken = regexp.MustCompile(`name="confirmed" value="(\w+)"`)

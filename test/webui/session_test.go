@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 func isLoggedIn(b *meshtest.Browser) bool { return b.Get("/jobs").Code == http.StatusOK }

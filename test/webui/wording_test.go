@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/testkit/meshtest"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/meshtest"
 )
 
 // withThreeTwoOne runs test on two shares, of which homes has two nested subvolumes. They are copied to nas-b and two vaults.

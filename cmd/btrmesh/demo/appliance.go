@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // The names of each appliance's pool, and of the share.

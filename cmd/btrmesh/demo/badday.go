@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // attack damages and renames every file of the share, and waits until both targets have raised the alarm.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 // Config configures a demo.

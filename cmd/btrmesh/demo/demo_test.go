@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
-	"btrmesh/mesh/control"
+	"btrmesh/mesh/core/control"
 )
 
 func must(t *testing.T, err error) {

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // addedFile is the file that the demo adds to the share, deletes and restores.

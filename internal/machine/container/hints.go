@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/shell"
 )
 
 // readCommands are the commands that hints name without sudo. Any other word after "btrmesh" continues a sentence.

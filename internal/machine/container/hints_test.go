@@ -3,7 +3,7 @@ package container
 import (
 	"testing"
 
-	"btrmesh/internal/text/shell"
+	"btrmesh/internal/shell"
 )
 
 func TestHints_WorkOnTheHost(t *testing.T) {

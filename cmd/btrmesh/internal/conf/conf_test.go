@@ -14,7 +14,7 @@ import (
 
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/plan"
+	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/web"
 )
 

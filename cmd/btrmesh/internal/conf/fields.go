@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/text/parse"
-	"btrmesh/mesh/plan"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/core/plan"
 )
 
 // poolsTable is the table whose keys are pool names.

@@ -14,7 +14,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
 
-	"btrmesh/internal/text/parse"
+	"btrmesh/internal/parse"
 )
 
 const (

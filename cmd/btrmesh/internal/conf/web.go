@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"btrmesh/internal/text/parse"
+	"btrmesh/internal/parse"
 )
 
 // webAddress is an address or "off".

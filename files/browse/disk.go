@@ -1,0 +1,175 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+)
+
+// Disk is a pool that is read without a daemon or state. Nothing is written to it, so it may be
+// mounted read-only.
+type Disk struct {
+	Pool     *btrfs.Pool
+	Replicas []receive.Replica
+
+	claims []NameClaim
+	target *receive.Target
+}
+
+// OpenDisk lists the replicas in the pool at dir, and reports unreadable ones with
+// control.NoteSilence. It needs root. The caller must call Close.
+func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	pool, err := btrfs.OpenPool(dir)
+	if err != nil {
+		return nil, explainDisk(dir, err)
+	}
+	target := receive.NewTarget(pool, slog.New(slog.DiscardHandler))
+	replicas, err := target.Replicas(ctx)
+	if len(replicas) == 0 {
+		return nil, explainDisk(dir, errors.Join(err, pool.Close()))
+	}
+	if err != nil {
+		reason := fmt.Sprintf("some replicas were not searched: %v", err)
+		control.NoteSilence(ctx, control.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
+	}
+	claims, err := readClaims(pool, replicas)
+	if err != nil {
+		reason := fmt.Sprintf("a renamed share may appear under its former name: %v", err)
+		control.NoteSilence(ctx, control.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
+	}
+	return &Disk{Pool: pool, Replicas: replicas, claims: claims, target: target}, nil
+}
+
+// readAlarms returns the snapshots that precede an unacknowledged mass change, by local UUID.
+func readAlarms(pool *btrfs.Pool) (map[btrfs.UUID]bool, error) {
+	content, err := pool.ReadMeta(receive.PinsFile)
+	if err != nil || content == nil {
+		return nil, err
+	}
+	var pins []struct {
+		Snapshot btrfs.UUID `json:"snapshot"`
+		model.Pin
+	}
+	if err := json.Unmarshal(content, &pins); err != nil {
+		return nil, fmt.Errorf("read %s: %w", receive.PinsFile, err)
+	}
+	alarms := map[btrfs.UUID]bool{}
+	for _, pin := range pins {
+		alarms[pin.Snapshot] = alarms[pin.Snapshot] || pin.Alarm
+	}
+	return alarms, nil
+}
+
+// explainDisk says why dir yields no replicas. err is nil if it has none.
+func explainDisk(dir string, err error) error {
+	switch foreign, isForeign := errors.AsType[*btrfs.ForeignError](err); {
+	case isForeign:
+		return fail.NotBtrfs(dir, foreign.Type, nil)
+	case errors.Is(err, fs.ErrPermission):
+		return fail.DiskNeedsRoot(dir)
+	case err == nil, errors.Is(err, fs.ErrNotExist):
+		return control.Errorf(control.CodeReplicaNotFound, "there are no replicas at %s.", dir).
+			Fact("give the mount point of the pool, which contains %s", btrfs.DirName)
+	}
+	return err
+}
+
+// Close releases the disk.
+func (d *Disk) Close() error { return d.Pool.Close() }
+
+// Backup returns d as a Backup, whose Close closes d.
+func (d *Disk) Backup() *Backup {
+	alarms, alarmsErr := readAlarms(d.Pool)
+	b := &Backup{Kind: OnDisk, Location: d.Pool.Path(), Replicas: d.Replicas, Claims: d.claims, Close: d.Close}
+	b.Store = func(r receive.Replica) Store {
+		store := &Local{Open: d.Pool.OpenUUID}
+		for i, record := range d.Records(r) {
+			store.AddReceived(r.Snapshots[i], record)
+		}
+		return store
+	}
+	b.BeforeMassChange = func(r receive.Replica) (string, error) {
+		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return alarms[s.UUID] }); i >= 0 {
+			return r.Snapshots[i].Dir, nil
+		}
+		return "", alarmsErr
+	}
+	return b
+}
+
+// NestingPath returns the name that determines which other replicas r is nested in.
+func NestingPath(r receive.Replica, name ShareName) string {
+	if name.Present != r.Share {
+		return name.Present
+	}
+	return cmp.Or(r.Snapshots[len(r.Snapshots)-1].SetPath, r.Share)
+}
+
+// SubvolumesOf returns the subvolumes that the snapshots of r were taken of.
+func SubvolumesOf(r receive.Replica) []btrfs.UUID {
+	var shares []btrfs.UUID
+	for _, s := range r.Snapshots {
+		if !slices.Contains(shares, s.ShareUUID) {
+			shares = append(shares, s.ShareUUID)
+		}
+	}
+	return shares
+}
+
+// damageNote names the note in which verification marks a snapshot.
+const damageNote = "damage"
+
+// Records reads what the disk says about the snapshots of a replica. The result corresponds to r.Snapshots.
+func (d *Disk) Records(r receive.Replica) []model.Snapshot {
+	var records []model.Snapshot
+	marks := map[btrfs.UUID]model.Damage{} // by origin
+	for _, s := range r.Snapshots {
+		record := model.Snapshot{Origin: s.Snapshot, Local: s.UUID, Share: s.ShareUUID, Name: s.Dir, Taken: s.Taken, Problem: s.Problem}
+		record.Damage = d.markOf(r, s, marks[s.Parent])
+		marks[s.Snapshot] = record.Damage
+		provenance, err := model.ParseProvenance(s.Provenance)
+		switch {
+		case s.Problem != "":
+		case err != nil:
+			record.Problem = err.Error()
+		default:
+			record.Provenance = provenance
+			record.Condition = record.Damage.Condition()
+		}
+		records = append(records, record)
+	}
+	return records
+}
+
+// markOf reads the mark of a snapshot. One that was never examined shares the extents of its parent.
+func (d *Disk) markOf(r receive.Replica, s receive.Received, parent model.Damage) model.Damage {
+	unknown := model.Damage{Suspected: true, More: true} // the mark may have named damage
+	note, err := d.target.ReadNote(r, s, damageNote)
+	if err != nil {
+		return unknown
+	}
+	if note == nil {
+		return model.Damage{Suspected: parent.Condition() != model.Intact, Files: parent.Files, More: parent.More}
+	}
+	var mark model.Damage
+	if err := json.Unmarshal(note, &mark); err != nil {
+		return unknown
+	}
+	return mark
+}

@@ -1,0 +1,119 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs/filetree"
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/mesh/core/control"
+)
+
+// baseName returns the last element of the requested path, which may be the share itself.
+func (h *history) baseName() string {
+	return path.Base(path.Join(cmp.Or(h.share.Nickname, h.share.Dir, h.share.Name), h.path))
+}
+
+// Download is a control.Downloader.
+func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
+	_, err := withHistory(ctx, b, req.Path, "", func(h *history) (control.None, error) {
+		t, err := h.selectTree(ctx, req.At, tolerance{missing: req.AllowMissing})
+		if err != nil {
+			return control.None{}, err
+		}
+		if err := t.settle(ctx, false); err != nil {
+			return control.None{}, err
+		}
+		if h.isIncomplete() { // a download has no way to deliver both the data and an error
+			return control.None{}, t.refuseUncertain()
+		}
+		h.noteGaps(ctx)
+		a := control.Attachment{Name: control.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
+		for _, warning := range append(t.knownWarnings(), t.journalWarnings(ctx)...) {
+			a.WarningLines += control.Plain(warning) + "\n"
+		}
+		if t.root.Entry.IsRegular() {
+			return control.None{}, t.copyContent(ctx, start(a))
+		}
+		a.Name += ".tar"
+		a.SizeBytes = -1
+		return control.None{}, t.archive(ctx, start(a))
+	})
+	return err
+}
+
+func (s selection) copyContent(ctx context.Context, w io.Writer) error {
+	content := filetree.NewContent(w)
+	if _, err := s.fetch(ctx, content, ctx.Err, nil); err != nil {
+		return err
+	}
+	return content.Finish()
+}
+
+// warningsSuffix ends the name of the file that lists the warnings about an archive. A browser shows no headers.
+const warningsSuffix = ".WARNINGS.txt"
+
+// knownWarnings returns the shortfalls of t that are known before it is read.
+func (t tree) knownWarnings() []string {
+	warnings := slices.Concat(t.warnings, t.history.library.excusedWarnings())
+	for _, p := range t.parts {
+		if p.State != nesting.Found && !p.Tentative {
+			warnings = append(warnings, leftEmpty(p.Path))
+		}
+	}
+	return warnings
+}
+
+func (t tree) archive(ctx context.Context, w io.Writer) error {
+	archive := filetree.NewArchive(w, t.history.path, t.history.baseName())
+	result, err := t.fetch(ctx, archive, ctx.Err, nil)
+	if err != nil {
+		return err
+	}
+	warnings := slices.Clone(t.warnings)
+	empty := result.stubs
+	for _, p := range t.parts {
+		content, found := t.contents[p]
+		switch {
+		case p.Tentative && !empty[p.Path]:
+			if !t.reportsStubs(result.holders) {
+				warnings = append(warnings, p.omission())
+			}
+		case found:
+			inner, err := content.fetch(ctx, shiftedSink{archive, shift{here: p.Path, there: "."}}, ctx.Err, nil)
+			if err != nil {
+				return err
+			}
+			delete(empty, p.Path)
+			for stub := range inner.stubs {
+				empty[path.Join(p.Path, stub)] = true
+			}
+			warnings = append(warnings, p.warnings()...)
+		case p.HasExactPath():
+			empty[p.Path] = true
+		default:
+			warnings = append(warnings, leftEmpty(p.Path))
+		}
+	}
+	top := t.root.Entry
+	for _, name := range slices.Sorted(maps.Keys(empty)) {
+		placeholder := filetree.Metadata{Mode: top.Mode &^ 0o077, UID: top.UID, GID: top.GID, Modified: top.Modified}
+		if err := archive.Entry(filetree.Entry{Path: name, Metadata: placeholder}); err != nil {
+			return err
+		}
+		warnings = append(warnings, leftEmpty(name))
+	}
+	if len(warnings) > 0 {
+		text := fmt.Sprintf("Warnings about %s from snapshot %s:\n- %s\n", t.history.subject(), t.root.snapshot.name, strings.Join(warnings, "\n- "))
+		if err := archive.AddNote(warningsSuffix, text, t.history.browser.Now); err != nil {
+			return err
+		}
+	}
+	return archive.Finish()
+}

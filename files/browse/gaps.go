@@ -1,0 +1,190 @@
+package browse
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/core/control"
+)
+
+// A location that was not searched is always reported. It makes an answer incomplete only if it may have a
+// snapshot that would change that answer, and is not excused.
+
+// ErrNoReplica is the answer of a location that has no snapshots of a share.
+var ErrNoReplica = errors.New("it has no replica of this share")
+
+// mayHideSnapshots reports whether l was not searched, and may have any snapshot at all.
+func (l *Location) mayHideSnapshots() bool {
+	return l.Err != nil && !l.Extent.Empty && !errors.Is(l.Err, ErrNoReplica)
+}
+
+// need records that a location which was not searched may change the answer.
+func (l *library) need(at Location) {
+	l.needsLate = l.needsLate || at.isLate()
+	if at.Excused {
+		l.excused[at.String()] = true
+	} else {
+		l.hiding[at.String()] = true
+	}
+}
+
+// excusedWarnings names the excused locations that may change the answer.
+func (l *library) excusedWarnings() []string {
+	var warnings []string
+	for _, name := range slices.Sorted(maps.Keys(l.excused)) {
+		warnings = append(warnings, name+" is away, and may have other files or newer versions")
+	}
+	return warnings
+}
+
+// needAll records that the answer depends on every snapshot of the shares that have been listed.
+func (h *history) needAll() {
+	h.library.needLate()
+	for _, at := range h.holders {
+		if at.mayHideSnapshots() {
+			h.library.need(at.Location)
+		}
+	}
+	for _, s := range h.snapshots {
+		h.needSnapshot(s)
+	}
+	for _, s := range h.library.shelves {
+		for _, l := range s.listings {
+			if l.mayHideSnapshots() {
+				h.library.need(l.Location)
+			}
+		}
+	}
+}
+
+// needSnapshot records that the answer depends on s, which may have been listed but not read.
+func (h *history) needSnapshot(s *snapshot) {
+	if s.wasRead() {
+		return
+	}
+	for _, at := range s.holders {
+		h.library.hiding[at.String()] = true
+		h.library.needsLate = h.library.needsLate || at.isLate()
+	}
+}
+
+// wasRead reports whether one of the copies of s has answered.
+func (s *snapshot) wasRead() bool {
+	return slices.ContainsFunc(s.holders, func(at *holder) bool { return at.hasAll(s) && !slices.Contains(at.unread, s) })
+}
+
+// needChoice records that the answer depends on chosen being the snapshot that a user's text selects.
+func (h *history) needChoice(text string, chosen *snapshot) {
+	if h.isName(text) {
+		return
+	}
+	if text == "" { // it selects the newest snapshot that has the path
+		for _, newer := range h.snapshots[:slices.Index(h.snapshots, chosen)] {
+			h.needSnapshot(newer)
+		}
+	}
+	if h.isNewestTaken(chosen) {
+		return
+	}
+	for _, at := range h.holders {
+		if at.mayHideSnapshots() && h.mayHaveNewer(at, chosen) {
+			h.library.need(at.Location)
+		}
+	}
+}
+
+// isName reports whether a user's text names a known snapshot.
+func (h *history) isName(text string) bool {
+	_, isCovered := h.standIns[text]
+	return text != "" && (isCovered || h.named(text) != nil)
+}
+
+// isNewestTaken reports whether s is the last snapshot that was taken of the live share.
+func (h *history) isNewestTaken(s *snapshot) bool {
+	isOfLiveShare := h.share.Dir != "" && len(h.share.Subvolumes) > 0 && s.record.Share == h.share.Subvolumes[0]
+	return s.age == 0 && isOfLiveShare && slices.ContainsFunc(s.holders, func(at *holder) bool { return at.Takes })
+}
+
+// mayHaveNewer reports whether a holder may have a snapshot that is newer than chosen and was found nowhere else.
+func (h *history) mayHaveNewer(at *holder, chosen *snapshot) bool {
+	isUnknown := func(origin btrfs.UUID) bool { return h.library.owners[origin] == nil }
+	if len(at.Extent.Newest) == 0 || slices.ContainsFunc(at.Extent.Newest, isUnknown) {
+		return true
+	}
+	if pending := at.Extent.Pending; !pending.IsZero() && isUnknown(pending) {
+		return true
+	}
+	return slices.ContainsFunc(at.Extent.Newest, func(origin btrfs.UUID) bool {
+		newest := h.byOrigin[origin] // nil if the path is in one of its parts, which has its own holders
+		return newest != nil && !h.knowsAllBetween(chosen, newest)
+	})
+}
+
+// knowsAllBetween reports whether h has every snapshot that was taken after first and before last.
+func (h *history) knowsAllBetween(first, last *snapshot) bool {
+	for i := slices.Index(h.snapshots, last); i < slices.Index(h.snapshots, first); i++ {
+		newer := h.snapshots[i].record
+		older := h.snapshots[i+1].record
+		isNumbered := newer.Share == older.Share && older.Provenance.Sequence != 0
+		if !isNumbered || newer.Provenance.Sequence != older.Provenance.Sequence+1 {
+			return false
+		}
+	}
+	return true
+}
+
+// needNewestParts records that the answer depends on the newest snapshot of each part.
+func needNewestParts(parts []*part) {
+	for _, p := range parts {
+		if len(p.own) > 0 {
+			p.history.needChoice("latest", p.own[0])
+		}
+	}
+}
+
+// isIncomplete reports whether a location that was not searched may change the answer.
+func (h *history) isIncomplete() bool { return len(h.library.hiding) > 0 }
+
+// explain adds the gaps to an error. It does not let the error claim that something is absent if it may be in one.
+func (h *history) explain(err error) *control.Error {
+	e := control.AsError(err)
+	claimsAbsence := e.Code == control.CodeFileNotFound || e.Code == control.CodeSnapshotNotFound
+	mayExist := h.isIncomplete() || len(h.library.excused) > 0
+	if claimsAbsence && mayExist {
+		missing := h.subject()
+		if e.Code == control.CodeSnapshotNotFound {
+			missing = "the requested snapshot of " + missing
+		}
+		e = notEverywhere(missing)
+	}
+	for _, gap := range h.gaps() {
+		e = e.Fact("%s", gap)
+	}
+	return e
+}
+
+// notEverywhere replaces an error that would claim that something does not exist.
+func notEverywhere(missing string) *control.Error {
+	return control.Errorf(control.CodePeerUnreachable, "%s was not found, and not every place could be searched.", missing)
+}
+
+// silences lists the places that were not searched for the path or for a subvolume below it.
+func (h *history) silences() []control.Silence {
+	holders := slices.Clone(h.holders)
+	for _, address := range slices.Sorted(maps.Keys(h.library.shelves)) {
+		for _, l := range h.library.shelves[address].listings {
+			holders = append(holders, &holder{Location: l.Location, skipped: l.skipped})
+		}
+	}
+	holders = append(holders, slices.SortedFunc(maps.Keys(h.library.late), func(a, b *holder) int { return a.rank - b.rank })...)
+	var list []control.Silence
+	for _, at := range holders {
+		one := control.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap(), Incomplete: h.library.hiding[at.String()]}
+		if one.Reason != "" && !slices.Contains(list, one) {
+			list = append(list, one)
+		}
+	}
+	return list
+}

@@ -1,0 +1,144 @@
+package browse
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+)
+
+const listFiles = `for f in $(find . -type f | sort); do echo "$f=$(cat "$f")"; done`
+
+func TestRestore_MissingKeepsLiveFiles(t *testing.T) {
+	for at, want := range map[string]string{
+		"":           "./d/a=2 ./d/early=1 ./d/edited=mine ./d/new=mine ./d/sub/early=1 ./d/sub/x=2",
+		"2026-12-01": "./d/a=1 ./d/early=1 ./d/edited=mine ./d/new=mine ./d/sub/early=1",
+		"latest":     "./d/edited=mine ./d/new=mine",
+	} {
+		f := newFixture(t,
+			"mkdir -p d/sub; echo 1 | tee d/a d/early d/edited d/sub/early elsewhere",
+			"mkdir -p d/sub; echo 2 | tee d/a d/edited d/sub/x",
+			"mkdir d; echo 3 >d/edited")
+		f.shell(f.share, "mkdir d; echo mine | tee d/edited d/new")
+		req := control.RestoreFile{Path: "photos/d", At: at, Missing: true, Dry: control.Dry{DryRun: true}}
+		before := f.state()
+		if err := f.restore(t.Context(), req); err != nil || f.state() != before {
+			t.Fatalf("at %q: the dry run changed files or failed: %v", at, err)
+		}
+		req.DryRun = false
+		for range 2 {
+			if err := f.restore(t.Context(), req); err != nil {
+				t.Fatal(err)
+			}
+			if got := f.shell(f.share, listFiles); got != want {
+				t.Errorf("at %q: the share has %s, want %s", at, got, want)
+			}
+		}
+	}
+}
+
+func TestRestore_MissingDoesNotFollowLinks(t *testing.T) {
+	f := newFixture(t, "mkdir linked filed; echo old | tee linked/planted filed/inner gone")
+	f.shell(f.share, `ln -s "$OUTSIDE" linked; echo mine >filed`)
+	var result control.FileRestore
+	err := f.Restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true}, func(r control.FileRestore) error {
+		result = r
+		return nil
+	})
+	if got := f.shell(f.dir, listFiles); err != nil || got != "./outside/file=private ./tank/photos/filed=mine ./tank/photos/gone=old" {
+		t.Errorf("files: %s; error: %v", got, err)
+	}
+	if len(result.Warnings) != 2 || result.MissingPaths != 1 {
+		t.Errorf("result: %+v", result)
+	}
+}
+
+func TestRestore_MissingReportsUnsearchedPlace(t *testing.T) {
+	f := newFixture(t, "echo 1 >gone")
+	f.addOffline(Extent{})
+	err := f.restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true})
+	if got := f.shell(f.share, listFiles); err == nil || control.AsError(err).Code != control.CodeRestoreIncomplete || got != "./gone=1" {
+		t.Errorf("files: %s; error: %v", got, err)
+	}
+}
+
+func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
+	const damage = "echo bad >file; touch -d @1000 file"
+	f := newFixture(t, "echo good >file", damage, damage)
+	f.shell(f.share, damage+"; chmod --reference "+f.dirs[f.local.snapshots[2].Origin]+" .")
+	for _, req := range []control.RestoreFile{
+		{Path: "photos/file", Missing: true, Overwrite: true},
+		{Path: "photos/file", Missing: true},
+		{Path: "photos", Missing: true, Overwrite: true},
+	} {
+		err := f.restore(t.Context(), req)
+		if err == nil {
+			t.Fatalf("%+v succeeded", req)
+		}
+		if e := control.AsError(err); e.Code != control.CodeFileUnchanged || !strings.Contains(e.Hints[0], "--at 20261201T120000Z --to") {
+			t.Errorf("%+v: %s", req, e.Text())
+		}
+	}
+	f.shell(f.share, "echo new >file; touch -d @1000 file") // the same size and time
+	if err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", Overwrite: true}); err != nil || f.shell(f.share, "cat file") != "bad" {
+		t.Errorf("a file with other content was not restored: %v", err)
+	}
+}
+
+func TestRestore_PlainOverwriteCanBeRepeated(t *testing.T) {
+	f := newFixture(t, "echo old >file", "echo newest >file")
+	for range 2 {
+		err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", Overwrite: true})
+		if got := f.shell(f.share, "cat file"); err != nil || got != "newest" {
+			t.Errorf("restored %q, %v", got, err)
+		}
+	}
+}
+
+func TestRestore_UndoableOverwriteNeedsSavedState(t *testing.T) {
+	f := newFixture(t, "echo old >file")
+	f.shell(f.share, "echo mine >file")
+	req := control.RestoreFile{Path: "photos/file", Overwrite: true, Undoable: true}
+	if err := f.restore(t.Context(), req); err == nil || f.shell(f.share, "cat file") != "mine" {
+		t.Fatalf("the file was overwritten without a way back: %v", err)
+	}
+	var saved string
+	f.Save = func(context.Context, string) (string, error) {
+		saved = f.shell(f.share, listFiles)
+		return "name", nil
+	}
+	f.SaveResult = func(context.Context, string) error { return nil }
+	if err := f.restore(t.Context(), req); err != nil || saved != "./file=mine" || f.shell(f.share, "cat file") != "old" {
+		t.Errorf("saved %q; error: %v", saved, err)
+	}
+}
+
+func TestRestore_ExistingFolderHintsAtMissingFiles(t *testing.T) {
+	f := newFixture(t, "mkdir 'a b'")
+	f.shell(f.share, "mkdir 'a b'")
+	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/a b"})
+	if err == nil || !strings.HasPrefix(control.AsError(err).Hints[0], "sudo btrmesh restore 'photos/a b'") {
+		t.Errorf("error: %+v", err)
+	}
+}
+
+func TestRestore_UsesUnfinishedSnapshotOnlyByName(t *testing.T) {
+	f := newFixture(t, "echo whole >file", "echo mixed | tee file stray")
+	f.setProvenance(1, model.Provenance{Unfinished: true})
+	for at, want := range map[string]string{"": "whole", "latest": "whole", "2026-12-03": "whole", "20261202T120000Z": "mixed"} {
+		err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", At: at})
+		if got := f.shell(f.share, "cat file; rm file"); err != nil || got != want {
+			t.Errorf("at %q: restored %q, %v", at, got, err)
+		}
+	}
+	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/stray"})
+	if err == nil || !strings.Contains(control.AsError(err).Text(), "--at 20261202T120000Z") {
+		t.Errorf("a file that only the unfinished snapshot has: %v", err)
+	}
+	err = f.restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true})
+	if got := f.shell(f.share, "ls; cat file"); err != nil || got != "file whole" {
+		t.Errorf("the missing files are %q, %v", got, err)
+	}
+}

@@ -1,0 +1,168 @@
+//go:build root
+
+package browse
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"btrmesh/mesh/core/control"
+)
+
+const movedFiles = `mkdir -p album/day2 album/empty inbox kept; cd album; for n in a b day2/c; do head -c 9000 /dev/urandom >$n; done
+	cd ../inbox; echo one >x; head -c 9000 /dev/urandom >y; : >zero; ln -s x link; echo last >z`
+
+// fatesIn lists the missing paths of the share, each with its destination.
+func (l *scopeLab) fatesIn(limit int) string {
+	l.t.Helper()
+	var fates []string
+	req := control.ListFiles{Path: "photos", Deleted: true, Recursive: true, Moves: true, Limit: limit}
+	for isFirst := true; isFirst || req.After != ""; isFirst = false {
+		list, err := l.List(l.t.Context(), req)
+		l.must(err)
+		for _, e := range list.Entries {
+			fates = append(fates, strings.TrimSuffix(e.Path+">"+e.MovedTo, ">"))
+		}
+		req.After = list.Next
+	}
+	return strings.Join(fates, " ")
+}
+
+// The steps of a case are separated by snapshots.
+var moveCases = map[string]struct {
+	steps []string
+	want  string
+}{
+	"file":         {[]string{"mv inbox/y kept/new; rm inbox/x"}, "inbox/x inbox/y>kept/new"},
+	"without data": {[]string{"mv inbox/zero inbox/link kept"}, "inbox/link>kept/link inbox/zero>kept/zero"},
+	"album":        {[]string{"mv album kept/Italy"}, "album>kept/Italy"},
+	"twice":        {[]string{"mv inbox/y kept/1", "mv kept/1 kept/2"}, "inbox/y>kept/2 kept/1>kept/2"},
+	"new mode":     {[]string{"mv inbox/y kept; chmod 600 kept/y"}, "inbox/y>kept/y"},
+	"scattered": {
+		[]string{"mv album/a kept; mv album/b album/day2 inbox; rm -r album"},
+		"album/a>kept/a album/b>inbox/b album/day2>inbox/day2 album/empty",
+	},
+	"deleted after":           {[]string{"mv album Italy", "rm Italy/b"}, "Italy/b album>Italy"},
+	"deleted after two moves": {[]string{"mv album Italy", "mv Italy Rome", "rm Rome/b"}, "Italy>Rome Rome/b album>Rome"},
+	"album deleted after":     {[]string{"mv album Italy", "rm -r Italy"}, "Italy album>Italy"},
+	"edited, then deleted":    {[]string{"mv inbox/y kept", "echo more >>kept/y", "rm kept/y"}, "inbox/y kept/y"},
+	"deleted and restored":    {[]string{"mv album Italy", "rm Italy/b", "cp -a ../s2/Italy/b Italy"}, "album>Italy"},
+	"links deleted in turn":   {[]string{"ln inbox/y kept/y", "rm inbox/y", "rm kept/y"}, "inbox/y kept/y"},
+	"emptied recycle bin":     {[]string{"mkdir .trash; mv inbox/y .trash", "rm .trash/y"}, ".trash/y inbox/y"},
+	"deleted before":          {[]string{"rm album/b", "mv album Italy"}, "album/a>Italy/a album/b album/day2>Italy/day2 album/empty"},
+	"edited":                  {[]string{"mv inbox/y kept", "echo more >>kept/y"}, "inbox/y"},
+	"edited in place, keeping size and time": {
+		[]string{"mv inbox/x inbox/y kept", `cd kept; for n in x y; do
+			touch -r $n t; echo two | dd of=$n conv=notrunc; touch -r t $n; done; rm t`},
+		"inbox/x inbox/y",
+	},
+	"replaced by an editor": {[]string{"mv inbox/x kept", "echo two >t; touch -r kept/x t; mv t kept/x"}, "inbox/x"},
+	"reused inode number":   {[]string{"touch -r inbox/z kept; rm inbox/z", "echo next >new; touch -r kept new; mv new kept"}, "inbox/z"},
+	"equal copy":            {[]string{"cp -a inbox/zero kept; rm inbox/zero"}, "inbox/zero"},
+	"older hard link":       {[]string{"ln inbox/y kept/y", "rm inbox/y"}, "inbox/y"},
+	"recycle bin":           {[]string{"mkdir '#recycle'; mv album inbox/y '#recycle'"}, "album inbox/y"},
+}
+
+func TestList_TellsMovedFromDeleted(t *testing.T) {
+	for name, c := range moveCases {
+		for _, onlyOnTarget := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/only on target=", onlyOnTarget), func(t *testing.T) {
+				l := newScopeLab(t)
+				holders := []*Local{l.target, l.source}
+				if onlyOnTarget {
+					holders = holders[:1]
+				}
+				l.shell(l.share, movedFiles)
+				for _, step := range c.steps {
+					l.replicate(holders...)
+					l.shell(l.share, step)
+				}
+				if got := l.fatesIn(0); got != c.want && !onlyOnTarget {
+					t.Errorf("before the next snapshot: got %s, want %s", got, c.want)
+				}
+				l.replicate(l.target, l.source)
+				for _, limit := range []int{0, 1} {
+					if got := l.fatesIn(limit); got != c.want {
+						t.Errorf("pages of %d: got %s, want %s", limit, got, c.want)
+					}
+				}
+				l.wantNoContentLost()
+			})
+		}
+	}
+}
+
+// wantNoContentLost restores the missing files except the moved ones. The share must then have the content of every path in
+// its last version.
+func (l *scopeLab) wantNoContentLost() {
+	l.t.Helper()
+	const sums = "find . -type f | xargs md5sum"
+	wanted := map[string]string{}
+	for day := 1; day <= l.days; day++ {
+		for pair := range slices.Chunk(strings.Fields(l.shell(fmt.Sprint(l.share, "/../s", day), sums)), 2) {
+			wanted[pair[1]] = pair[0]
+		}
+	}
+	before := l.fatesIn(0)
+	l.mustRestore(control.RestoreFile{Path: "photos", Missing: true, SkipMoved: true})
+	present := l.shell(l.share, sums)
+	for name, sum := range wanted {
+		if !strings.Contains(present, sum) {
+			l.t.Errorf("the content of %s is lost", name)
+		}
+	}
+	for fate := range strings.FieldsSeq(before) {
+		name, _, isMoved := strings.Cut(fate, ">")
+		if exists := l.shell(l.share, "ls -d "+name+" 2>/dev/null || true") != ""; exists == isMoved {
+			l.t.Errorf("%s: exists is %t after the restore", fate, exists)
+		}
+	}
+}
+
+func TestRestore_SinceNamesMovedFilesAndRestoresThem(t *testing.T) {
+	l := newScopeLab(t)
+	l.shell(l.share, movedFiles)
+	l.replicate(l.source)
+	l.shell(l.share, "mv inbox/y kept; rm inbox/x")
+	result := l.mustRestore(control.RestoreFile{Path: "photos/inbox", Missing: true, Since: "latest"})
+	want := []control.MovedPath{{Path: "y", MovedTo: l.share + "/kept/y"}}
+	if !slices.Equal(result.Moved, want) || result.SkippedMoved || !slices.Equal(result.Missing, []string{"x", "y"}) {
+		t.Errorf("result: %+v", result)
+	}
+}
+
+func TestList_CallsNothingMovedInACopyOfTheShare(t *testing.T) {
+	l := newScopeLab(t)
+	l.shell(l.share, movedFiles)
+	l.replicate(l.source, l.target)
+	l.disk.shell("mv share old; btrfs subvolume create share; cp -a old/inbox old/kept share; cp -a old/album share/Italy")
+	if got := l.fatesIn(0); got != "album" {
+		t.Errorf("got %s", got)
+	}
+}
+
+// releasedStore answers as a member that knows neither IDs nor words.
+type releasedStore struct{ Store }
+
+func (s releasedStore) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
+	return s.Store.Search(ctx, SearchQuery{Snapshots: q.Snapshots, Range: q.Range, Pattern: q.Pattern, Limit: q.Limit})
+}
+
+func TestBrowser_WorksWithAnOlderMember(t *testing.T) {
+	l := newScopeLab(t)
+	l.stores[1] = releasedStore{l.target}
+	l.shell(l.share, movedFiles)
+	l.replicate(l.target)
+	l.shell(l.share, "mv album Italy; mv inbox/y kept")
+	l.replicate(l.source, l.target)
+	if got, want := l.fatesIn(0), "album>Italy inbox/y"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	list, err := l.Find(t.Context(), control.FindFiles{Path: "photos", Pattern: "y inbox", Words: true, Limit: 1})
+	if err != nil || len(list.Entries) != 1 || list.Entries[0].Path != "inbox/y" || list.Next != "" {
+		t.Errorf("found %+v, %v", list, err)
+	}
+}

@@ -1,0 +1,95 @@
+package browse
+
+import (
+	"context"
+	"os"
+	"path"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs/filetree"
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+)
+
+// newestDeletions is the number of snapshots whose deletions are sent ahead of the others.
+const newestDeletions = 2
+
+// RecentDeletions lists the paths that went missing from any share in the last control.RecentDays.
+func (b *Browser) RecentDeletions(ctx context.Context, req control.ListDeletions, send func(control.FoundFiles) error) error {
+	limit, err := pageSize(req.Limit)
+	if err != nil {
+		return err
+	}
+	since := b.Now.AddDate(0, 0, -control.RecentDays)
+	ask := func(ctx context.Context, h *history) ([]control.FileEntry, bool, error) {
+		entries, isCut, err := h.missingSince(ctx, since)
+		slices.SortStableFunc(entries, control.NewestDeletionFirst)
+		deleted := seq.Filter(entries, func(e control.FileEntry) bool { return e.MovedTo == "" })
+		moved := seq.Filter(entries, func(e control.FileEntry) bool { return e.MovedTo != "" })
+		kept := slices.Concat(deleted[:min(len(deleted), limit)], moved[:min(len(moved), limit)])
+		slices.SortStableFunc(kept, control.NewestDeletionFirst)
+		return kept, isCut || len(kept) < len(entries), err
+	}
+	return b.askShares(ctx, b.distinctShares(), shareQuestion{ask: ask, newestFirst: newestDeletions}, send)
+}
+
+// missingSince returns the paths of one subvolume that went missing after a time, including nested subvolumes as a whole.
+func (h *history) missingSince(ctx context.Context, since time.Time) (entries []control.FileEntry, isCut bool, _ error) {
+	isAccepted := func(s *snapshot) bool { return !s.isUnfinished() }
+	snapshots := h.currentSince(since, seq.Filter(h.unrejected(), isAccepted))
+	if len(snapshots) == 0 {
+		return nil, false, nil
+	}
+	q := deletedQuery{Range: filetree.Range{Dir: ".", Recursive: true}, limit: maxMovedPaths, findsMoves: true}
+	found, err := h.deleted(ctx, snapshots, q)
+	if err != nil {
+		return nil, false, err
+	}
+	for _, s := range found {
+		hasBecomeSubvolume := h.share.Dir != "" && h.isPresent(s.Entry.Path)
+		if !hasBecomeSubvolume {
+			entries = append(entries, h.describeMissing(ctx, s, s.snapshot))
+		}
+	}
+	for _, p := range h.parts(snapshots, true, nesting.Options{AcceptDamage: true}) {
+		isListed := slices.ContainsFunc(entries, func(e control.FileEntry) bool { return e.Path == control.EscapePath(p.Path) })
+		if p.State != nesting.Found || p.history.share.Dir != "" || !h.isGone(p) || isListed {
+			continue
+		}
+		for _, root := range p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(p.own[0])) {
+			entries = append(entries, h.describeMissing(ctx, root.withPrefix(p.Path), h.snapshots[p.ages[p.own[0]]]))
+			break
+		}
+	}
+	isOld := func(e control.FileEntry) bool { return e.GoneAt.Before(since) }
+	return slices.DeleteFunc(entries, isOld), len(found) >= q.limit, nil
+}
+
+// describeMissing describes a path that the present state lacks, and that last is the newest snapshot of h to have.
+func (h *history) describeMissing(ctx context.Context, s sighting, last *snapshot) control.FileEntry {
+	e := s.describe()
+	e.Since = control.FileDeleted
+	e.GoneAt = h.goneAt(ctx, s.Entry.Path, last).UTC()
+	return e
+}
+
+// goneAt returns a time by which a path was gone: that of the next snapshot, or else of the last change to its directory.
+func (h *history) goneAt(ctx context.Context, name string, last *snapshot) time.Time {
+	if next := h.missedAt(ctx, name, last); !next.IsZero() {
+		return next
+	}
+	for dir := name; dir != "." && h.share.Dir != ""; {
+		dir = path.Dir(dir)
+		info, err := os.Lstat(path.Join(h.share.Dir, dir))
+		if err != nil {
+			continue
+		}
+		if changed := info.ModTime(); changed.After(last.taken) && changed.Before(h.browser.Now) {
+			return changed
+		}
+		break
+	}
+	return h.browser.Now
+}

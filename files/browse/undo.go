@@ -1,0 +1,159 @@
+package browse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs/filetree"
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/mesh/core/control"
+)
+
+// ErrNotSaved is the answer of Browser.Save for a path that no task takes snapshots of.
+var ErrNotSaved = errors.New("btrmesh takes no snapshots there")
+
+// saveDestination keeps the state that the restore is about to change. If that is impossible, it warns or, if the
+// request insists and files would be overwritten, fails.
+func (r *restoring) saveDestination(ctx context.Context) error {
+	save := r.browser.Save
+	if r.status.MissingOnly {
+		save = r.browser.SaveUnsent
+	}
+	err := ErrNotSaved
+	if save != nil {
+		err = r.checkSaved()
+	}
+	if err == nil {
+		r.status.SavedSnapshot, err = save(ctx, control.UnescapePath(r.dest.name))
+	}
+	if err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	reason := strings.TrimSuffix(err.Error(), ".")
+	if !r.undoable || r.status.MissingOnly {
+		r.warn("this cannot be undone, because the previous state was not saved: " + reason)
+		return nil
+	}
+	return control.Errorf(control.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
+		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
+}
+
+// checkSaved proves that a snapshot will have the destination, and each directory that a part overwrites.
+// A restore enters no other subvolume or mount.
+func (r *restoring) checkSaved() error {
+	if r.browser.CheckSaved == nil {
+		return nil
+	}
+	root := control.UnescapePath(r.dest.name)
+	if err := r.browser.CheckSaved(root); err != nil || r.status.MissingOnly {
+		return err
+	}
+	for _, p := range r.parts {
+		if p.State != nesting.Found {
+			continue
+		}
+		rel, _ := filetree.Rel(r.history.path, p.Path)
+		if err := r.browser.CheckSaved(path.Join(root, rel)); err != nil {
+			return fmt.Errorf("%s: %w", control.EscapePath(rel), err)
+		}
+	}
+	return nil
+}
+
+// saveBeforeOverwrite keeps the state of the destination. An undoable restore then replaces no file with later writes.
+func (r *restoring) saveBeforeOverwrite(ctx context.Context) error {
+	if !r.undoable {
+		return r.saveDestination(ctx)
+	}
+	if err := r.dest.CheckClosed(); err != nil { // before a large image is fetched
+		return err
+	}
+	if err := r.saveDestination(ctx); err != nil {
+		return err
+	}
+	now, err := filetree.FileTime() // afterwards, because the hooks of a snapshot may write to the share
+	r.savedAt = now
+	return err
+}
+
+// saveBeforeRefill keeps the state to which a rollback can return after missing entries have been added.
+func (r *restoring) saveBeforeRefill(ctx context.Context) error {
+	if !r.undoable {
+		return nil
+	}
+	if err := r.saveDestination(ctx); err != nil || r.status.SavedSnapshot == "" {
+		return err
+	}
+	dir := r.browser.baseOf(control.UnescapePath(r.dest.name))
+	for _, s := range r.browser.Shares {
+		if s.Dir == dir {
+			r.status.SavedShare = s.Name
+		}
+	}
+	if folder, _ := filetree.Rel(dir, r.dest.name); folder != "." && r.dest.isPlainName() {
+		r.status.SavedFolder = folder
+	}
+	return nil
+}
+
+// snapshotsAt returns the snapshots that supply the missing entries for a user's text, which has selected chosen. Those
+// that an earlier restore took lack the same entries as the share, so a time also reaches the ordinary one before them.
+func (h *history) snapshotsAt(text string, chosen *snapshot) []*snapshot {
+	list := []*snapshot{chosen}
+	if h.isName(text) {
+		return list
+	}
+	for _, s := range h.finishedSnapshots() {
+		if s.age > chosen.age && h.isSaved(list[len(list)-1]) && !h.isRejected(s) {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// saveResult keeps the rejected state from being the newest one, which a failover would use.
+func (r *restoring) saveResult(ctx context.Context) {
+	if r.status.SavedSnapshot == "" || ctx.Err() != nil {
+		return
+	}
+	if err := r.browser.SaveResult(ctx, control.UnescapePath(r.dest.name)); err != nil {
+		r.warn("the newest snapshot lacks the restored files until the next run: " + err.Error())
+	}
+}
+
+// newestUnsaved returns the index of the sighting to restore by default. It passes over the snapshots that were
+// taken only around a restore, until an ordinary one follows them: they hold files that the user rejects.
+// That does not apply to a path that has been deleted since.
+func (h *history) newestUnsaved(all []sighting) int {
+	firstOrdinary := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !h.isSaved(s) })
+	if firstOrdinary <= 0 || !h.isLive() {
+		return 0
+	}
+	return max(0, slices.IndexFunc(all, func(s sighting) bool { return s.snapshot.age >= h.snapshots[firstOrdinary].age }))
+}
+
+func (h *history) isSaved(s *snapshot) bool {
+	return h.browser.Saved != nil && h.browser.Saved(s.origin)
+}
+
+// withUndo adds the way back to the error of a restore that may have overwritten something.
+func (r *restoring) withUndo(err error) error {
+	if r.status.SavedSnapshot == "" {
+		return err
+	}
+	return control.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, r.status.SavedSnapshot)
+}
+
+// isLive reports whether the live share has the requested path.
+func (h *history) isLive() bool {
+	if h.share.Dir == "" {
+		return false
+	}
+	_, err := os.Lstat(path.Join(h.share.Dir, h.path))
+	return err == nil
+}

@@ -1,0 +1,168 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/shares"
+	"btrmesh/state"
+)
+
+// Reversal is a task that replicates a promoted share back to its source, with the settings of the task
+// that wrote the replica.
+type Reversal struct {
+	Replica  inventory.Replica
+	Ends     tasks.Ends
+	Pool     string      // on the source; empty if that no longer has a task for the share
+	Existing *state.Task // that a policy has added or that has resumed by itself, or nil
+}
+
+// Reverse calls add for a promoted share and for the subvolumes that were promoted inside it. The share
+// comes last, so repeating an interrupted command completes it.
+func (svc *Service) Reverse(ctx context.Context, r inventory.Replica, source state.Peer, add func(Reversal) error) error {
+	if _, err := svc.promotedShare(ctx, r); err != nil {
+		return err
+	}
+	if _, err := svc.Inventory.Ask(ctx, source.ID); err != nil {
+		return svc.Contact.Explainer(source.ID, state.Task{}).Explain(err)
+	}
+	return svc.reverse(ctx, r, source, add)
+}
+
+// reverse is like Reverse, but relies on the last report of the source.
+func (svc *Service) reverse(ctx context.Context, r inventory.Replica, source state.Peer, add func(Reversal) error) error {
+	nested, err := svc.promotedParts(ctx, r)
+	if err != nil {
+		return err
+	}
+	var set btrfs.UUID
+	if len(nested) > 0 {
+		set = r.Promoted.UUID
+	}
+	var reversals []Reversal
+	for _, one := range append(nested, r) {
+		reversal, err := svc.planReversal(ctx, one, source, set)
+		if err != nil {
+			return err
+		}
+		reversals = append(reversals, reversal)
+	}
+	for _, inner := range reversals[:len(nested)] {
+		if err := add(inner); err != nil && control.AsError(err).Code != control.CodeTaskExists {
+			return err
+		}
+	}
+	err = add(reversals[len(nested)])
+	if err == nil || control.AsError(err).Code != control.CodeTaskExists {
+		return err
+	}
+	// The first run of a part may just have bound the original task to the share.
+	reversal, err := svc.planReversal(ctx, r, source, set)
+	if err != nil {
+		return err
+	}
+	return add(reversal)
+}
+
+// promotedParts returns the promoted replicas of the parts of a promoted replica.
+func (svc *Service) promotedParts(ctx context.Context, r inventory.Replica) ([]inventory.Replica, error) {
+	f, own, err := svc.Restores.FindBeside(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	history := f.Records(own)
+	root := history[len(history)-1]
+	if i := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == r.Promoted.Snapshot }); i >= 0 {
+		root = history[i]
+	}
+	var promoted []inventory.Replica
+	for _, p := range nesting.Resolve(root, f, nesting.Options{Newest: true, AcceptDamage: true}).Parts {
+		if inner, found := f.StoredReplica(r, p.Share); found && inner.Promoted != nil {
+			promoted = append(promoted, inner)
+		}
+	}
+	return promoted, nil
+}
+
+func (svc *Service) planReversal(ctx context.Context, r inventory.Replica, source state.Peer, set btrfs.UUID) (Reversal, error) {
+	ends, err := svc.promotedShare(ctx, r)
+	if err != nil {
+		return Reversal{}, err
+	}
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return Reversal{}, err
+	}
+	ends.Target = source
+	ends.Home = source.ID
+	ends.Settings = r.Settings()
+	ends.Adjust = func(t *state.Task) { t.Set = set }
+	reversal := Reversal{Replica: r, Ends: ends}
+	for _, t := range table.Tasks {
+		sendsBack := t.Enabled && t.ShareUUID == ends.Origin && t.Target == source.ID
+		record := table.Of(t)
+		isOriginal := len(record.Former) > 0 || record.TookOver.From == source.ID
+		if sendsBack && (t.Policy != "" || isOriginal) {
+			reversal.Existing = &t
+		}
+	}
+	for _, t := range svc.Inventory.ReportOf(source.ID).Tasks {
+		if t.Route() == r.Route() {
+			reversal.Ends.Settings = t.Settings
+			reversal.Pool = t.PoolName
+		}
+	}
+	return reversal, nil
+}
+
+// promotedShare finds the share that was made from a replica, even if it was renamed.
+func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tasks.Ends, error) {
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return tasks.Ends{}, err
+	}
+	defer leave()
+	all, err := pool.Shares.Shares(ctx)
+	if err != nil {
+		return tasks.Ends{}, fmt.Errorf("list the shares in pool %s: %w", pool.Name, err)
+	}
+	for _, share := range all {
+		if share.UUID == r.Promoted.UUID {
+			return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, nil
+		}
+	}
+	return tasks.Ends{}, svc.explainNotLive(r)
+}
+
+// explainNotLive says why the share that was made from r is not among the writable shares.
+func (svc *Service) explainNotLive(r inventory.Replica) error {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	for _, t := range all {
+		if t.ShareUUID != r.Promoted.UUID || !lifecycle.PhaseOf(t).InHandover() {
+			continue
+		}
+		obsolete := r.Newest().Task
+		hint := shell.Command("on %s: sudo btrmesh task disable %s", r.From, obsolete)
+		if r.ID.Source == svc.Me {
+			hint = shell.Command("sudo btrmesh task disable %s", obsolete)
+		}
+		return control.Errorf(control.CodeReplicaPromoted, "%s was handed over to %s, so there is nothing to send back.",
+			t.Share, svc.Peers.NameOf(t.Target)).
+			Fact("task %s on %s follows a share from before the promotion", obsolete, r.From).
+			Hint(hint)
+	}
+	return fail.ShareGone(r.Promoted.Share, svc.Name())
+}

@@ -1,0 +1,118 @@
+package failover
+
+import (
+	"context"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/machine/rockstor"
+	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/shares"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/state"
+)
+
+// FreezeNotices warns if Rockstor will forget a share once it is read-only, and lists the exports that it has now.
+func (svc *Service) FreezeNotices(s btrfs.Share) []restore.Notice {
+	if !svc.Rockstor || s.ReadOnly || s.MadeFrom.IsZero() || !restore.IsAtTop(s.Name) {
+		return nil
+	}
+	names := []string{s.Name}
+	notices := []restore.Notice{{Kind: restore.RockstorForgets, Names: names}}
+	exports, err := rockstor.Exports(os.DirFS("/"), path.Base(s.Name))
+	for _, export := range exports {
+		notices = append(notices, restore.Notice{Kind: restore.RockstorExport, Names: names, Export: export})
+	}
+	if err != nil {
+		notices = append(notices, restore.Notice{Kind: restore.RockstorExportsUnread, Names: names, Problem: err.Error()})
+	}
+	return notices
+}
+
+// IsFreezeNotice reports whether n is from FreezeNotices.
+func IsFreezeNotice(n restore.Notice) bool {
+	return n.Kind == restore.RockstorForgets || n.Kind == restore.RockstorExport || n.Kind == restore.RockstorExportsUnread
+}
+
+// freezeNoticesOf is like FreezeNotices for a share that may have no task yet.
+func (svc *Service) freezeNoticesOf(ctx context.Context, s *sharetree.Share) ([]restore.Notice, error) {
+	if !svc.Rockstor {
+		return nil, nil
+	}
+	pool, leave, err := svc.Pools.Look(ctx, svc.Pools.Of(s.Pool, s.PoolName))
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	share, _, err := restore.FindSubvolume(ctx, pool, s.Name)
+	if err != nil {
+		return nil, err
+	}
+	return svc.FreezeNotices(share), nil
+}
+
+// CheckTakeBack fails if Rockstor could not cope with the share of a task becoming writable again.
+func (svc *Service) CheckTakeBack(ctx context.Context, t state.Task) error {
+	if !svc.Rockstor {
+		return nil
+	}
+	pool, leave, err := svc.Pools.Look(ctx, svc.Pools.Of(t.Pool, t.PoolName))
+	if err != nil {
+		return err
+	}
+	defer leave()
+	around, err := shares.Enclosing(ctx, pool, t.Share)
+	if err != nil {
+		return err
+	}
+	if len(around) > 0 {
+		return svc.checkThaw(ctx, pool, around[0])
+	}
+	share, exists, err := restore.FindSubvolume(ctx, pool, t.Share)
+	if err != nil || !exists {
+		return err
+	}
+	return svc.checkThaw(ctx, pool, share)
+}
+
+// checkThaw fails if Rockstor has forgotten a read-only share, and has given its name to another.
+func (svc *Service) checkThaw(ctx context.Context, pool *pools.Pool, s btrfs.Share) error {
+	if !s.ReadOnly || s.MadeFrom.IsZero() {
+		return nil
+	}
+	names, err := svc.Restores.Namespace(ctx, pool, s.Name)
+	if err != nil {
+		return err
+	}
+	if holder, isTaken := names.Holder(s.Name); isTaken {
+		return fail.NameLostOnRockstor(s.Name, holder, s.Path, path.Join(pool.Path, restore.FreeName(ctx, pool, names, s.Name)))
+	}
+	return nil
+}
+
+// standInName returns the name that the share of o gets in a takeover. A data pool has no "@", so @/home becomes @home
+// on every system.
+func (t *takingOver) standInName(ctx context.Context, o *restore.Order) (string, []restore.Notice, error) {
+	wanted := o.As
+	if rest, isOfSystemDisk := strings.CutPrefix(wanted, restore.SystemPrefix); isOfSystemDisk && restore.CheckParent(o.Pool, wanted) != nil {
+		wanted = "@" + strings.ReplaceAll(rest, "/", "-")
+	}
+	names, err := t.Restores.Namespace(ctx, o.Pool, wanted)
+	if err != nil || names.IsZero() {
+		return wanted, nil, err
+	}
+	name := names.Pick(wanted, func(name string) bool {
+		if slices.ContainsFunc(t.result.Shares, func(c revert.Change) bool { return c.Share == name && c.Err == nil }) {
+			return false
+		}
+		// As on other systems, the owner decides about a namesake in the same pool.
+		return name == wanted || (restore.IsUnused(ctx, o.Pool, name) && !restore.HasShareCalled(o.Finder.Shelves, name))
+	})
+	return name, restore.RenamedNotices(wanted, name), nil
+}

@@ -1,0 +1,140 @@
+package manifest
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/cluster/contact"
+	membership "btrmesh/mesh/cluster/member"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/commands/pooladmin"
+	"btrmesh/mesh/commands/snapshots"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/loss"
+	"btrmesh/state"
+)
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Store   *state.Store
+	Members *membership.Registry
+	Peers   *peers.Set
+	Contact *contact.Service
+	Now     func() time.Time // the wall clock
+
+	Storage   *pooladmin.Service
+	Tasks     *tasks.Service
+	Policies  *policy.Service
+	Snapshots *snapshots.Service
+}
+
+// Service exports and applies manifests. It is safe for concurrent use.
+type Service struct {
+	Deps
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
+
+// Names resolves the names in a manifest as the corresponding commands do.
+type Names struct {
+	// Pool also claims the pool, unless dry is set.
+	Pool      func(ctx context.Context, given string, dry bool) (pools.View, error)
+	OtherPeer func(given string) (state.Peer, error)
+	Ends      func(ctx context.Context, share, to, pool string, localOnly bool) (tasks.Ends, error)
+	Targets   func(given []string) ([]state.PolicyTarget, error)
+}
+
+// Change is the effect of one table. Exactly one field is set.
+type Change struct {
+	Grant  *state.Grant
+	Task   *TaskChange
+	Policy *PolicyChange
+	Holder *HolderChange
+}
+
+// Result is the effect of a manifest.
+type Result struct {
+	Changes   []Change
+	Strangers []Appliance // the tables that were ignored, because no other member has their ID
+	Unmatched []Exception // the tables that were ignored, because their policy has no such copy
+	Loss      loss.Account
+}
+
+// PolicyChange is the effect of a [[policy]] table.
+type PolicyChange struct {
+	policy.Change
+	Request policy.Request
+	Added   bool
+}
+
+// PartialError reports a change that failed after the whole manifest had been validated.
+type PartialError struct {
+	Done int // earlier changes that were made
+	Err  error
+}
+
+func (e *PartialError) Error() string { return e.Err.Error() }
+func (e *PartialError) Unwrap() error { return e.Err }
+
+// Export returns the policies, tasks, grants and holders of this appliance as TOML.
+func (svc *Service) Export() (string, error) {
+	u, err := state.Read(svc.Store, inventory.ReadUsage)
+	if err != nil {
+		return "", fmt.Errorf("read tasks and grants: %w", err)
+	}
+	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
+	if err != nil {
+		return "", fmt.Errorf("read policies: %w", err)
+	}
+	grants := seq.Filter(u.Grants, func(g state.Grant) bool { return g.IsForAll() || svc.Members.Has(g.Peer) })
+	members, err := svc.Policies.Standings()
+	if err != nil {
+		return "", fmt.Errorf("read trust: %w", err)
+	}
+	overrides, err := state.Read(svc.Store, (*state.Tx).Overrides)
+	if err != nil {
+		return "", fmt.Errorf("read overrides: %w", err)
+	}
+	return Format(Stored{Policies: policies, Tasks: u.Tasks, Overrides: overrides, Grants: grants, Members: members}, svc.Peers.NameOf)
+}
+
+// Apply validates a whole manifest and then makes the changes that it describes. It leaves alone the
+// objects and settings that the manifest does not mention. A change that fails yields a *PartialError.
+func (svc *Service) Apply(ctx context.Context, m Manifest, names Names, dry bool) (Result, error) {
+	p := planner{Service: svc, names: names, claimed: map[claim]int{}, batch: new(tasks.Batch), answers: map[certs.ID]bool{}}
+	if err := p.plan(context.WithoutCancel(ctx), m); err != nil {
+		return Result{}, err
+	}
+	account, err := svc.Snapshots.Editing(ctx, p.edits())
+	if err != nil {
+		return Result{}, err
+	}
+	if err := ctx.Err(); err != nil {
+		return Result{}, err
+	}
+	p.batch = new(tasks.Batch) // planning took time
+	defer svc.Tasks.WakeUp()
+	defer svc.Store.FlushMirror()
+	var changes []Change
+	for _, s := range p.steps {
+		if !dry {
+			if err := s.execute(); err != nil {
+				return Result{}, &PartialError{Done: len(changes), Err: At(s.line, err)}
+			}
+		}
+		changes = append(changes, s.change)
+	}
+	unmatched, err := p.unmatched(p.policies, dry)
+	if err != nil {
+		return Result{}, &PartialError{Done: len(changes), Err: err}
+	}
+	return Result{Changes: changes, Strangers: p.strangers, Unmatched: unmatched, Loss: account}, nil
+}

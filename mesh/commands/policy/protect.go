@@ -1,0 +1,106 @@
+package policy
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/placement"
+	"btrmesh/state"
+)
+
+// The names of the policies that Protect creates and extends by default.
+const (
+	nameForAll  = "everything"
+	nameForSome = "protected"
+)
+
+const (
+	defaultEverySeconds = 300
+	vaultEverySeconds   = 3600
+	defaultAwaySeconds  = 14 * 24 * 60 * 60
+)
+
+// Protected is the result of Protect.
+type Protected struct {
+	Change
+	Created bool
+}
+
+// SharedPolicyError means that a request for some shares would change the settings of others too.
+type SharedPolicyError struct {
+	Policy state.Policy
+	Wanted state.Policy // Policy with the requested changes
+	Shares []placement.Share
+}
+
+func (e *SharedPolicyError) Error() string {
+	return "policy " + e.Policy.Name + " also covers other shares"
+}
+
+// DisabledError means that the policy that a request selects is disabled.
+type DisabledError struct{ Policy string }
+
+func (e *DisabledError) Error() string { return "policy " + e.Policy + " is disabled" }
+
+// Protect creates or extends a policy for shares and the patterns of req, or for all shares if there are neither.
+// It never narrows the selection of a policy or takes a target from it, apart from the exclusions in req.
+func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req Request, dry bool) (Protected, error) {
+	if req.All && len(shares) > 0 {
+		return Protected{}, control.Usage("--all cannot be used with the names of shares.")
+	}
+	selects := len(shares) > 0 || len(req.Shares) > 0 || req.Exclude != nil || req.Name != ""
+	if req.JoinRotation && (selects || len(req.Targets) == 0) {
+		return Protected{}, control.Usage("joining a rotation needs a disk, and takes no shares and no policy name.")
+	}
+	if err := checkRequest(req); err != nil {
+		return Protected{}, err
+	}
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return Protected{}, err
+	}
+	defer done()
+	req.Targets = withPools(req, r.tasks)
+	r.plannedPools = req.PlannedPools
+	r.remeasure = true
+	o := svc.observe(ctx, r)
+	w := wish{Request: req, shares: shares, policies: r.policies, tasks: r.tasks, present: placement.Reconcile(r.policies, o.World, o.tasks)}
+	w.hasPeers = len(svc.Peers.Others()) > 0
+	if w.isPlain() && slices.ContainsFunc(r.policies, svc.staysHere) && svc.hasGranter(ctx, r) {
+		w.passOver = seq.Filter(r.policies, svc.staysHere)
+	}
+	if !selects {
+		w.rotation = w.chooseRotation(seq.Filter(r.policies, svc.RotatesLocalDisks))
+	}
+	chosen, err := w.choose()
+	if err != nil {
+		return Protected{}, err
+	}
+	chosen = w.withTakeOvers(chosen)
+	result := Protected{Created: r.indexOf(chosen.Name) < 0}
+	if result.Created {
+		result.Change, err = svc.add(ctx, r, chosen, dry)
+	} else {
+		result.Change, err = svc.edit(ctx, r, chosen, dry)
+	}
+	if err != nil {
+		return Protected{}, err
+	}
+	result.Unmet.OtherPolicies = w.passedOver(chosen.Name)
+	isRequested := func(pattern string) bool { return slices.Contains(cleanPatterns(req.Exclude), pattern) }
+	result.Unmet.Folders = seq.Filter(result.Unmet.Folders, isRequested)
+	return result, nil
+}
+
+// RotatesLocalDisks reports whether p is enabled and sends to a disk of this appliance that may be away.
+func (svc *Service) RotatesLocalDisks(p state.Policy) bool {
+	isLocal := func(to state.PolicyTarget) bool { return to.Appliance == svc.Me }
+	return !p.Disabled && p.Settings.MayBeAway() && slices.ContainsFunc(p.Targets, isLocal)
+}
+
+// staysHere reports whether p sends only to the disks and vaults of this appliance.
+func (svc *Service) staysHere(p state.Policy) bool {
+	return len(p.Targets) > 0 && !slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance != svc.Me })
+}

@@ -1,0 +1,155 @@
+package policy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/facts/effective"
+	"btrmesh/mesh/facts/placement"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Reconcile creates the tasks that the policies need. If nothing is missing, it writes nothing and asks nobody.
+func (svc *Service) Reconcile(ctx context.Context) error {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := svc.storeConsent(&r); err != nil {
+		return err
+	}
+	if err := svc.inheritTrust(ctx, &r); err != nil {
+		return err
+	}
+	if err := svc.confirmTasks(r); err != nil {
+		return err
+	}
+	isDraining := slices.ContainsFunc(r.peers, func(p state.Peer) bool { return p.Draining })
+	hasReplacement := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Phase != task.Archived && !t.Replaces.IsZero() })
+	if len(r.policies) == 0 && !isDraining && !hasReplacement {
+		svc.publish(r, placement.Result{})
+		return nil
+	}
+	svc.reconcile(ctx, r, false)
+	return svc.nameSuccessors(r)
+}
+
+// Reconciled is the result of ReconcileNow.
+type Reconciled struct {
+	Placed []Placed
+	Short  []placement.Goal // the shares that still lack a copy
+}
+
+// ReconcileNow creates the tasks that the policies need, unless dry is set, and returns the outcome.
+func (svc *Service) ReconcileNow(ctx context.Context, dry bool) (Reconciled, error) {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return Reconciled{}, err
+	}
+	defer done()
+	result := svc.reconcile(ctx, r, dry)
+	return Reconciled{Placed: placed(result), Short: seq.Filter(result.Goals, placement.Goal.IsShort)}, nil
+}
+
+// decide returns the changes that r needs. It waits at most timeout for the free space of other members.
+func (svc *Service) decide(ctx context.Context, r records, timeout time.Duration) (*observation, placement.Result) {
+	o := svc.observe(ctx, r)
+	result := placement.Reconcile(r.policies, o.World, o.tasks)
+	if !slices.ContainsFunc(result.Goals, placement.Goal.IsShort) {
+		return o, result
+	}
+	svc.addPools(ctx, o, timeout)
+	o.addPlannedPools(r.plannedPools)
+	svc.addSizes(ctx, o, result.Goals, r.remeasure)
+	return o, placement.Reconcile(r.policies, o.World, o.tasks)
+}
+
+// reconcile decides and, unless dry is set, acts. A change that fails becomes the shortage of its share.
+func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placement.Result {
+	r.remeasure = r.remeasure || dry
+	o, result := svc.decide(ctx, r, peers.AskTimeout)
+	if dry {
+		return result
+	}
+	if len(result.Changes) > 0 {
+		svc.Placing.Store(true)
+		defer svc.WakeUp()
+		defer svc.Placing.Store(false)
+	}
+	var done []placement.Change
+	batch := new(tasks.Batch)
+	for _, c := range result.Changes {
+		if ctx.Err() != nil {
+			break
+		}
+		if err := svc.execute(ctx, batch, r, o, c); err != nil {
+			noteFailure(result.Goals, c, err)
+			svc.Log.Warn("policy not applied", "policy", c.Task.Policy, "err", err)
+			continue
+		}
+		done = append(done, c)
+	}
+	if len(done) > 0 {
+		svc.Store.FlushMirror()
+	}
+	result.Changes = done
+	svc.publish(r, result)
+	return result
+}
+
+func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, o *observation, c placement.Change) error {
+	switch c.Action {
+	case placement.Add:
+		share := o.shares[c.Task.Share]
+		settings, err := r.settingsFor(c, share)
+		if err != nil {
+			return err
+		}
+		return svc.Tasks.Place(ctx, batch, tasks.Placement{
+			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
+			Settings: settings.Settings, Overridden: settings.Overridden,
+			Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
+		})
+	case placement.Archive:
+		_, err := svc.Tasks.Archive(ctx, c.Task.Name, false)
+		return err
+	case placement.Regroup:
+		return svc.Tasks.Regroup(c.Task.Name, c.Task.Set)
+	case placement.Settle:
+		return svc.Tasks.Settle(c.Task.Name)
+	}
+	return fmt.Errorf("unknown action %d", c.Action)
+}
+
+// settingsFor returns the settings of the task that c adds.
+func (r records) settingsFor(c placement.Change, share localShare) (effective.Settings, error) {
+	var p state.Policy // a drain also replaces the tasks that no policy maintains
+	if i := r.indexOf(c.Task.Policy); i >= 0 {
+		p = r.policies[i]
+	}
+	added := state.Task{Share: share.Name, PoolName: share.pool.Name, Target: c.Task.Target, TargetPool: c.Task.TargetPool}
+	i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like })
+	if i < 0 {
+		return withExceptions(added, effective.Of(p.Settings, p.Settings, nil), r.exceptions[p.Name])
+	}
+	settings := r.effectiveOf(r.tasks[i], p)
+	settings.AwaySeconds = 0 // it applied to the drained disk
+	settings.AwayMode = ""
+	return settings, nil
+}
+
+func noteFailure(goals []placement.Goal, c placement.Change, err error) {
+	for i := range goals {
+		if g := &goals[i]; c.Action == placement.Add && slices.Contains(g.Tasks, c.Task) {
+			g.Tasks = slices.DeleteFunc(g.Tasks, func(t placement.Task) bool { return t == c.Task })
+			g.Shortage = placement.Shortage{Cause: placement.Failed, Err: err}
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package restore
+
+import (
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/mesh/facts/inventory"
+)
+
+// findings returns what speaks against restoring one subvolume of a choice from a copy.
+func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice {
+	var notices []Notice
+	if !c.Named {
+		restored := part.Snapshot
+		restored.Provenance.Ignored = from.Provenance.Ignored
+		notices = o.Finder.otherTips(restored)
+	}
+	// The parts of a handover end with their own last snapshots.
+	isHandedOver := from.Shelf != nil && from.Shelf.Task.HasSentLast()
+	if !part.Exact && !isHandedOver {
+		notices = append(notices, Notice{Kind: PartOfOtherTime, Snapshot: part.Snapshot.Name, Moved: o.movedFiles(c, part)})
+	}
+	if part.Snapshot.Provenance.Edited {
+		notices = append(notices, Notice{Kind: Edited, Snapshot: part.Snapshot.Name})
+	}
+	if from.IsFiltered() {
+		notices = append(notices, Notice{Kind: Filtered, Ignored: from.Provenance.Ignored, Snapshot: from.lastUnfiltered()})
+	}
+	if passed := c.passedOver(part); passed != "" {
+		notices = append(notices, Notice{Kind: PassedOver, Snapshot: passed})
+	}
+	if part.Path == "." && c.empty != "" {
+		notices = append(notices, Notice{Kind: EmptyPassedOver, Snapshot: c.empty})
+	}
+	if before := o.Finder.massChangeBefore(part.Snapshot); before != "" {
+		notices = append(notices, Notice{Kind: AfterMassChange, Snapshot: before})
+	}
+	if part.Path == "." && o.Replica != nil {
+		notices = append(notices, modifications(c, *o.Replica)...)
+	}
+	notices = append(notices, o.reportedDefects(part.Snapshot, from)...)
+	for _, gap := range o.gapsHidingNewer(c, from) {
+		notices = append(notices, Notice{Kind: NewerMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Problem: gap.Reason})
+	}
+	if part.Path == "." {
+		notices = append(notices, o.closerElsewhere(c.Root)...)
+	}
+	if o.Purpose != ForTest {
+		notices = append(notices, o.CreateNotices(path.Join(o.As, part.Path))...)
+	}
+	for i := range notices {
+		notices[i].Part = PartName(part.Path)
+	}
+	return notices
+}
+
+// closerElsewhere names the absent places that may have a better snapshot than chosen for the time of the order.
+func (o *Order) closerElsewhere(chosen model.Snapshot) (notices []Notice) {
+	if o.Task == nil || o.Snapshot.Before.IsZero() {
+		return nil
+	}
+	tasks := o.Finder.TasksOf(chosen)
+	for _, gap := range o.gapsHidingCloser(o.Finder.HistoryOf(chosen.Share, tasks), chosen, tasks) {
+		notices = append(notices, Notice{Kind: CloserMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Snapshot: chosen.Name})
+	}
+	return notices
+}
+
+// modifications reports that the chosen snapshot of a replica, or a newer one, has changed since it was received.
+func modifications(c Choice, r inventory.Replica) []Notice {
+	if c.modified != nil {
+		return []Notice{{Kind: Modified, Problem: c.modified.Problem}}
+	}
+	if newest := r.Newest(); !c.Named && newest.Problem != "" && newest.Dir != c.Root.Name {
+		return []Notice{{Kind: PassedOver, Snapshot: newest.Dir, Problem: newest.Problem}}
+	}
+	return nil
+}
+
+// reportedDefects lists what the reports of the mesh say against a subvolume that is made from a replica.
+func (o *Order) reportedDefects(s model.Snapshot, from StoredCopy) []Notice {
+	if from.Shelf == nil {
+		return nil
+	}
+	var notices []Notice
+	writer := from.Shelf.Task
+	flags := writer.InodeFlags
+	for _, t := range o.Finder.TasksOf(s) {
+		flags |= btrfs.InodeFlags(t.InodeFlags)
+	}
+	if flags.Warning() != "" {
+		notices = append(notices, Notice{Kind: FlagsLost, Flags: flags})
+	}
+	if len(writer.Omits) > 0 && !s.Provenance.ListsParts {
+		notices = append(notices, Notice{Kind: Omitted, Names: writer.Omits})
+	}
+	for _, c := range o.Finder.Reported().CopiesOf(s.Share) {
+		isOwnPromotion := c.ID.Holder == o.Me && c.ID.Pool == o.Pool.UUID
+		if c.State == inventory.Promoted && !isOwnPromotion {
+			notices = append(notices, Notice{Kind: PromotedElsewhere, Appliance: o.Peers.NameOf(c.ID.Holder)})
+		}
+	}
+	return notices
+}
+
+// unsearched returns the places that have copies of the share of s, and whose present snapshots are unknown.
+func (o *Order) unsearched(s model.Snapshot) []model.Gap {
+	f := o.Finder
+	gaps := o.gapsOfShare(f, f.TasksOf(s), func(btrfs.UUID) bool { return false })
+	for _, c := range f.Reported().CopiesOf(s.Share) {
+		holder, _ := f.Reported().Member(c.ID.Holder)
+		if _, wasAsked := f.Gaps[holder.ID]; wasAsked {
+			gaps = append(gaps, f.GapsAt(holder.ID, c.PoolName)...)
+		} else if c.Offline || !holder.Online {
+			gaps = append(gaps, model.Gap{Appliance: o.Peers.NameOf(holder.ID), Pool: c.PoolName, Reason: "it is offline"})
+		}
+	}
+	return gaps
+}
+
+// gapsHidingNewer returns the places that were not searched, and to which a local task may have sent something
+// newer than the copy that a restore of the newest state uses.
+func (o *Order) gapsHidingNewer(c Choice, from StoredCopy) []model.Gap {
+	// The pool that takes the snapshots always keeps the newest, so nothing elsewhere is newer.
+	isNewestTaken := from.Shelf == nil && from.Origin == from.Local && c.passed == ""
+	tasks := o.Finder.TasksOf(from.Snapshot)
+	if c.Named || isNewestTaken || len(tasks) == 0 {
+		return nil
+	}
+	history := o.Finder.HistoryOf(from.Share, tasks)
+	return o.gapsOfShare(o.Finder, tasks, func(origin btrfs.UUID) bool {
+		return slices.ContainsFunc(history, func(s model.Snapshot) bool { return s.Origin == origin })
+	})
+}

@@ -1,0 +1,50 @@
+package revert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
+	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/pools"
+)
+
+// reclaim makes a former subvolume the live one again: the source's runs are refused, and its own tasks resume.
+func (svc *Service) reclaim(ctx context.Context, pool *pools.Pool, r model.Reversion, part model.RevertedPart, live btrfs.Share) error {
+	if err := markReplica(ctx, pool, r, part, live.UUID, live.Name); err != nil {
+		return err
+	}
+	source, err := certs.ParseID(r.Source)
+	if err != nil {
+		return fmt.Errorf("read the source of the %s: %w", r.Kind, err)
+	}
+	reclaimed := tasks.Reclaimed{Share: live.UUID, From: source, Ends: part.Ends}
+	if r.Kind == model.FailedOver {
+		reclaimed.Home = source
+	}
+	if err := svc.Tasks.Reclaim(ctx, reclaimed); err != nil {
+		return err
+	}
+	return pool.Thaw(ctx, live)
+}
+
+// markReplica records that the replica of a part has become the live subvolume share.
+func markReplica(ctx context.Context, pool *pools.Pool, r model.Reversion, part model.RevertedPart, share btrfs.UUID, name string) error {
+	replica, found, err := pool.Find(ctx, r.Source, part.Replica)
+	if part.Replica == "" || (err == nil && !found) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read replica %s: %w", part.Replica, err)
+	}
+	snap := receive.Received{Sidecar: receive.Sidecar{Subject: receive.Subject{Snapshot: part.Rollback.To}}}
+	mark, err := pool.MarkPromoted(ctx, replica, snap, share, name)
+	if errors.Is(err, receive.ErrPromoted) && mark.UUID == share { // by an earlier attempt
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,131 @@
+package snapshots
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/catalog"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/loss"
+	"btrmesh/state"
+)
+
+// Limits of a pin.
+const (
+	maxNoteBytes  = 200
+	maxPinSeconds = 100 * 365 * 24 * 3600
+)
+
+// Change is the result of creating, pinning, unpinning, acknowledging or deleting snapshots.
+type Change struct {
+	Snapshots  []string
+	Unchanged  bool
+	Pin        *model.Pin
+	Copies     []Copy       // of a share's snapshot in its places, except those that the change has unpinned
+	Gaps       []model.Gap  // the places that the change does not cover
+	Objections []Objection  // to a deletion
+	Loss       loss.Account // of a deletion
+}
+
+// PinTerms are the options of a new pin.
+type PinTerms struct {
+	ForSeconds int64 // 0: no expiry
+	Note       string
+}
+
+// change opens the pool of s and calls do with the local snapshots.
+func (svc *Service) change(ctx context.Context, s Subject, do func(*pools.Pool, []catalog.Item) (Change, error)) (Change, error) {
+	at := svc.poolOf(s)
+	pool, leave, err := svc.Pools.Writable(ctx, at.UUID, at.Name)
+	if err != nil {
+		return Change{}, err
+	}
+	defer leave()
+	list, err := svc.read(ctx, pool, s)
+	if err != nil {
+		return Change{}, err
+	}
+	return do(pool, list)
+}
+
+// find returns the item of list that given selects among all snapshots of s. If only a target has it, the
+// error suggests running the command verb there.
+func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given, verb string) (catalog.Item, error) {
+	all, err := svc.list(ctx, s)
+	if err != nil {
+		return catalog.Item{}, err
+	}
+	return svc.findAmong(all.Items, s, list, given, verb)
+}
+
+// findAmong is like find, for a caller that has listed all snapshots of s.
+func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, given, verb string) (catalog.Item, error) {
+	chosen, err := svc.choose(given, all)
+	if err != nil {
+		return catalog.Item{}, err
+	}
+	if i := slices.IndexFunc(list, func(item catalog.Item) bool { return item.Name == chosen.Name }); i >= 0 {
+		return list[i], nil
+	}
+	held := chosen.Copies[0]
+	holder := svc.Peers.NameOf(held.Holder)
+	return catalog.Item{}, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
+		chosen.Name, s.Name, holder, held.Pool).
+		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder, verb, held.Replica, chosen.Name))
+}
+
+func (svc *Service) newPin(kind model.PinKind, terms PinTerms) (model.Pin, error) {
+	pin := model.Pin{Kind: kind, Note: terms.Note, CreatedAt: svc.Now()}
+	switch {
+	case len(terms.Note) > maxNoteBytes:
+		return model.Pin{}, control.Usage("the note is longer than %d bytes.", maxNoteBytes)
+	case terms.ForSeconds < 0 || terms.ForSeconds > maxPinSeconds:
+		return model.Pin{}, control.Usage("a pin can expire after at most 100 years.")
+	case terms.ForSeconds > 0:
+		pin.Until = pin.CreatedAt.Add(time.Duration(terms.ForSeconds) * time.Second)
+	}
+	return pin, nil
+}
+
+// Create takes a snapshot for the enabled tasks of a share and requests their runs. It pins the snapshot
+// unless terms is nil.
+func (svc *Service) Create(ctx context.Context, s Subject, terms *PinTerms) (Change, error) {
+	var pin *model.Pin
+	if terms != nil {
+		wanted, err := svc.newPin(model.PinManual, *terms)
+		if err != nil {
+			return Change{}, err
+		}
+		pin = &wanted
+	}
+	if s.Replica != nil || !lifecycle.KindOf(s.Tasks[0]).OfShare() {
+		return Change{}, control.Usage("%s is a replica. Create snapshots on its source.", s.Name)
+	}
+	enabled := seq.Filter(s.Tasks, func(t state.Task) bool { return t.Enabled })
+	if len(enabled) == 0 {
+		return Change{}, fail.TaskDisabled(s.Tasks[0].Name)
+	}
+	return svc.change(ctx, s, func(pool *pools.Pool, before []catalog.Item) (Change, error) {
+		snap, err := svc.CaptureAnew(ctx, pool, enabled[0])
+		if err != nil {
+			return Change{}, svc.Contact.Explainer(enabled[0].Target, enabled[0]).Explain(err)
+		}
+		if pin != nil {
+			if err := svc.Catalog.In(pool).AddPin(snap.UUID, *pin); err != nil {
+				return Change{}, err
+			}
+		}
+		if err := svc.Send(ctx, pool, snap, enabled); err != nil {
+			return Change{}, err
+		}
+		existed := slices.ContainsFunc(before, func(item catalog.Item) bool { return item.Local == snap.UUID })
+		return Change{Snapshots: []string{snap.Name}, Unchanged: existed, Pin: pin}, nil
+	})
+}

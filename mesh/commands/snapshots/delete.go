@@ -1,0 +1,109 @@
+package snapshots
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/event"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/catalog"
+)
+
+// Objection is a reason against deleting a selected snapshot.
+type Objection struct {
+	Snapshot  string
+	Reason    catalog.Objection
+	Overruled bool // the snapshot was named, and is deleted anyway
+}
+
+// Selection names one snapshot, or a time. The latter selects the snapshots before the one that was current then.
+type Selection struct{ Snapshot, Before string }
+
+// Delete deletes local snapshots. A protected snapshot is an error if it was named, and otherwise an objection.
+func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry bool) (Change, error) {
+	isNamed := which.Snapshot != ""
+	if isNamed == (which.Before != "") {
+		return Change{}, control.Usage("give either a snapshot or --before.")
+	}
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
+		selected, err := svc.selectForDeletion(ctx, s, list, which)
+		if err != nil {
+			return Change{}, err
+		}
+		removal, err := svc.planRemoval(ctx, pool, s, selected)
+		if err != nil {
+			return Change{}, err
+		}
+		if refusal := removal.Refusal(); isNamed && refusal != nil {
+			return Change{}, catalog.Explain(s.Name, refusal)
+		}
+		removal.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
+		var change Change
+		doomed := Doomed{Subject: s, Origins: []btrfs.UUID{}}
+		for _, item := range removal.Items {
+			if item.Delete {
+				change.Snapshots = append(change.Snapshots, item.Name)
+				doomed.Origins = append(doomed.Origins, item.Origin)
+			}
+			if item.Objection != "" {
+				change.Objections = append(change.Objections, Objection{item.Name, item.Objection, item.Delete})
+			}
+		}
+		if change.Loss, err = svc.Deleting(ctx, doomed); err != nil {
+			return Change{}, err
+		}
+		if dry {
+			return change, nil
+		}
+		deleted, err := svc.Catalog.In(pool).Execute(ctx, removal)
+		svc.announce(s, deleted)
+		return change, catalog.Explain(s.Name, err)
+	})
+}
+
+// selectForDeletion returns the items of list that which selects.
+func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []catalog.Item, which Selection) ([]catalog.Item, error) {
+	if which.Snapshot != "" {
+		item, err := svc.find(ctx, s, list, which.Snapshot, "delete")
+		if err != nil {
+			return nil, err
+		}
+		return []catalog.Item{item}, nil
+	}
+	nameAndTime := func(item catalog.Item) (string, time.Time) { return item.Name, item.Taken }
+	first, err := Choose(which.Before, list, nameAndTime, svc.Now().In(svc.Zone()))
+	if err != nil {
+		return nil, err
+	}
+	// After a jump of the clock, a snapshot must be older both by its position and by its time.
+	earlier := list[:slices.IndexFunc(list, func(item catalog.Item) bool { return item.Name == first.Name })]
+	return seq.Filter(earlier, func(item catalog.Item) bool { return !item.Taken.After(first.Taken) }), nil
+}
+
+func (svc *Service) planRemoval(ctx context.Context, pool *pools.Pool, s Subject, selected []catalog.Item) (catalog.Plan, error) {
+	isSelected := func(e catalog.Entry) bool {
+		return slices.ContainsFunc(selected, func(item catalog.Item) bool { return item.Local == e.Local && item.Name == e.Name })
+	}
+	if s.Replica != nil {
+		return svc.Catalog.In(pool).PlanReplicaRemoval(ctx, s.Replica.Replica, isSelected)
+	}
+	return svc.Catalog.In(pool).PlanSourceRemoval(ctx, s.Tasks, isSelected)
+}
+
+// announce publishes the events for deleted snapshots.
+func (svc *Service) announce(s Subject, deleted []catalog.Entry) {
+	for _, e := range deleted {
+		if s.Replica != nil {
+			event.SnapshotPruned(e.Received.Task, s.Replica.Share, e.Name).Publish(svc.Log)
+		}
+		for _, t := range s.Tasks {
+			if e.Source.HeldBy(t.Name) {
+				event.SnapshotReleased(t.Name, e.Name).Publish(svc.Log)
+			}
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package snapshots
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/loss"
+	"btrmesh/state"
+)
+
+// Doomed selects the snapshots that a command deletes in one place.
+type Doomed struct {
+	Subject
+	Origins []btrfs.UUID // nil: all
+}
+
+// Deleting returns the account of a deletion. Call it before anything is deleted.
+func (svc *Service) Deleting(ctx context.Context, doomed ...Doomed) (loss.Account, error) {
+	s, err := svc.newSurvey(nil)
+	if err != nil {
+		return loss.Account{}, err
+	}
+	for _, d := range doomed {
+		if d.Replica != nil {
+			s.dropCopy(ctx, svc.Inventory.Describe(*d.Replica, svc.Now()), d.Replica.ShareName(), d.Origins)
+			continue
+		}
+		h := s.historyOfTask(d.Tasks[0])
+		s.readLocal(ctx, []*history{h})
+		h.local().drop(d.Origins)
+	}
+	return s.account(ctx), nil
+}
+
+// LeavingPlace returns the account of giving up a pool or vault of this appliance, with all its copies.
+func (svc *Service) LeavingPlace(ctx context.Context, pool string) (loss.Account, error) {
+	s, err := svc.newSurvey(nil)
+	if err != nil {
+		return loss.Account{}, err
+	}
+	report, err := svc.Inventory.Ask(ctx, svc.Me)
+	if err != nil {
+		return loss.Account{}, err
+	}
+	for _, c := range report.Copies {
+		if c.PoolName == pool {
+			s.dropCopy(ctx, c, string(c.ID.Key), nil)
+		}
+	}
+	return s.account(ctx), nil
+}
+
+// LeavingDisk returns the account of giving up the local snapshots of some tasks. former is the disk that has them, or nil
+// if that is not mounted.
+func (svc *Service) LeavingDisk(ctx context.Context, former *pools.Pool, tasks []state.Task) (loss.Account, error) {
+	s, err := svc.newSurvey(nil)
+	if err != nil {
+		return loss.Account{}, err
+	}
+	s.disks = map[btrfs.UUID]*pools.Pool{}
+	for _, t := range tasks {
+		s.historyOfTask(t)
+		s.disks[t.Pool] = former
+	}
+	s.readLocal(ctx, s.histories)
+	for _, h := range s.histories {
+		h.local().drop(nil)
+	}
+	return s.account(ctx), nil
+}
+
+func (s *survey) dropCopy(ctx context.Context, c inventory.Copy, name string, origins []btrfs.UUID) {
+	at := s.historyOfCopy(c, name).at(c.Route())
+	s.readCopy(ctx, at)
+	at.drop(origins)
+}
+
+// drop marks the points with some origins, or all for nil.
+func (at *shelf) drop(origins []btrfs.UUID) {
+	at.MayLoseMore = at.MayLoseMore || at.IsUnread
+	for i, p := range at.Points {
+		at.Points[i].Goes = p.Goes || origins == nil || slices.Contains(origins, p.Origin)
+	}
+}

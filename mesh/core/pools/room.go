@@ -1,0 +1,172 @@
+package pools
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/sendstream"
+	"btrmesh/mesh/core/control"
+	"btrmesh/stream/wire"
+)
+
+// ReservePercent is the part of a pool that no run may use.
+const ReservePercent = 5
+
+// Reserve returns the number of bytes that runs must leave free.
+func Reserve(s btrfs.Space) uint64 { return s.Total / 100 * ReservePercent }
+
+// SizeFor returns the size of a pool that has room for its present data, for further bytes and for its reserve.
+func SizeFor(s btrfs.Space, bytes int64) uint64 {
+	const usablePercent = 100 - ReservePercent
+	return ((s.Total-min(s.Free, s.Total)+uint64(max(bytes, 0)))/usablePercent + 1) * 100
+}
+
+// Room describes the space available to a run, in bytes.
+type Room struct {
+	Space btrfs.Space
+	Quota uint64 // of the grant; 0: none
+	Used  uint64 // quota used by committed snapshots
+	All   uint64 // used by the committed snapshots of all sources; 0 if none or unknown
+	Here  int64  // already received by an earlier attempt at this stream
+}
+
+// Refuse returns nil when a stream of the estimated size fits into the pool above
+// its reserve and into the grant's quota, else the refusal.
+func (r Room) Refuse(estimate int64) *wire.Refusal {
+	need := uint64(max(estimate, 0))
+	if r.Quota > 0 && (r.Used > r.Quota || need > r.Quota-r.Used) {
+		return &wire.Refusal{
+			Code: wire.QuotaExceeded,
+			Args: map[string]string{
+				"used": control.IEC.Used(int64(r.Used), int64(r.Quota)), "need": control.Size(need),
+				"enough": wholeUnits(r.Used + need),
+			},
+		}
+	}
+	if rest := uint64(max(estimate-max(r.Here, 0), 0)); rest > r.free() {
+		refusal := &wire.Refusal{
+			Code: wire.NoSpace,
+			Args: map[string]string{
+				"free": control.Size(r.Space.Free), "need": control.Size(rest),
+				"reserve": fmt.Sprintf("%d%%", ReservePercent),
+			},
+		}
+		if r.All > 0 {
+			refusal.Args["replicas"], refusal.Args["own"] = control.Size(r.All), control.Size(r.Used)
+		}
+		return refusal
+	}
+	return nil
+}
+
+// wholeUnits writes n bytes as a SIZE that is enough: whole TiB, or GiB up to one TiB.
+func wholeUnits(n uint64) string {
+	const gib, tib = 1 << 30, 1 << 40
+	if n > tib {
+		return fmt.Sprintf("%dT", (n+tib-1)/tib)
+	}
+	return fmt.Sprintf("%dG", (n+gib-1)/gib)
+}
+
+// free returns the free space above the reserve.
+func (r Room) free() uint64 { return r.Space.Free - min(Reserve(r.Space), r.Space.Free) }
+
+// granted returns the remaining quota, counting partly received data as used.
+func (r Room) granted() uint64 {
+	if r.Quota == 0 {
+		return math.MaxUint64
+	}
+	return r.Quota - min(r.Quota, r.Used+uint64(max(r.Here, 0)))
+}
+
+// Most returns the number of bytes that the rest of a stream may use, at least 1. It ignores the
+// source's estimate, which a valid stream can exceed when the kernel sends an extent instead of
+// cloning it. A low estimate cannot bypass the quota or the reserve.
+func (r Room) Most() int64 {
+	return int64(min(max(r.free(), 1), max(r.granted(), 1), math.MaxInt64))
+}
+
+// spaceCheckInterval is the interval between free space checks during a receive.
+const spaceCheckInterval = 100 * time.Millisecond
+
+// errReserve reports that free space fell below the reserve, possibly because of other writers.
+var errReserve = fmt.Errorf("nothing is left above the reserve: %w", sendstream.ErrTooMuch)
+
+// Receive wraps Replicas.Receive and fails with sendstream.ErrTooMuch once free space falls below
+// the reserve for any reason. Other runs wait until the failed run has freed its data before they
+// check again.
+func (p *Pool) Receive(ctx context.Context, s receive.Spec, r io.Reader) (receive.Received, error) {
+	isOver := false
+	check := func() error {
+		select {
+		case p.spaceLock <- struct{}{}:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		space, err := p.Space()
+		if isOver = err == nil && space.Free < Reserve(space); isOver {
+			return errReserve
+		}
+		<-p.spaceLock
+		return err
+	}
+	defer func() {
+		if isOver {
+			<-p.spaceLock
+		}
+	}()
+	return p.Replicas.Receive(ctx, s, &checkingReader{Reader: r, check: check, last: time.Now()})
+}
+
+// checkingReader is a reader that calls check periodically and fails if it does.
+type checkingReader struct {
+	io.Reader
+	check func() error
+	last  time.Time
+}
+
+func (w *checkingReader) Read(b []byte) (int, error) {
+	if time.Since(w.last) >= spaceCheckInterval {
+		if err := w.check(); err != nil {
+			return 0, err
+		}
+		w.last = time.Now()
+	}
+	return w.Reader.Read(b)
+}
+
+// Exceeded returns the refusal for a stream that ended with err after exceeding the quota or the
+// free space.
+func (r Room) Exceeded(err error) *wire.Refusal {
+	if r.granted() < r.free() && !errors.Is(err, errReserve) {
+		return &wire.Refusal{
+			Code: wire.QuotaExceeded,
+			Text: fmt.Sprintf("%s of %s granted were used; this run exceeded the remainder. The partial data is discarded",
+				control.Size(r.Used), control.Size(r.Quota)),
+		}
+	}
+	return &wire.Refusal{
+		Code: wire.NoSpace,
+		Text: fmt.Sprintf("%s were free when the run began and the reserve is %d%%; "+
+			"this run and other writers used up the available space. The partial data is discarded",
+			control.Size(r.Space.Free), ReservePercent),
+	}
+}
+
+// UsedBy sums [receive.Replica.Usage] over the replicas of a source, or over all
+// replicas if source is empty.
+func UsedBy(replicas []receive.Replica, source string) uint64 {
+	var sum uint64
+	for _, r := range replicas {
+		if source == "" || r.Source == source {
+			sum += uint64(r.Usage())
+		}
+	}
+	return sum
+}

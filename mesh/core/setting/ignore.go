@@ -1,0 +1,69 @@
+package setting
+
+import (
+	"cmp"
+	"strings"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/ignore"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/state/task"
+)
+
+// noPatterns is the input that removes all patterns.
+const noPatterns = "off"
+
+// readIgnore takes every line for a pattern, so that #recycle is no comment.
+func readIgnore(p *task.Patch, _, text string) error {
+	if text == noPatterns {
+		text = ""
+	}
+	patterns := strings.Split(text, "\n")
+	for i, pattern := range patterns {
+		patterns[i] = ignore.Line(pattern)
+	}
+	s := task.Settings{Ignore: strings.Join(patterns, "\n")}
+	if err := checkIgnore(&s); err != nil {
+		return err
+	}
+	p.Ignore = &s.Ignore
+	return nil
+}
+
+func checkIgnore(s *task.Settings) error {
+	patterns, err := ignore.Parse(s.Ignore)
+	if err != nil {
+		return control.Usage("cannot ignore these files: %v.", err)
+	}
+	s.Ignore = string(patterns)
+	return nil
+}
+
+func showIgnore(s task.Settings, _ control.Units) string {
+	if patterns := s.Filter().Patterns; patterns.IsLong() {
+		return ignore.Filter{Patterns: patterns}.String()
+	}
+	return cmp.Or(strings.ReplaceAll(s.Ignore, "\n", ", "), noPatterns)
+}
+
+func readIgnoreCaches(p *task.Patch, field, text string) error {
+	isOn, err := parse.Switch(text)
+	if err != nil {
+		return input.Invalid(field, text, "use true or false")
+	}
+	p.IgnoreCaches = &isOn
+	return nil
+}
+
+// CheckPlace rejects the settings that do not suit a target pool. An empty name stands for any pool of an appliance.
+func CheckPlace(s task.Settings, pool string) error {
+	if !s.IgnoresFiles() || model.IsVault(pool) {
+		return nil
+	}
+	return control.Usage("only vaults can ignore files; a copy in a pool is always exact.").
+		Fact("a policy that ignores files must name only vaults with --to").
+		Hint("to keep a folder out of a pool, make it a subvolume: sudo btrmesh share convert PATH").
+		Hint("then exclude that: sudo btrmesh protect --exclude SHARE/FOLDER")
+}

@@ -1,0 +1,121 @@
+package advice
+
+import (
+	"slices"
+	"strings"
+
+	"btrmesh/certs"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
+)
+
+// ForMove returns the steps that end a move. Those commands that take several shares also advance the moves in with, which must go with m.
+func (a Adviser) ForMove(m sharetree.Move, with ...sharetree.Move) []step.Step {
+	links := []sharetree.Link{m.Link}
+	for _, other := range with {
+		links = append(links, other.Link)
+	}
+	source := m.From.Appliance
+	target := a.NameOf(m.Target)
+	names := operands(sharetree.SharesOf(links)...)
+	switch m.Stage {
+	case sharetree.TakenOver:
+		return a.waysToEnd(links)
+	case sharetree.LiveTwice:
+		return []step.Step{
+			a.on(source, step.UndoFailover(target, names...)).Remark("keeps the version on " + target),
+			a.on(source, step.HandOver(target, names...)).Remark("keeps the version on " + a.NameOf(source)),
+		}
+	case sharetree.StillWritable:
+		if m.LeadsHome() {
+			return []step.Step{a.on(source, step.UndoFailover(target, names...))}
+		}
+		return []step.Step{a.on(source, step.Leave(target, names...))}
+	default:
+		return a.endHandover(m, names)
+	}
+}
+
+// endHandover returns the steps that complete or undo the handover of m. names includes its share.
+func (a Adviser) endHandover(m sharetree.Move, names []string) []step.Step {
+	undo := a.takeBack(m.Link).Intro("to undo it,")
+	original, _ := m.From.Original()
+	isAwaitedByFailback := m.Stage == sharetree.HandingOver && m.LeadsHome() && (original.From == nil || original.SupportsMoves())
+	switch {
+	case isAwaitedByFailback, m.Stage == sharetree.HandedOver && m.SupportsMoves():
+		return []step.Step{a.takeOver(m.Link, names), undo}
+	case m.Stage == sharetree.HandingOver:
+		return []step.Step{a.run(m.From.Appliance, shell.Command("sudo btrmesh task handover %s", m.Name)), undo}
+	case m.Stage == sharetree.Dropped:
+		return []step.Step{undo}
+	default:
+		replica, _ := m.Replica()
+		return []step.Step{a.run(m.Target, shell.Command("sudo btrmesh replica promote %s", replica.Address)), undo}
+	}
+}
+
+// takeBack returns the step that undoes the handovers of whole shares of one appliance.
+func (a Adviser) takeBack(links ...sharetree.Link) step.Step {
+	commands := make([]string, len(links))
+	for i, l := range links {
+		commands[i] = shell.Command("sudo btrmesh task takeback %s", l.Name)
+	}
+	return a.run(links[0].From.Appliance, strings.Join(commands, " && "))
+}
+
+// takeOver returns the step that makes shares live on the target of l.
+func (a Adviser) takeOver(l sharetree.Link, names []string) step.Step {
+	source := a.NameOf(l.From.Appliance)
+	if l.LeadsHome() {
+		return a.on(l.Target, step.FailBack(source, names...))
+	}
+	return a.on(l.Target, step.FailOver(source, names...))
+}
+
+// InsteadOfPromotion returns the takeover that updates an earlier version of the share of a local copy in place, or nil
+// if that version does not have the name that a promotion wants.
+func (a Adviser) InsteadOfPromotion(tree *sharetree.Tree, c inventory.Copy, name string) []step.Step {
+	writer, _ := tree.Writer(c.Route())
+	l, isReported := tree.LinkOf(writer)
+	isInTheWay := func(s *sharetree.Share) bool {
+		return s.Pool == c.ID.Pool && s.Name == name && s.ID == c.ShareID && s.HasMoved()
+	}
+	if !isReported || !l.SupportsMoves() || !slices.ContainsFunc(tree.StandIns(a.Me, c.ID.Source), isInTheWay) {
+		return nil
+	}
+	return []step.Step{a.takeOver(l, operands(l.From)).Remark("updates the share from the last failover")}
+}
+
+// AfterHandover returns the steps that follow the handover of whole shares along links with the same ends. isAll tells
+// whether the owner gave --all.
+func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps []step.Step) {
+	for _, leadsHome := range []bool{true, false} {
+		same := seq.Filter(links, func(l sharetree.Link) bool { return l.LeadsHome() == leadsHome })
+		if len(same) == 0 {
+			continue
+		}
+		first := same[0]
+		names := operands(sharetree.SharesOf(same)...)
+		if isAll {
+			senders := first.From.Tree().AllToTakeOver(first.From.Appliance, first.Target, leadsHome)
+			names = selection(sharetree.SharesOf(same), sharetree.SharesOf(senders))
+		}
+		steps = append(steps, a.takeOver(first, names).Intro("next,"))
+	}
+	return append(steps, a.takeBack(links...).Intro("to undo it"))
+}
+
+// HandOver returns the step that hands shares of one appliance to another. With preferAll, it names them only if it has to.
+func (a Adviser) HandOver(shares []*sharetree.Share, target certs.ID, preferAll bool) step.Step {
+	source := shares[0].Appliance
+	names := operands(shares...)
+	// For an earlier release, --all means its own shares unless a failover has recorded the home of the others.
+	isUnrecorded := func(s *sharetree.Share) bool { return s.StandsInFor(target) && !s.HasRecordedHome() }
+	if preferAll && !slices.ContainsFunc(shares, isUnrecorded) {
+		names = selection(shares, shares[0].Tree().AllToHandOver(source, target))
+	}
+	return a.on(source, step.HandOver(a.NameOf(target), names...))
+}

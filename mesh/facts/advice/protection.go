@@ -1,0 +1,169 @@
+package advice
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/state/task"
+)
+
+// defaultEvery is the interval, in seconds, that a step suggests if none is known.
+const defaultEvery = 300
+
+// Next returns the steps for a share that is at risk.
+func (a Adviser) Next(p health.Protection) []step.Step {
+	source := p.Share.Appliance
+	switch {
+	case p.Status == health.Orphaned:
+		return a.forOrphan(p)
+	case p.Status == health.MassChange, p.Status == health.NewerWork:
+		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
+			return a.runAll(p.Copies[i].ID.Holder, "btrmesh status")
+		}
+		return a.runAll(source, "btrmesh status")
+	case p.Status == health.Split:
+		return a.runAll(a.Me, "btrmesh share list --all")
+	case len(p.Tasks) == 0:
+		return a.ForUnsent(p.Node)
+	}
+	if t, ignoresAll := p.IgnoringTask(); ignoresAll {
+		return a.forEmptyCopy(t)
+	}
+	t := p.MainTask()
+	switch p.Status {
+	case health.Incomplete:
+		return a.runAll(source, a.complete(p))
+	case health.Uncovered:
+		return a.runAll(source, "btrmesh status")
+	case health.Restoring:
+		return []step.Step{a.on(source, step.ResumeRollback(p.Node.Address()))}
+	case health.Displaced:
+		return a.runAll(source, a.addTaskLike(t, p.DisplacedBy()))
+	case health.Diverged:
+		return a.forDiverged(p)
+	case health.Undecided:
+		return a.runAll(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
+	case health.Deleted:
+		return a.forGone(p)
+	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
+		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
+		return []step.Step{a.restore(p), a.run(verified.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", verified.Address))}
+	case health.Offline, health.SourceOffline:
+		if p.Status == health.SourceOffline && source != a.Me { // only the source knows what is mounted instead
+			return a.runAll(source, "btrmesh status")
+		}
+		return a.runAll(a.Me, "btrmesh pool list --all")
+	default:
+		if steps := a.ForTakenOver(p); len(steps) > 0 {
+			return steps
+		}
+		return a.runAll(source, shell.Command("btrmesh task show %s", t.Name))
+	}
+}
+
+// forEmptyCopy returns the steps for a task whose patterns have left out every file.
+func (a Adviser) forEmptyCopy(t inventory.Task) []step.Step {
+	run := a.run(t.Share.Appliance, shell.Command("sudo btrmesh task run %s", t.Name))
+	if !t.Settings.IgnoresFiles() {
+		return []step.Step{run}
+	}
+	edit := RemovePatterns(t.Name, t.Policy)
+	if t.Settings.IgnoreCaches {
+		edit += " --ignore-caches=false"
+	}
+	return []step.Step{a.run(t.Share.Appliance, edit), run.Remark("if you have corrected the patterns instead")}
+}
+
+// RemovePatterns returns the command that removes the patterns of a task, or of its policy if it has one.
+func RemovePatterns(taskName, policy string) string {
+	if policy != "" {
+		return shell.Command("sudo btrmesh policy edit %s --ignore off", policy)
+	}
+	return shell.Command("sudo btrmesh task edit %s --ignore off", taskName)
+}
+
+// ForUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.
+func (a Adviser) ForUnsent(s *sharetree.Share) []step.Step {
+	replica := cmp.Or(s.PromotedFrom, &inventory.Copy{})
+	if _, isMember := s.Tree().Member(replica.ID.Source); !isMember {
+		return a.runAll(s.Appliance, shell.Command("sudo btrmesh protect %s", s.Address()))
+	}
+	if outer := s.Parent; outer != nil && outer.WasPromotedFrom(replica.ID.Source) && len(outer.Tasks) == 0 {
+		return nil
+	}
+	writer, _ := s.Tree().Writer(replica.Route())
+	if original, isReported := s.Tree().LinkOf(writer); isReported && original.SupportsMoves() && !s.Home.IsZero() {
+		// Unlike replica reverse, this needs neither a grant nor a working source.
+		return []step.Step{a.takeOver(original, operands(original.From)).Remark("completes the promotion")}
+	}
+	every := input.SecondsText(cmp.Or(replica.Settings.EverySeconds, defaultEvery))
+	return a.runAll(s.Appliance, shell.Command("sudo btrmesh replica reverse %s --every %s", replica.Address, every))
+}
+
+// addTaskLike returns the command that sends another share of the pool of t to its place.
+func (a Adviser) addTaskLike(t inventory.Task, share string) string {
+	return AddTask(t.PoolName+":"+share, a.NameOf(t.Target), t.TargetPool, t.Settings)
+}
+
+// AddTask returns the command that sends a share to the place of another task, with the settings that describe that place.
+func AddTask(share, target, pool string, like task.Settings) string {
+	words := []string{
+		shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", share, target, pool, input.SecondsText(like.EverySeconds)),
+	}
+	ofPlace := task.Settings{
+		LimitBytesPerSecond: like.LimitBytesPerSecond, Window: like.Window, OutsideBytesPerSecond: like.OutsideBytesPerSecond,
+		AwaySeconds: like.AwaySeconds, AwayMode: like.AwayMode,
+		WhenFull: like.WhenFull, KeepAtLeast: like.KeepAtLeast, Ignore: like.Ignore, IgnoreCaches: like.IgnoreCaches,
+	}
+	for _, s := range setting.Changed(task.Settings{}, ofPlace) {
+		words = append(words, s.Inputs[0].Flags(ofPlace)...)
+	}
+	return strings.Join(words, " ")
+}
+
+// complete returns the command that gives the first missing part of an incomplete share a copy.
+func (a Adviser) complete(p health.Protection) string {
+	missing := slices.Concat(p.Omits, p.BestCopy().Missing)
+	outer := p.MainTask()
+	if len(missing) == 0 {
+		return shell.Command("btrmesh task show %s", outer.Name)
+	}
+	isPresent := func(part inventory.Part) bool { return nesting.Contains(part.Path, missing[0]) }
+	if len(p.Omits) == 0 && !slices.ContainsFunc(outer.Parts, isPresent) { // it was deleted after the snapshot
+		return shell.Command("sudo btrmesh task run %s", outer.Name)
+	}
+	name := p.Name + "/" + missing[0]
+	for _, part := range sharetree.Select(p.Node.WithParts(), name) {
+		for _, t := range part.TasksTo(outer.Target) {
+			switch {
+			case t.TargetPool != outer.TargetPool || t.Phase == task.Archived:
+			case t.Phase == task.Disabled:
+				return shell.Command("sudo btrmesh task enable %s", t.Name)
+			case t.Drift == "":
+				return shell.Command("btrmesh task show %s", t.Name)
+			}
+		}
+	}
+	return a.addTaskLike(outer, name)
+}
+
+// BeforeAlarm returns the step that rolls back some shares on the appliance of s, given their addresses. If s was handed over,
+// it is read-only, so its takeover comes first.
+func (a Adviser) BeforeAlarm(s *sharetree.Share, addresses ...string) step.Step {
+	for _, l := range s.Root().Links() {
+		if replica, _ := l.Replica(); l.IsInHandover() && replica.State != inventory.Promoted {
+			return a.takeOver(l, operands(l.From)).Remark("a rollback can follow")
+		}
+	}
+	return a.on(s.Appliance, step.RollBackAlarm(addresses...))
+}

@@ -1,0 +1,118 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
+	"btrmesh/internal/seq"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// A source and its places each raise an alarm about the same mass change. The owner need not tell the source twice.
+
+// TasksOf returns the tasks of one appliance.
+func (inv *Inventory) TasksOf(source certs.ID) []Task {
+	return seq.Filter(inv.tasks, func(t Task) bool { return t.Share.Appliance == source })
+}
+
+// withSettled moves the alarms of t that the owner has acknowledged in a place from Alarms to Settled. all are the tasks
+// of its appliance.
+func (inv *Inventory) withSettled(t Task, all []Task) Task {
+	alarms := t.Alarms
+	t.Alarms = nil
+	for _, a := range alarms {
+		settles := func(writer Task) bool {
+			return writer.Share == t.Share && valueOf(inv.routed[writer.Route()]).settles(a, writer)
+		}
+		if slices.ContainsFunc(all, settles) {
+			t.Settled = append(t.Settled, a)
+		} else {
+			t.Alarms = append(t.Alarms, a)
+		}
+	}
+	return t
+}
+
+// inheritedBy returns the value of t.Inherited. The base of an archived task can be the last snapshot before an attack.
+func (inv *Inventory) inheritedBy(t Task, all []Task) (alarms []model.Alarm) {
+	for _, other := range all {
+		if len(other.Alarms) == 0 || other.Phase != task.Archived || other.Share != t.Share {
+			continue
+		}
+		for _, a := range inv.withSettled(other, all).Alarms {
+			isSame := func(known model.Alarm) bool { return known.Snapshot == a.Snapshot }
+			if a.Kind == model.MassChange && !slices.ContainsFunc(slices.Concat(t.Alarms, alarms), isSame) {
+				alarms = append(alarms, a)
+			}
+		}
+	}
+	return alarms
+}
+
+// ShareAlarms returns the alarms of the local snapshots that concern the share of t.
+func (t Task) ShareAlarms() []model.Alarm { return slices.Concat(t.Inherited, t.Alarms) }
+
+// settles reports whether the owner has acknowledged in c the change for which its source raised an alarm.
+func (c Copy) settles(a model.Alarm, writer Task) bool {
+	if !c.notices(a) {
+		return false
+	}
+	acknowledged := c.Acknowledged
+	// An earlier release shows it only by having the change and no alarm.
+	isEarlierRelease := c.Guard == model.GuardSetting{} && c.ObservedAt.After(writer.CommittedAt)
+	if isEarlierRelease && c.MassChange.Snapshot == "" {
+		acknowledged = model.Point{Share: c.Share, Sequence: c.Sequence}
+	}
+	return acknowledged.Reaches(a.SeenAt) || writer.hasReplaced(a.SeenAt.Share, acknowledged.Share)
+}
+
+// notices reports whether the guard of c can raise an alarm for the change that raised a on its source.
+func (c Copy) notices(a model.Alarm) bool {
+	return !a.HasEvidence() || c.SeeksEvidence || cmp.Or(c.Guard.Threshold, model.DefaultThreshold).IsReached(a.Lost, a.Files)
+}
+
+// hasReplaced reports whether the share of t has had both subvolumes, in this order. Their sequences cannot tell, because a
+// restored subvolume starts with that of its snapshot.
+func (t Task) hasReplaced(earlier, later btrfs.UUID) bool {
+	i := slices.Index(t.Former, earlier)
+	return i >= 0 && (later == t.Share.Subvolume || slices.Contains(t.Former[:i], later))
+}
+
+// IsAcknowledged reports whether the owner has already acknowledged, on this appliance, the mass change for which a place
+// raised an alarm about one of its shares.
+func (svc *Service) IsAcknowledged(a model.Alarm) bool {
+	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Acknowledged, a.Repeats) })
+}
+
+// HasSlowAttackIn reports whether this appliance has found evidence of an attack on one of its shares after the snapshot
+// at one point and up to that at another, and the attack had begun in an earlier run.
+func (svc *Service) HasSlowAttackIn(after, upTo model.Point) bool {
+	isWithin := func(a model.Alarm) bool {
+		return a.HasEvidence() && !a.IsSudden() && upTo.Reaches(a.SeenAt) && !after.Reaches(a.SeenAt)
+	}
+	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Alarms, isWithin) })
+}
+
+// GuardOf returns the setting by which the guard judges a local replica, given the replica's own.
+func (svc *Service) GuardOf(id ReplicaID, own model.GuardSetting) (model.GuardSetting, error) {
+	return state.Read(svc.Store, func(tx *state.Tx) (model.GuardSetting, error) {
+		grant, _, err := tx.GrantFor(id.Source, id.Pool)
+		return own.Over(model.GuardSetting{Threshold: model.Threshold(grant.GuardPercent), Off: grant.GuardOff}), err
+	})
+}
+
+// describeGuard sets the fields of c that concern the guard of r.
+func (svc *Service) describeGuard(c *Copy, r Replica) {
+	setting, err := svc.GuardOf(r.ID, r.Guard)
+	if err != nil { // the source then uses the default threshold
+		svc.Log.Warn("grant not read", "replica", r.Address, "err", err)
+	}
+	c.Guard = setting
+	c.Acknowledged = r.Acknowledged
+	c.Routine = r.Routine
+	c.SeeksEvidence = !r.Pool.IsVault()
+}

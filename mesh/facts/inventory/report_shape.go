@@ -1,0 +1,44 @@
+package inventory
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+)
+
+// sameShape reports whether two reports differ only by the progress of runs.
+// Such a change is not worth waking the disk that holds the state.
+func sameShape(a, b Report) bool {
+	return slices.EqualFunc(a.Tasks, b.Tasks, sameTaskShape) && slices.EqualFunc(a.Copies, b.Copies, sameCopyShape) &&
+		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Skipped, b.Skipped)
+}
+
+// sameTaskShape counts every field that is not known to change with each run. A recovery takes the names, roles and
+// settings of a lost appliance from its stored report, and one power failure can stop both that appliance and this one.
+func sameTaskShape(a, b Task) bool {
+	return reflect.DeepEqual(a.withoutProgress(), b.withoutProgress())
+}
+
+// withoutProgress returns t without its times and the results of its runs.
+func (t Task) withoutProgress() Task {
+	t.Base = btrfs.UUID{}
+	t.BasePosition = model.Position{}
+	t.CommittedAt = time.Time{}
+	t.AsOf = time.Time{}
+	t.CreatedAt = time.Time{} // each fetch converts it to the local clock again
+	t.Due = false
+	t.Searched = 0
+	t.Failing = false
+	t.Failure = ""
+	t.TargetOff = false
+	t.FirstCopy = ""
+	return t
+}
+
+func sameCopyShape(a, b Copy) bool {
+	return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline && a.Guard == b.Guard &&
+		len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot && a.StoredOn == b.StoredOn && a.Routine == b.Routine
+}

@@ -1,0 +1,143 @@
+package placement
+
+import (
+	"path"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+func matches(patterns []string, s Share) bool {
+	return model.MatchesShare(patterns, s.PoolName, s.Name)
+}
+
+// Literal returns the pattern that matches exactly one name.
+func Literal(name string) string { return globEscaper.Replace(name) }
+
+var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
+
+// Selects reports whether the patterns of p include s.
+func Selects(p state.Policy, s Share) bool {
+	return (len(p.Shares) == 0 || matches(p.Shares, s)) && !matches(p.Exclude, s)
+}
+
+// Names reports whether p selects s by its exact name.
+func Names(p state.Policy, s Share) bool {
+	return slices.Contains(p.Shares, Literal(s.Name)) || slices.Contains(p.Shares, Literal(s.PoolName+":"+s.Name))
+}
+
+// namesPool reports whether a pattern of p has the exact name of the pool of s.
+func namesPool(p state.Policy, s Share) bool {
+	return slices.ContainsFunc(p.Shares, func(pattern string) bool { return strings.HasPrefix(pattern, Literal(s.PoolName)+":") })
+}
+
+// skipReason returns why a policy leaves out a share that it would select.
+func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
+	tasks := r.tasks[s.UUID]
+	moved := func(t Task) bool { return t.Phase != task.Active && t.Phase != task.Disabled }
+	isSwap := s.Swap || path.Base(s.Name) == "@swap"
+	isOwn := func(t Task) bool { return t.Policy == p.Name }
+	isOwnInPool := func(t Task) bool { return isOwn(t) && !model.IsVault(t.TargetPool) }
+	switch {
+	case matches(p.Exclude, s):
+		return Excluded
+	case slices.ContainsFunc(tasks, moved):
+		return Moved
+	case s.OnReplacement && !namesPool(p, s):
+		return OnReplacement
+	case r.isOnTargetDisk(p, s):
+		return OnVaultDisk
+	case r.byProducts[s.UUID] != NotSkipped:
+		return r.byProducts[s.UUID]
+	case !utf8.ValidString(s.Name):
+		return NotUTF8
+	case s.IsState && !Names(p, s) && !slices.ContainsFunc(tasks, isOwn):
+		return OwnState
+	case ExposesKeys(p, s) && !Names(p, s) && !slices.ContainsFunc(tasks, isOwnInPool):
+		return HoldsKeys
+	case s.System && len(p.Shares) == 0 && !slices.ContainsFunc(tasks, isOwn):
+		return System
+	case s.RockstorReplica && len(p.Shares) == 0:
+		return RockstorReplica
+	case isSwap && !Names(p, s) && len(tasks) == 0:
+		return Swap
+	case isOnVaultDisk(p, s) && !Names(p, s) && !slices.ContainsFunc(tasks, func(t Task) bool { return t.Stored && isOwn(t) }):
+		return OnVaultDisk
+	}
+	return NotSkipped
+}
+
+// ExposesKeys reports whether p would put the keys in s into a readable copy.
+func ExposesKeys(p state.Policy, s Share) bool { return s.HasKeys && !NamesOnlyVaults(p) }
+
+// isOnVaultDisk reports whether s contains a vault of p, or shares its disk with all targets of p.
+func isOnVaultDisk(p state.Policy, s Share) bool {
+	isInside := func(t state.PolicyTarget) bool { return slices.Contains(s.VaultsInside, t.Pool) }
+	isElsewhere := func(t state.PolicyTarget) bool { return !slices.Contains(s.VaultsBeside, t.Pool) }
+	hasOtherTarget := len(p.Targets) == 0 || slices.ContainsFunc(p.Targets, isElsewhere)
+	return slices.ContainsFunc(p.Targets, isInside) || !hasOtherTarget
+}
+
+// isOnTargetDisk reports whether a policy for all shares goes only to local disks, and s has always stayed on one of them.
+func (r *reconciler) isOnTargetDisk(p state.Policy, s Share) bool {
+	isRemote := func(t state.PolicyTarget) bool { return t.Appliance != r.Source || model.IsVault(t.Pool) }
+	isCopied := slices.ContainsFunc(r.tasks[s.UUID], func(t Task) bool { return t.Policy == p.Name })
+	isTarget := slices.Contains(p.Targets, state.PolicyTarget{Appliance: r.Source, Pool: s.PoolName})
+	return len(p.Shares) == 0 && isTarget && !isCopied && !slices.ContainsFunc(p.Targets, isRemote)
+}
+
+// selectShares returns a goal, without tasks, for each share of p. A share that has a task of p stays
+// selected when it is renamed.
+func (r *reconciler) selectShares(p state.Policy) []Goal {
+	var goals []Goal
+	outermost := map[btrfs.UUID]int{} // index in goals, by selected share
+	leftOut := map[btrfs.UUID]bool{}  // the by-products that p would select
+	for _, s := range r.Shares {
+		root, nested := outermost[s.Parent]
+		owned := slices.ContainsFunc(r.tasks[s.UUID], func(t Task) bool { return t.Policy == p.Name })
+		if len(p.Shares) > 0 && !nested && !leftOut[s.Parent] && !owned && !matches(p.Shares, s) {
+			continue
+		}
+		if reason := r.skipReason(p, s); reason != NotSkipped {
+			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: reason})
+			leftOut[s.UUID] = reason.IsByProduct()
+			continue
+		}
+		goal := Goal{Share: s, Policy: p.Name, Wanted: int(p.Copies)}
+		if nested {
+			goal.Set = goals[root].Share.UUID
+			goals[root].Set = goal.Set
+			r.nestedSize[goal.Set] += s.Size
+		} else {
+			root = len(goals)
+			delete(r.nestedSize, s.UUID)
+		}
+		outermost[s.UUID] = root
+		goals = append(goals, goal)
+	}
+	for _, s := range r.ReadOnly {
+		switch _, nested := outermost[s.Parent]; {
+		case !nested:
+		case matches(p.Exclude, s):
+			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: Excluded})
+		case model.IsTransient(s.Name):
+			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: Transient})
+		}
+	}
+	return goals
+}
+
+// noteUnmatched records the patterns of p that match no share. They may be typing errors.
+func (r *reconciler) noteUnmatched(p state.Policy) {
+	for _, pattern := range slices.Concat(p.Shares, p.Exclude) {
+		isMatch := func(s Share) bool { return matches([]string{pattern}, s) }
+		if !slices.ContainsFunc(r.Shares, isMatch) && !slices.ContainsFunc(r.ReadOnly, isMatch) {
+			r.Unmatched = append(r.Unmatched, Pattern{Policy: p.Name, Text: pattern})
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package guard
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/state/task"
+)
+
+// alarmDelay is the usual limit of the time from a snapshot to its alarm.
+const alarmDelay = time.Minute
+
+// Incident describes the unacknowledged mass changes in the shares of one appliance.
+type Incident struct {
+	Raised    time.Time        // the time of the first alarm; zero if there is none
+	Unalarmed []inventory.Task // one for each live subvolume without an alarm
+}
+
+// IncidentOf returns the incident of a source.
+func IncidentOf(inv *inventory.Inventory, source certs.ID) (incident Incident) {
+	tasks := inv.TasksOf(source)
+	isListed := map[inventory.ShareID]bool{}
+	for _, t := range tasks {
+		c, _ := inv.Copy(t.Route())
+		for _, a := range slices.Concat(t.Alarms, c.Alarms) {
+			if a.Kind != model.MassChange {
+				continue
+			}
+			isListed[t.Share] = true
+			if raised := a.Raised(); incident.Raised.IsZero() || raised.Before(incident.Raised) {
+				incident.Raised = raised
+			}
+		}
+	}
+	for _, t := range tasks {
+		if t.Kind.OfShare() && t.Phase == task.Active && t.Drift == "" && !isListed[t.Share] {
+			isListed[t.Share] = true
+			incident.Unalarmed = append(incident.Unalarmed, t)
+		}
+	}
+	return incident
+}
+
+// Start returns the earliest time at which a change counts as a part of the incident.
+func (in Incident) Start() time.Time { return in.Raised.Add(-baselineLife) }
+
+// SmallLoss returns the last state before a share lost most of its files, if they are too few for an alarm. losses are
+// ordered oldest first.
+func (in Incident) SmallLoss(losses []model.Loss) (best model.Loss, found bool) {
+	var surviving int64 // the most files that an earlier state shares with the present
+	for _, l := range losses {
+		// If an earlier state is back, the owner has already restored the files.
+		isMostlyLost := 2*l.Lost > l.Files && l.Lost > surviving
+		// An attack can rewrite its own output.
+		isBetter := l.Lost > best.Lost || (l.Lost == best.Lost && l.Taken.Before(in.Raised.Add(-alarmDelay)))
+		if isMostlyLost && isBetter {
+			best = l
+		}
+		surviving = max(surviving, l.Files-l.Lost)
+	}
+	return best, best.Lost > 0 && best.Lost < model.MinLostFiles
+}
+
+// sourceSetting returns the setting by which a source judges one of its subvolumes: its own, that of its strictest place,
+// or else the default. Earlier releases do not report theirs. leaveToPlaces means that there are only such places, and
+// that one is there to judge.
+func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) (_ model.GuardSetting, leaveToPlaces bool) {
+	var reported []model.GuardSetting
+	assumed := model.GuardSetting{Threshold: model.DefaultThreshold}
+	for _, t := range inv.TasksOf(source) {
+		c, exists := inv.Copy(t.Route())
+		switch {
+		case t.Share.Subvolume != share || t.Phase == task.Archived:
+		case t.Guard != model.GuardSetting{}:
+			return t.Guard.Over(model.GuardSetting{}), false
+		case !exists:
+		case c.Guard != model.GuardSetting{}:
+			reported = append(reported, c.Guard)
+		default:
+			holder, _ := inv.Member(c.ID.Holder)
+			assumed.Rotating = true
+			leaveToPlaces = leaveToPlaces || (holder.Online && !c.Offline && !t.Failing)
+		}
+	}
+	if len(reported) == 0 {
+		return assumed, leaveToPlaces
+	}
+	return slices.MinFunc(reported, model.GuardSetting.Compare), false
+}
+
+// endSettled ends the alarms of source snapshots that the owner has acknowledged in another place. The inventory
+// already omits them, but their pins could not expire.
+func (svc *Service) endSettled(ctx context.Context) error {
+	for _, t := range svc.Inventory.WithHolders(nil).TasksOf(svc.Inventory.Me) {
+		if len(t.Settled) == 0 {
+			continue
+		}
+		pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
+		if err != nil {
+			return err
+		}
+		err = svc.Catalog.In(pool).Settle(ctx, t.Settled)
+		leave()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/catalog"
+)
+
+// ReviewSource examines the new snapshots of a live subvolume and writes the pins that they call for. list returns
+// its snapshots, oldest first, once they have their records.
+func (svc *Service) ReviewSource(ctx context.Context, pool *pools.Pool, share btrfs.UUID, list func() ([]catalog.Entry, error)) error {
+	done, err := svc.turns.Take(ctx, share)
+	if err != nil {
+		return err
+	}
+	defer done()
+	history, err := list()
+	if err != nil {
+		return err
+	}
+	err = svc.reviewHistory(ctx, pool, seq.Filter(history, catalog.Entry.IsUnmodified))
+	if ctx.Err() == nil {
+		svc.mu.Lock()
+		defer svc.mu.Unlock()
+		svc.sourceErrs[share] = err
+	}
+	return err
+}
+
+// SourceFailure returns the error of the last review of a live subvolume.
+func (svc *Service) SourceFailure(share btrfs.UUID) error {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.sourceErrs[share]
+}
+
+func (svc *Service) reviewHistory(ctx context.Context, pool *pools.Pool, history []catalog.Entry) error {
+	for i := firstUnreviewed(history, svc.started); i < len(history); i++ {
+		snap := &history[i]
+		review, err := svc.judge(ctx, pool, history[:i], *snap)
+		if err != nil {
+			return fmt.Errorf("check snapshot %s for a mass change: %w", snap.Name, err)
+		}
+		snap.Review = &review
+		if err := svc.Catalog.In(pool).SetReview(snap.Local, review); err != nil {
+			// The pins are in place, and a full pool needs retention to run.
+			svc.Log.Warn("change counts not stored", "snapshot", snap.Name, "err", err)
+		}
+	}
+	return nil
+}
+
+// firstUnreviewed returns the position at which the review of a history continues. Of the snapshots that an earlier
+// release took, the targets have judged all but the backlog.
+func firstUnreviewed(history []catalog.Entry, started time.Time) int {
+	for i, e := range slices.Backward(history) {
+		if e.Review != nil {
+			return i + 1
+		}
+	}
+	first := slices.IndexFunc(history, func(e catalog.Entry) bool { return e.IsUnsent() || !e.Taken.Before(started) })
+	if first < 0 {
+		first = len(history)
+	}
+	return max(first-1, 0)
+}
+
+// isOfRollback reports whether a rollback or failback made snap differ from previous, or took snap in order to replace it.
+func isOfRollback(previous, snap model.Snapshot) bool {
+	isReplaced := snap.Provenance.Unfinished || slices.ContainsFunc(snap.Pins, model.Pin.SavesState)
+	return isReplaced || snap.Provenance.Rollback != previous.Provenance.Rollback
+}
+
+// judge counts the changes of snap and pins earlier snapshots as needed.
+func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catalog.Entry, snap catalog.Entry) (model.Review, error) {
+	var previous catalog.Entry
+	if len(earlier) > 0 {
+		previous = earlier[len(earlier)-1]
+	}
+	if previous.Review == nil {
+		all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: snap.Local})
+		return model.Review{Files: all.Added, Series: snap.Local}, err
+	}
+	changes, err := pool.CountChanges(ctx, btrfs.CountRequest{Before: previous.Local, After: snap.Local})
+	if err != nil {
+		return model.Review{}, err
+	}
+	review := *previous.Review
+	review.Files += changes.Added - changes.Deleted
+	if isOfRollback(previous.Snapshot, snap.Snapshot) {
+		return model.Review{Files: review.Files, Series: snap.Local}, nil
+	}
+	review.Lost += lost(changes)
+	if lost(changes) == 0 || review.Lost < model.MinLostFiles {
+		return review, nil
+	}
+	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.CountRequest {
+		return btrfs.CountRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved()}
+	}}
+	v, err := svc.judgeSource(ctx, c, keptBaselines(earlier, review, snap.Taken))
+	if err != nil || !v.isMassChange() {
+		return review, err
+	}
+	if err := c.store(v); err != nil {
+		return model.Review{}, err
+	}
+	if _, err := svc.Inventory.Ask(ctx, svc.Inventory.Me); err != nil { // the local places would raise an alarm of their own
+		svc.Log.Warn("inventory not updated", "err", err)
+	}
+	return model.Review{Files: review.Files, Series: snap.Local}, nil
+}
+
+// keptBaselines chooses the baselines of a new snapshot among the earlier ones, because a source keeps none for that
+// purpose. The last is the previous snapshot. The losses of the others are upper bounds.
+func keptBaselines(earlier []catalog.Entry, review model.Review, now time.Time) []baseline {
+	var baselines []baseline
+	for i, e := range earlier {
+		if e.Review == nil || e.Review.Series != review.Series {
+			continue
+		}
+		b := baseline{snapshot: e.Local, files: e.Review.Files, lost: review.Lost - e.Review.Lost}
+		if i == len(earlier)-1 {
+			return append(baselines, b)
+		}
+		next := earlier[i+1]
+		hasOnlyGrown := next.Review != nil && next.Review.Lost == e.Review.Lost
+		isRecent := now.Sub(next.Taken) <= baselineLife
+		if isRecent && !hasOnlyGrown && needsBaseline(append(baselines, b), next.Taken) {
+			b.since = next.Taken
+			baselines = append(baselines, b)
+		}
+	}
+	return baselines
+}
+
+// judgeSource completes the rules of c and the losses of the baselines, and returns the verdict.
+func (svc *Service) judgeSource(ctx context.Context, c comparison, baselines []baseline) (verdict, error) {
+	setting, _ := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, c.snap.Share)
+	for i, b := range baselines {
+		isExact := b.since.IsZero() && c.snap.Provenance.Moved() == nil
+		if isExact || !b.trips(setting) {
+			continue
+		}
+		exact, err := c.pool.CountChanges(ctx, c.request(b.snapshot))
+		if err != nil {
+			return verdict{}, err
+		}
+		baselines[i].lost = lost(exact)
+	}
+	c.rules = rules{setting, svc.Inventory.RoutineOfShare(c.snap.Share)}
+	seen, err := c.sample(ctx, baselines)
+	if err != nil {
+		return verdict{}, err
+	}
+	v, err := c.judge(ctx, baselines, seen)
+	if err != nil || !v.isMassChange() {
+		return verdict{}, err
+	}
+	svc.Inventory.Expire() // the owner may just have made an exception
+	inv, err := svc.Inventory.Refresh(ctx, peers.SurveyTime)
+	if err != nil {
+		return verdict{}, err
+	}
+	setting, leaveToPlaces := sourceSetting(inv, svc.Inventory.Me, c.snap.Share)
+	if leaveToPlaces {
+		return verdict{}, nil
+	}
+	c.rules = rules{setting, svc.Inventory.RoutineOfShare(c.snap.Share)}
+	return c.judge(ctx, baselines, seen)
+}
+
+// LeavesToPlaces reports whether ReviewSource raises no alarm for a subvolume, because a place of an earlier release judges it.
+func (svc *Service) LeavesToPlaces(share btrfs.UUID) bool {
+	_, leaveToPlaces := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, share)
+	return leaveToPlaces
+}

@@ -1,0 +1,161 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/effective"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/replication/thinning"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream/wire"
+)
+
+// remedyTimeout bounds the measurement after a refused run, which each retry repeats.
+const remedyTimeout = time.Minute
+
+// remedy is what a full place has said about a refused run. The zero value means that nothing is known.
+type remedy struct {
+	thinning.Forecast
+	thinner fail.Thinner // zero unless turning thinning on is worth considering
+
+	isAlarmOpen bool // so that thinning is not considered
+}
+
+// lacksRoom reports whether a run failed because its place is full.
+func lacksRoom(failure *control.Error) bool {
+	isSourceFull := failure.Args["full"] != ""
+	return fail.IsLackOfRoom(failure.Code) && !isSourceFull
+}
+
+// findRemedy asks the place about a run that has ended with err. The pool of the share must be open.
+func (s *sending) findRemedy(ctx context.Context, err error) (remedy, error) {
+	if err == nil || s.isRestore() || !lacksRoom(s.svc.Contact.Explainer(s.task.Target, s.task).Explain(err)) {
+		return remedy{}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, remedyTimeout)
+	defer cancel()
+	var found remedy
+	question := thinning.Question{Pool: s.task.TargetPool, KeepAtLeast: s.task.MinimumHistory()}
+	if !s.task.Thins() && s.have.Thins {
+		offer, err := state.Read(s.svc.Store, s.thinningOffer)
+		if err != nil {
+			return remedy{}, fmt.Errorf("read tasks: %w", err)
+		}
+		obstacle, err := s.findAlarm(ctx, offer.running)
+		if err != nil {
+			return remedy{}, err
+		}
+		found.isAlarmOpen = obstacle == model.ThinAlarm
+		if obstacle == "" {
+			found.thinner = offer.thinner
+			question = QuestionFor(offer.task, offer.running)
+		}
+	}
+	found.Forecast, err = s.svc.Forecast(ctx, s.task.Target, question)
+	return found, err
+}
+
+// thinningOffer is an edit that makes the task of a run thin its place.
+type thinningOffer struct {
+	thinner fail.Thinner
+	task    state.Task   // after the edit
+	running []state.Task // likewise
+}
+
+// thinningOffer prefers an edit of the policy, after which the other shares give way too.
+func (s *sending) thinningOffer(tx *state.Tx) (thinningOffer, error) {
+	all, err := tx.Tasks()
+	if err != nil {
+		return thinningOffer{}, err
+	}
+	policy, hasPolicy, err := tx.Policy(s.task.Policy)
+	if err != nil {
+		return thinningOffer{}, err
+	}
+	overrides, err := tx.Overrides()
+	if err != nil {
+		return thinningOffer{}, err
+	}
+	turnOn := task.Patch{WhenFull: new(task.Thin)}
+	follow := func(t state.Task) state.Task {
+		if hasPolicy && t.Policy == policy.Name {
+			next, _ := effective.Of(t.Settings, policy.Settings, overrides.ByTask[t.Name]).Follow(turnOn.Apply(policy.Settings))
+			t.Settings = next.Settings
+		}
+		return t
+	}
+	offer := thinningOffer{task: follow(s.task), running: seq.Filter(all, runsNow)}
+	if !offer.task.Thins() {
+		offer.thinner.Task = s.task.Name
+		offer.task.Settings = turnOn.Apply(s.task.Settings)
+		return offer, nil
+	}
+	offer.thinner.Policy = policy.Name
+	for i, t := range offer.running {
+		offer.running[i] = follow(t)
+	}
+	return offer, nil
+}
+
+func runsNow(t state.Task) bool { return lifecycle.PhaseOf(t).Runs() }
+
+// QuestionFor returns the question about the thinning that the runs of t permit. It takes t and all tasks with the settings
+// that are in question.
+func QuestionFor(t state.Task, all []state.Task) thinning.Question {
+	bases := basesOfOthers(t, seq.Filter(all, runsNow))
+	if !t.Base.IsZero() {
+		bases = slices.Insert(bases, 0, t.Base)
+	}
+	return thinning.Question{Pool: t.TargetPool, KeepAtLeast: t.MinimumHistory(), Bases: bases[:min(len(bases), wire.MaxThinned)]}
+}
+
+// withRemedy completes the failure of a run whose place is full. It offers thinning only if that makes room, and otherwise
+// says how much room the copies need.
+func (s *sending) withRemedy(failure *control.Error, err error) *control.Error {
+	if !lacksRoom(failure) || s.isRestore() {
+		return failure
+	}
+	isFirstCopy := s.task.LastCommitted == "" && len(s.have.Snapshots) == 0
+	if isFirstCopy {
+		failure = fail.FirstCopyTooLarge(failure, s.task.Share)
+	}
+	r := s.remedy
+	switch mayOffer := r.thinner != (fail.Thinner{}); {
+	case mayOffer && r.MakesRoom():
+		return fail.OfferThinning(failure, r.thinner, fail.Thinned{Snapshots: r.Snapshots, Shares: r.shares(), Until: r.Newest.In(s.svc.Zone())})
+	case mayOffer && !r.IsFull() && !isFirstCopy:
+		return fail.OfferMeasurement(failure, r.thinner)
+	case r.DiskBytes > 0:
+		failure = fail.NeedsLargerDisk(failure, r.Largest, r.DiskBytes)
+	case r.MissingBytes > 0:
+		failure = fail.NeedsMoreRoom(failure, r.Largest, r.MissingBytes)
+	}
+	if r.isAlarmOpen {
+		failure = fail.NoThinningDuringAlarm(failure)
+	}
+	var answered model.Unthinned
+	if no, ok := errors.AsType[*wire.Refusal](err); ok {
+		answered = model.Unthinned(no.Args[model.ArgUnthinned])
+	}
+	return fail.NotThinned(failure, cmp.Or(s.unthinned, answered))
+}
+
+// shares lists the shares that thinning shortens.
+func (r remedy) shares() string {
+	list := strings.Join(r.Shares, ", ")
+	if more := r.Replicas - len(r.Shares); more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	return list
+}

@@ -1,0 +1,128 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/facts/catalog"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// permitThinning decides whether the place may delete snapshots to make room for s.snap. The place cannot judge a snapshot
+// that does not fit, so only the source can tell that ransomware has made it large.
+func (s *sending) permitThinning(ctx context.Context) (*wire.Thinning, model.Unthinned) {
+	if !s.task.Thins() || s.isRestore() {
+		return nil, ""
+	}
+	if !s.have.Thins {
+		return nil, model.ThinOlderTarget
+	}
+	tasks, err := state.Read(s.svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		s.svc.Log.Warn("tasks not read", "task", s.task.Name, "err", err)
+		return nil, model.ThinUnchecked
+	}
+	running := seq.Filter(tasks, runsNow)
+	obstacle, err := s.findAlarm(ctx, running)
+	if err != nil {
+		s.svc.Log.Warn("snapshots not checked", "task", s.task.Name, "err", err)
+		return nil, model.ThinUnchecked
+	}
+	if obstacle != "" {
+		return nil, obstacle
+	}
+	return &wire.Thinning{KeepAtLeast: s.task.MinimumHistory(), Bases: basesOfOthers(s.task, running)}, ""
+}
+
+// basesOfOthers returns the bases of the running tasks whose replicas the runs of t may thin.
+func basesOfOthers(t state.Task, running []state.Task) (bases []btrfs.UUID) {
+	for _, other := range running {
+		if givesWayTo(other, t) && len(bases) < wire.MaxThinned {
+			bases = append(bases, other.Base)
+		}
+	}
+	return bases
+}
+
+// givesWayTo reports whether the runs of t may thin the replica of other.
+func givesWayTo(other, t state.Task) bool {
+	hasSamePlace := other.Target == t.Target && other.TargetPool == t.TargetPool
+	hasSamePolicy := t.Policy != "" && other.Policy == t.Policy
+	consents := other.Thins() && other.KeepAtLeast == t.KeepAtLeast
+	return other.Name != t.Name && !other.Base.IsZero() && hasSamePlace && consents && (hasSamePolicy || isSameSet(other, t))
+}
+
+func isSameSet(a, b state.Task) bool { return !a.Set.IsZero() && a.Set == b.Set }
+
+// findAlarm has the guard examine the snapshot of the run with its parts, and looks for an alarm about any share of this appliance.
+func (s *sending) findAlarm(ctx context.Context, running []state.Task) (model.Unthinned, error) {
+	if s.isForwarding() {
+		return s.findRelayedAlarm(ctx, running)
+	}
+	isProtected := map[btrfs.UUID]bool{}
+	for _, t := range running {
+		isProtected[t.ShareUUID] = true
+		isTakenTogether := isSameSet(t, s.task) && t.Target == s.task.Target && t.TargetPool == s.task.TargetPool
+		if t.Name != s.task.Name && !isTakenTogether {
+			continue
+		}
+		if s.svc.Guard.LeavesToPlaces(t.ShareUUID) {
+			return model.ThinOlderGuard, nil
+		}
+		if err := s.svc.review(ctx, s.pool, t.ShareUUID); err != nil {
+			return "", err
+		}
+	}
+	entries, err := s.svc.Catalog.In(s.pool).SourceSnapshots(ctx) // the inventory lacks the alarms of the last seconds
+	if err != nil {
+		return "", err
+	}
+	hasAlarm := func(e catalog.Entry) bool {
+		pin, _ := e.Pin(model.PinGuard)
+		return pin.Alarm && isProtected[e.Share]
+	}
+	if slices.ContainsFunc(entries, hasAlarm) || s.svc.knowsOfAlarm() {
+		return model.ThinAlarm, nil
+	}
+	return "", nil
+}
+
+// findRelayedAlarm is like findAlarm for a relay, whose guard judges the replicas that it forwards.
+func (s *sending) findRelayedAlarm(ctx context.Context, running []state.Task) (model.Unthinned, error) {
+	for _, t := range running {
+		if t.Name != s.task.Name && !isSameSet(t, s.task) {
+			continue
+		}
+		id := inventory.ReplicaID{Source: s.task.ReceivedFrom, Holder: s.svc.Me, Pool: s.pool.UUID, Key: inventory.ReplicaKey(t.Received())}
+		replica, err := s.svc.Guard.Review(ctx, s.pool, id)
+		if err != nil {
+			return "", err
+		}
+		entries, err := s.svc.Catalog.In(s.pool).ReplicaEntries(replica)
+		if err != nil {
+			return "", fmt.Errorf("read %s: %w", t.Share, err)
+		}
+		if len(model.Alarms(catalog.Snapshots(entries))) > 0 {
+			return model.ThinAlarm, nil
+		}
+	}
+	if s.svc.knowsOfAlarm() {
+		return model.ThinAlarm, nil
+	}
+	return "", nil
+}
+
+// knowsOfAlarm reports whether the last reports have an alarm about a share or a copy of a running task.
+func (svc *Service) knowsOfAlarm() bool {
+	inv := svc.Inventory.Current()
+	return slices.ContainsFunc(inv.TasksOf(svc.Me), func(t inventory.Task) bool {
+		c, _ := inv.Copy(t.Route())
+		return t.Phase.Runs() && len(t.Alarms)+len(c.Alarms) > 0
+	})
+}

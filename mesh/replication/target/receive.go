@@ -1,0 +1,417 @@
+package target
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/sendstream"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/cluster/contact"
+	"btrmesh/mesh/core/plan"
+	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/shares"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream"
+	"btrmesh/stream/wire"
+)
+
+// receiving is the target's side of one run:
+//
+//	admit → converse → have → confirm              nothing is new
+//	                        → accept → receive     the source sends
+//	      → fail
+type receiving struct {
+	svc     *Service
+	in      *stream.Inbound
+	offer   wire.Offer
+	run     *runs.Run
+	pool    *pools.Pool
+	leave   func() // the pool
+	grant   state.Grant
+	replica receive.Replica
+	own     []btrfs.Snapshot    // snapshots outside the replica that may serve as the parent
+	begin   wire.Begin          // zero before it is known
+	from    sendstream.Position // where the source begins its stream
+	room    pools.Room          // the space available when the run was accepted
+	foreign btrfs.UUID          // the receive.Subject.Foreign of the received snapshot
+
+	relatives []relative // see findRelatives
+}
+
+// Receive serves one run of a source.
+func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r := &receiving{svc: svc, in: in, offer: in.Offer(), leave: func() {}}
+	r.offer.Keep = cmp.Or(r.offer.FullKeep, r.offer.Keep)
+	rec := state.Run{Side: state.Receive, Peer: in.Peer(), State: state.Planned}
+	rec.Record = task.Record{Task: r.offer.Task, Number: r.offer.Run, Share: r.offer.Share, Pool: r.offer.Pool, Started: svc.Now()}
+	r.run = runs.New(svc.Store, svc.Log, rec, cancel).WithClock(svc.Now)
+	no := r.admit(ctx, cancel)
+	defer r.leave()
+	if no == nil {
+		no = svc.Runs.Replace(ctx, r.run) // end the previous run first, so that the answer includes its commit
+	}
+	if no != nil {
+		r.refuse(ctx, no)
+		return
+	}
+	full, err := false, r.converse(ctx)
+	if err != nil {
+		full = r.fail(ctx, err)
+	} else {
+		svc.shortages.Clear(r.route())
+	}
+	svc.Ended(ctx, r.run)
+	_, postponed := svc.postponed.LoadAndDelete(r.replicaID())
+	hasSurplus := !r.begin.Unchanged || postponed
+	if full || (err == nil && hasSurplus) {
+		if err := r.prune(ctx); err != nil { // after Ended, so that the next run need not wait
+			svc.Log.Warn("replica not pruned", "task", r.offer.Task, "share", r.offer.Share, "err", err)
+		}
+	}
+	if err == nil && !r.foreign.IsZero() {
+		svc.Inherited()
+	}
+}
+
+// admit opens the pool and checks the offer against the grants. The pool stays open for the
+// run; cancel is called if it is unmounted.
+func (r *receiving) admit(ctx context.Context, cancel context.CancelCauseFunc) *wire.Refusal {
+	r.svc.awaitMembership(ctx, r.in.Peer())
+	q := admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name()}
+	v, ok := r.svc.Pools.Named(r.offer.Pool)
+	if q.poolFound = ok; !ok {
+		q.pools = r.svc.Pools.Names(ctx)
+	} else if pool, leave, err := r.svc.Pools.Use(ctx, v, cancel); err != nil {
+		q.poolErr = err
+	} else {
+		r.pool, r.leave = pool, leave
+	}
+	err := r.svc.Store.View(func(tx *state.Tx) error {
+		me, err := tx.Appliance()
+		q.serviceOff, q.cloned = me.ServiceOff, me.Duplicate.Open()
+		if err != nil || r.pool == nil {
+			return err
+		}
+		q.grant, q.granted, err = tx.GrantFor(r.in.Peer(), r.pool.UUID)
+		if r.in.Peer() == r.svc.Me || r.isExpected() { // a local administrator requested this run
+			q.grant, q.granted = state.Grant{}, true
+		}
+		q.granted = q.granted && !r.isAbandonedRestore()
+		return err
+	})
+	if err != nil {
+		return &wire.Refusal{Code: wire.Internal, Text: "state not readable"}
+	}
+	r.grant = q.grant
+	return q.decide()
+}
+
+// isAbandonedRestore reports whether the offer returns a snapshot that nobody waits
+// for. Refusing it ends the sender's task, even if the sender has a grant.
+func (r *receiving) isAbandonedRestore() bool {
+	isRestore := strings.HasPrefix(r.offer.Task, contact.RestoreTaskPrefix) && strings.HasSuffix(r.offer.Share, "@"+r.svc.Name())
+	return isRestore && !r.isExpected()
+}
+
+// converse lists the replica for the source, then receives or confirms as the source decides.
+func (r *receiving) converse(ctx context.Context) (err error) {
+	leave, open := r.svc.Gate.enter(r.replicaID())
+	if !open {
+		return &wire.Refusal{Code: wire.Busy, Text: "the replica is being repaired"}
+	}
+	defer leave()
+	if r.replica, _, err = r.pool.Find(ctx, r.in.Peer().String(), r.offer.Share); err != nil {
+		return &wire.Refusal{Code: wire.IO, Text: "replica not readable: " + err.Error()}
+	}
+	a := admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name()}
+	a.reverseTask, a.promotedHasTask = r.promotedTasks()
+	if no := a.judge(r.replica); no != nil {
+		return no
+	}
+	defer r.releaseRelatives(nil)
+	have, err := r.have(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.in.Have(ctx, have); err != nil {
+		return err
+	}
+	if r.begin, err = r.in.Begin(ctx); err != nil {
+		return err
+	}
+	r.releaseRelatives(r.usedRelative())
+	if r.begin.Unchanged {
+		return r.confirm(ctx)
+	}
+	defer r.holdBases()()
+	if err := r.accept(ctx); err != nil {
+		return err
+	}
+	return r.receive(ctx)
+}
+
+// promotedTasks returns the task that sends the promoted share back to the source,
+// and reports whether that share has any task.
+func (r *receiving) promotedTasks() (reverseTask string, hasTask bool) {
+	if r.replica.Promoted == nil {
+		return "", false
+	}
+	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
+	if err != nil { // the source's task is then not retired automatically
+		r.svc.Log.Warn("tasks not read", "err", err)
+	}
+	for _, t := range tasks {
+		if t.Enabled && t.Target == r.in.Peer() && t.ShareUUID == r.replica.Promoted.UUID {
+			return t.Name, true
+		}
+		hasTask = hasTask || t.ShareUUID == r.replica.Promoted.UUID || shares.Lineage(t) == r.replica.Promoted.UUID
+	}
+	return "", hasTask
+}
+
+// confirm acknowledges that the replica is unchanged. It writes to the database only if the
+// task's settings have changed.
+func (r *receiving) confirm(ctx context.Context) error {
+	n := len(r.replica.Snapshots)
+	if n == 0 || r.replica.Snapshots[n-1].Snapshot != r.begin.Snapshot || r.replica.Snapshots[n-1].Modified {
+		return &wire.Refusal{Code: wire.NoParent, Text: "the replica does not hold that snapshot as its newest"}
+	}
+	newest, now := r.replica.Snapshots[n-1], r.svc.Now()
+	r.label(newest)
+	var known state.Replica
+	err := r.svc.Store.View(func(tx *state.Tx) (err error) {
+		known, _, err = tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+		return err
+	})
+	o := r.offer
+	settingsChanged := known.EverySeconds != o.Every || known.VerifyEverySeconds != o.VerifySeconds ||
+		known.Called != o.Called || known.Keep != o.Keep
+	if err == nil && settingsChanged {
+		err = r.svc.Store.Update(func(tx *state.Tx) error { return r.index(tx, newest, now) })
+	}
+	if err != nil {
+		return err
+	}
+	if err := r.settlePromotion(ctx); err != nil {
+		return err
+	}
+	r.svc.Fresh.Note(runs.FreshKey{Source: r.in.Peer(), Pool: r.pool.UUID, Share: r.offer.Share}, now)
+	return r.in.Commit(ctx, wire.Committed{Snapshot: newest.Snapshot, Received: newest.Received})
+}
+
+// accept validates the announced stream, records the run and tells the source to send. A
+// refused run is not recorded, so that repeated refusals cannot fill the history.
+func (r *receiving) accept(ctx context.Context) error {
+	b := r.begin
+	for _, base := range []btrfs.UUID{b.Parent, b.CloneSource} {
+		if !base.IsZero() && !r.holds(base) {
+			return &wire.Refusal{Code: wire.NoParent, Text: fmt.Sprintf("snapshot %s is not in the replica", base)}
+		}
+	}
+	if _, err := model.ParseProvenance(b.Provenance); err != nil {
+		return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
+	}
+	if err := r.svc.Store.Writable(); err != nil {
+		return notRecorded(err)
+	}
+	if b.From != "" {
+		at, err := sendstream.ParsePosition(b.From)
+		if err != nil {
+			return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
+		}
+		r.from = at
+	}
+	admitted, err := r.claimRoom(ctx)
+	defer admitted()
+	if err != nil {
+		return err
+	}
+	r.svc.shortages.Clear(r.route())
+	rec := r.run.Stored()
+	rec.State, rec.Kind, rec.Parent, rec.EstimateBytes = state.Sending, contact.RunKind(b.Parent), b.Parent, b.EstimateBytes
+	rec.Snapshot, rec.SnapshotUUID = btrfs.SnapshotName(b.Taken), b.Snapshot
+	if no := r.svc.Runs.Admit(r.run, rec, r.turn); no != nil {
+		return no
+	}
+	if err := r.svc.Store.Update(func(tx *state.Tx) error { return tx.PutRun(rec) }); err != nil {
+		r.svc.Log.Error("run not recorded", "task", rec.Task, "run", rec.Number, "err", err)
+		return notRecorded(err)
+	}
+	r.run.Progress(r.count)
+	return r.in.Go(ctx)
+}
+
+func notRecorded(err error) *wire.Refusal {
+	if errors.As(err, new(*state.FullError)) {
+		return &wire.Refusal{Code: wire.NoSpace, Text: "the disk of its state is full; it cannot receive until space is freed"}
+	}
+	return &wire.Refusal{Code: wire.Internal, Text: "state not writable"}
+}
+
+// maxIncoming limits the runs that a pool receives at once. plan.Admit allows one more short
+// run.
+const maxIncoming = 4
+
+// turn refuses the run as busy if the pool is receiving too many others.
+func (r *receiving) turn(others []state.Run) *wire.Refusal {
+	var here []plan.Incoming
+	now := r.svc.Now()
+	for _, o := range others {
+		if o.Side == state.Receive && o.Pool == r.pool.Name {
+			here = append(here, plan.Incoming{Name: o.Task, Full: o.Kind == state.Full, For: now.Sub(o.Started)})
+		}
+	}
+	why := plan.Admit(here, len(r.replica.Snapshots) == 0, maxIncoming)
+	if why == "" {
+		return nil
+	}
+	return &wire.Refusal{Code: wire.Busy, Text: fmt.Sprintf("pool %s receives %s", r.pool.Name, why)}
+}
+
+// measure sets r.room. It reads the other replicas only if a quota or a refusal
+// needs their size.
+func (r *receiving) measure(ctx context.Context) error {
+	space, err := r.pool.Space()
+	if err != nil {
+		return fmt.Errorf("space of pool %s: %w", r.pool.Name, err)
+	}
+	r.room = pools.Room{Space: space, Quota: r.grant.QuotaBytes, Here: r.from.Bytes}
+	if r.room.Quota == 0 && r.room.Refuse(r.begin.EstimateBytes) == nil {
+		return nil
+	}
+	replicas, err := r.pool.Replicas.Replicas(ctx)
+	if err != nil {
+		return fmt.Errorf("replicas of pool %s: %w", r.pool.Name, err)
+	}
+	r.room.Used, r.room.All = pools.UsedBy(replicas, r.in.Peer().String()), pools.UsedBy(replicas, "")
+	r.room.Used += r.inheritedBytes()
+	return nil
+}
+
+// receive applies the stream, makes it durable and visible, records it, and only
+// then tells the source.
+func (r *receiving) receive(ctx context.Context) error {
+	defer context.AfterFunc(ctx, func() { r.interrupt(ctx) })()
+	b := r.begin
+	data := io.MultiReader(r.in, atEnd(r.run.AllSent)) // marks the start of the commit
+	foreign, err := r.unverifiedForeign()
+	if err != nil {
+		return err
+	}
+	r.foreign = foreign
+	about := receive.Subject{
+		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
+		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
+		Lineage: r.offer.Lineage, Guarded: !r.isExpected(), Foreign: foreign,
+		Set: r.offer.Set, SetPath: r.offer.SetPath, Provenance: b.Provenance, Arrived: r.svc.Now(),
+	}
+	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
+	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta
+	spec.CloneSource = b.CloneSource
+	spec.Relative, spec.Checking = r.usedRelative(), r.in.Checking
+	spec.ReplaceModified = r.offer.Full // a relay cannot take a new snapshot, so it sends the same one again
+	spec.Measure = r.grant.QuotaBytes > 0
+	got, err := r.pool.Receive(ctx, spec, data)
+	if errors.Is(err, receive.ErrExists) { // already committed: drain the stream, then acknowledge
+		_, err = io.Copy(io.Discard, data)
+		got.StreamBytes, got.ResumedBytes = r.in.Stats().RawBytes, 0
+	}
+	if errors.Is(err, sendstream.ErrTooMuch) {
+		return errors.Join(r.room.Exceeded(err), err)
+	}
+	if err != nil {
+		return err
+	}
+	r.label(got)
+	if err := r.pinCopy(got); err != nil { // the snapshot is committed, and stays pinned on the source
+		r.svc.Log.Warn("pin not stored", "task", r.offer.Task, "snapshot", got.Dir, "err", err)
+	}
+	if err := r.settlePromotion(ctx); err != nil {
+		return err
+	}
+	err = r.run.Become(state.Done, func(tx *state.Tx, rec *state.Run) error {
+		rec.AppliedBytes, rec.ResumedBytes = got.StreamBytes, got.ResumedBytes
+		asOf := got.Taken
+		if r.begin.AsOf.After(asOf) {
+			asOf = r.begin.AsOf
+		}
+		return r.index(tx, got, r.svc.Peers.ByOurClock(r.in.Peer(), asOf))
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.in.Commit(ctx, wire.Committed{Snapshot: got.Snapshot, Received: got.Received, Bytes: got.StreamBytes}); err != nil {
+		r.svc.Log.Warn("answer not delivered, the source asks again", "task", r.offer.Task, "run", r.offer.Run, "err", err)
+	}
+	return nil
+}
+
+// atEnd is an empty reader that calls the function when it is read.
+type atEnd func()
+
+func (f atEnd) Read([]byte) (int, error) {
+	f()
+	return 0, io.EOF
+}
+
+// index updates the database record of the replica.
+func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) error {
+	if r.isExpected() { // the replica of a restore is temporary
+		return nil
+	}
+	known, isKnown, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+	if err != nil {
+		return err
+	}
+	if !isKnown && !r.buildsOnForeign() {
+		known.FirstReceived = got.Received
+	}
+	damaged := false
+	for _, s := range r.replica.Snapshots { // the last match counts, because a repaired copy follows its original
+		if s.UUID == got.UUID || s.Snapshot == r.begin.Parent {
+			damaged = known.MayBeDamaged(s.Received)
+		}
+	}
+	if damaged {
+		known.DamagedUntil = got.Received
+	}
+	isNew := !got.Received.Equal(known.LastReceived)
+	if isNew && got.Parent.IsZero() { // a full copy shares no data with the one that was verified
+		known.VerifiedAt = time.Time{}
+	}
+	return tx.PutReplica(state.Replica{
+		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
+		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
+		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt,
+		RestoredAt: known.RestoredAt, FirstReceived: known.FirstReceived, VerifiedForeign: known.VerifiedForeign,
+		Damaged: damaged, Repairable: damaged && known.Repairable, DamagedUntil: known.DamagedUntil,
+		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
+	})
+}
+
+func (r *receiving) count(rec *state.Run) {
+	stats := r.in.Stats()
+	rec.StreamBytes, rec.DataBytes = stats.RawBytes, stats.DataBytes
+	rec.MetaOutBytes, rec.MetaInBytes = stats.MetaOutBytes, stats.MetaInBytes
+	rec.AppliedBytes = r.in.Applied()
+}
+
+// base returns the newest common snapshot: the one just received or, after a failure, its
+// parent, which may not be the replica's newest.
+func (r *receiving) base() btrfs.UUID {
+	if r.run.Stored().State == state.Done || r.begin.Unchanged {
+		return r.begin.Snapshot
+	}
+	return r.begin.Parent
+}

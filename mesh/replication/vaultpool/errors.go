@@ -1,0 +1,166 @@
+package vaultpool
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/shell"
+	"btrmesh/internal/stall"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/vault/backend"
+	"btrmesh/vault/repo"
+	"btrmesh/vault/rest"
+	"btrmesh/vault/sftp"
+)
+
+var errTakenOver = errors.New("another appliance has taken over the vault")
+
+// raiseSizeLimit is the remedy for backend.ErrTooLarge. The list of a huge directory can exceed any fixed limit.
+const raiseSizeLimit = "remove that limit; in nginx, set client_max_body_size 0"
+
+// isOtherVault reports whether the location holds a repository other than the expected one, as with rotating disks.
+func isOtherVault(err error) bool {
+	return errors.Is(err, repo.ErrOtherRepository) || errors.Is(err, repo.ErrWrongKey)
+}
+
+// isAccessRefused reports whether err is an outage that waiting does not end, because a key or a login has changed.
+func isAccessRefused(err error) bool {
+	return errors.Is(err, backend.ErrDenied) || errors.Is(err, backend.ErrUntrusted) || errors.As(err, new(*sftp.HostKeyError))
+}
+
+// isOutage reports whether err means that the whole vault cannot be used.
+func isOutage(err error) bool {
+	return isOtherVault(err) || errors.Is(err, repo.ErrNoRepository) || errors.Is(err, backend.ErrUnavailable) ||
+		errors.Is(err, backend.ErrDenied)
+}
+
+// isUnwritable reports whether err means that the vault can only be read, and is not known to be full.
+func isUnwritable(err error) bool {
+	return errors.Is(err, backend.ErrReadOnly) || errors.Is(err, backend.ErrRefused)
+}
+
+// describe returns a sentence, without its full stop, and hints for an error that keeps the vault from being used.
+func (v *Vault) describe(err error) (problem string, hints []string) {
+	problem, hints = v.diagnose(err)
+	if isUnwritable(err) { // it is there
+		return problem, hints
+	}
+	return problem, step.Append(hints, step.ForgetVault(v.name))
+}
+
+// diagnose is describe without the last resort.
+func (v *Vault) diagnose(err error) (problem string, hints []string) {
+	state := v.State()
+	location := string(state.Location)
+	addAgain := shell.Command("sudo btrmesh vault add %s %s", v.name, location)
+	check := shell.Command("sudo btrmesh vault check %s", v.name)
+	isMissing := errors.Is(err, repo.ErrNoRepository) || errors.Is(err, backend.ErrUnavailable)
+	switch {
+	case errors.Is(err, errTakenOver):
+		return fmt.Sprintf("vault %s has been taken over by %s, so nothing is written to it", v.name, state.TakenOverBy),
+			[]string{"to take it back: " + addAgain + " --take-over"}
+	case isOtherVault(err) && state.Location.Kind() == AtFriend:
+		return fmt.Sprintf("your friend's appliance has another vault in the place of vault %s, as after a change of its disk", v.name),
+			[]string{"ask your friend whether the right disk is mounted", "to continue with the vault that is there: " + addAgain}
+	case errors.Is(err, repo.ErrNoRepository) && state.Location.Kind() == AtFriend:
+		return fmt.Sprintf("vault %s is gone from your friend's appliance", v.name), []string{
+			"if your friend's disk was replaced, to copy everything again: " + addAgain,
+			step.RecoverFrom(location).With(step.AsOf, "TIME").Intro("if an attacker has deleted it").String(),
+		}
+	case isOtherVault(err):
+		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), []string{"btrmesh vault list"}
+	case errors.Is(err, stall.ErrSilent):
+		return fmt.Sprintf("vault %s cannot be used: the file system at %s does not answer", v.name, location),
+			[]string{"sudo dmesg | tail", "once its disk or server works again: " + check}
+	case errors.Is(err, backend.ErrReadOnly) && state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s cannot be written, because the file system at %s is read-only", v.name, location),
+			append(fail.RemountHints(cmp.Or(v.Status().mountPoint, location)), "once it is writable: sudo btrmesh sync")
+	case errors.Is(err, backend.ErrReadOnly) && state.Location.Kind() == AtFriend:
+		return fmt.Sprintf("vault %s cannot be written, because your friend's disk is read-only", v.name),
+			[]string{"ask your friend to run: btrmesh status", "once it is writable: sudo btrmesh sync"}
+	case isUnwritable(err):
+		return fmt.Sprintf("vault %s cannot be written: %.300s", v.name, err), []string{
+			"once it is writable and has room: sudo btrmesh sync",
+			shell.Command("to continue with a writable copy of its files: sudo btrmesh vault add %s LOCATION", v.name),
+		}
+	case isMissing && state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
+	case isOutage(err) && state.Location.Kind() == AtFriend:
+		withoutAddress, _, _ := strings.Cut(location, "@")
+		moved := shell.Command("if your friend's address has changed: sudo btrmesh vault add %s %s@ADDRESS", v.name, withoutAddress)
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), append(slices.Clone(friendHints), check, moved)
+	case errors.As(err, new(*sftp.HostKeyError)):
+		return fmt.Sprintf("vault %s is not used, because its server was reinstalled or another machine poses as it: %.300s", v.name, err),
+			[]string{
+				"to see the true fingerprints, run this on the server: " + showFingerprints,
+				"if the new one is among them: " + addAgain + " --host-key FINGERPRINT",
+			}
+	case errors.Is(err, sftp.ErrLoginRefused):
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{"to install its key or enter a password: " + addAgain}
+	case errors.Is(err, backend.ErrDenied) && state.Location.Kind() == OnSSHServer:
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{"once the account may use the directory: " + check}
+	case errors.Is(err, backend.ErrUntrusted):
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --cacert FILE"}
+	case errors.Is(err, rest.ErrAppendOnly):
+		return fmt.Sprintf("vault %s cannot be used: %v", v.name, rest.ErrAppendOnly),
+			[]string{"once the server allows deleting: sudo btrmesh sync"}
+	case errors.Is(err, backend.ErrDenied) && !state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --credentials FILE"}
+	}
+	return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{check}
+}
+
+// Error is an error for users that keeps its cause.
+type Error struct {
+	Explained *control.Error
+	Cause     error
+}
+
+func (e *Error) Error() string { return e.Explained.Error() }
+
+// Explanation returns the error for users.
+func (e *Error) Explanation() *control.Error { return e.Explained }
+
+// Unwrap returns the explanation and the cause.
+func (e *Error) Unwrap() []error { return []error{e.Explained, e.Cause} }
+
+// explain converts the errors of the storage and the repository to errors for users. It returns others unchanged.
+func (v *Vault) explain(err error) error {
+	locked, isLocked := errors.AsType[*repo.LockedError](err)
+	switch {
+	case errors.As(err, new(*Error)):
+		return err
+	case isLocked && locked.IsAppliance:
+		return &Error{fail.VaultLocked(v.name, locked.Host, locked.Time).Hint(unlockHint(v.name)), err}
+	case isLocked:
+		return &Error{fail.VaultLocked(v.name, locked.Host, locked.Time), err}
+	case errors.Is(err, ErrRewritten):
+		outdated := control.Errorf(control.CodeSnapshotNotFound, "restic has rewritten snapshots in vault %s. Repeat the command.", v.name)
+		return &Error{outdated, err}
+	case errors.Is(err, repo.ErrDamaged):
+		return &Error{control.Errorf(control.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
+			Fact("if a check and the next run do not repair them, delete them").Hint(shell.Command("sudo btrmesh vault check %s", v.name)), err}
+	case errors.Is(err, backend.ErrTooLarge):
+		return &Error{control.Errorf(control.CodeRunFailed, "vault %s has refused a file: %v.", v.name, backend.ErrTooLarge).
+			Fact(raiseSizeLimit).Hint("once the limit is removed: sudo btrmesh sync"), err}
+	case errors.Is(err, rest.ErrDiskFull):
+		return &Error{control.Errorf(control.CodeNoSpace, "vault %s is full, because your friend's disk is. Ask your friend to free space.", v.name).
+			Hint("ask your friend to run: btrmesh space"), err}
+	case errors.Is(err, backend.ErrFull) && v.State().Location.Kind() == AtFriend:
+		full := control.Errorf(control.CodeNoSpace, "vault %s is full. Ask your friend for a larger quota.", v.name).
+			Fact("deleted files count until they expire, so keeping fewer snapshots helps only then").
+			Hint("ask your friend to run: btrmesh guest limit NAME --quota SIZE")
+		return &Error{full, err}
+	case errors.Is(err, backend.ErrFull):
+		return &Error{fail.VaultFull(v.name), err}
+	case isOutage(err), errors.Is(err, errTakenOver), isUnwritable(err):
+		problem, hints := v.describe(err)
+		return &Error{fail.PoolAbsent(problem, hints), err}
+	}
+	return err
+}

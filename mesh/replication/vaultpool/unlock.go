@@ -1,0 +1,38 @@
+package vaultpool
+
+import (
+	"context"
+
+	"btrmesh/internal/shell"
+	"btrmesh/vault/repo"
+)
+
+// Unlock removes the locks of other appliances, and then reads what they have kept this one from reading. It refuses a
+// vault that another appliance has taken over.
+func (v *Vault) Unlock(ctx context.Context, dry bool) (result repo.Unlocked, err error) {
+	if v.State().TakenOverBy != "" {
+		return repo.Unlocked{}, v.explain(errTakenOver)
+	}
+	err = v.use(ctx, func(r *repo.Repository) (err error) {
+		result, err = r.Unlock(ctx, dry)
+		return err
+	})
+	if err != nil || dry {
+		return result, err
+	}
+	v.Question()
+	v.Probe(ctx)
+	return result, context.Cause(ctx)
+}
+
+// UnlockHint returns the hint that removes the lock which kept the last probe from reading the vault, or "".
+func (v *Vault) UnlockHint() string {
+	if lock := v.Status().lock; lock == nil || !lock.IsAppliance {
+		return ""
+	}
+	return unlockHint(v.name)
+}
+
+func unlockHint(vault string) string {
+	return shell.Command("if that appliance is lost: sudo btrmesh vault unlock %s", vault)
+}

@@ -1,0 +1,65 @@
+package apiview
+
+import (
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/vault/s3"
+)
+
+// Codes of the conditions about the settings of a bucket.
+const (
+	CodeVaultExposed   = "vault.exposed"
+	CodeVaultLocks     = "vault.locks_expire"
+	CodeVaultLifecycle = "vault.lifecycle"
+)
+
+// BucketConditions reports the harmful settings that the bucket of a vault had when it was last examined.
+func BucketConditions(v *vaultpool.Vault) (list []control.Condition) {
+	state := v.State()
+	if state.ExaminedAt.IsZero() {
+		return nil
+	}
+	const examine = "after changing the bucket's settings or permissions, to read them again: sudo btrmesh doctor"
+	add := func(code, level, hint, text string) {
+		list = append(list, Condition(code, v.PoolName(), level, []string{hint}, "vault %s %s.", v.Name(), text))
+	}
+	p := state.Protection
+	if level, text := JudgeProtection(p); level != control.Note {
+		add(CodeVaultExposed, level, examine, text)
+	}
+	switch {
+	case p.Lifecycle.ExpiresCurrent:
+		add(CodeVaultLifecycle, control.Critical, examine,
+			"is in a bucket whose lifecycle rule deletes files that are still in use; remove that rule")
+	case p.Lifecycle.ArchivesCurrent:
+		add(CodeVaultLifecycle, control.Critical, examine,
+			"is in a bucket whose lifecycle rule archives files that are still in use, so that they cannot be read; remove that rule")
+	}
+	if state.LocksProblem != "" && p.Lock != s3.LockNone {
+		add(CodeVaultLocks, control.Degraded, shell.Command("to try again: sudo btrmesh vault add %s %s", v.Name(), string(state.Location)),
+			"has files whose Object Lock runs out, because it cannot be renewed: "+control.Plain(state.LocksProblem))
+	}
+	return list
+}
+
+// JudgeProtection completes the sentence "vault NAME ...".
+func JudgeProtection(p s3.Protection) (level, text string) {
+	const resists, exposed = "survives an attacker on this appliance", "could be destroyed by an attacker on this appliance"
+	kept := ""
+	if days := p.Lifecycle.NoncurrentDays; days > 0 {
+		kept = "; deleted files are kept for " + control.Count(int64(max(days, p.LockDays)), "day")
+	}
+	switch _, reason := p.ResistsRoot(); reason {
+	case s3.ReasonComplianceLock, s3.ReasonGovernanceLock:
+		return control.Note, resists + ": Object Lock holds its files for " + control.Count(int64(p.LockDays), "day") + kept
+	case s3.ReasonCannotDelete:
+		return control.Note, resists + ", if its credentials cannot change the bucket's settings: they cannot delete versions" + kept
+	case s3.ReasonCanDelete:
+		return control.Degraded, exposed + ": its credentials can delete versions; restrict them"
+	case s3.ReasonVersioningOff, s3.ReasonVersioningSuspended:
+		return control.Degraded, exposed + ": the bucket keeps no versions; turn versioning on"
+	default:
+		return control.Degraded, "may not survive an attacker on this appliance: its credentials cannot read the bucket's settings"
+	}
+}

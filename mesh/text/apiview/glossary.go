@@ -1,0 +1,58 @@
+package apiview
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
+	"btrmesh/mesh/text/glossary"
+)
+
+// Glossary returns the names in the mesh, from the last reports.
+func (svc *Service) Glossary() glossary.Glossary {
+	members := svc.Members.Snapshot()
+	ids := slices.Concat([]certs.ID{svc.Me}, slices.Collect(maps.Keys(members.Members)), slices.Collect(maps.Keys(members.Removed)))
+	g := glossary.Glossary{
+		Self: svc.Name(), Appliances: map[string]glossary.Appliance{},
+		Shares: sync.OnceValue(func() []string { return svc.shareNames(ids) }),
+	}
+	for _, id := range ids {
+		var a glossary.Appliance
+		name := members.Name(id)
+		if id == svc.Me {
+			name = g.Self
+		}
+		if own := members.Removed[id].Name; own != name && !members.Has(id) {
+			a.Former = own
+		}
+		for _, pool := range svc.Inventory.ReportOf(id).Pools {
+			if !model.IsVault(pool.Name) {
+				a.Pools = append(a.Pools, pool.Name)
+			}
+		}
+		g.Appliances[name] = a
+	}
+	return g
+}
+
+// shareNames lists the shares that have a task, a policy or a copy on one of the appliances.
+func (svc *Service) shareNames(appliances []certs.ID) []string {
+	names := map[string]bool{}
+	for _, id := range appliances {
+		report := svc.Inventory.ReportOf(id)
+		for _, t := range report.Tasks {
+			names[t.ShareName] = true
+		}
+		for _, goal := range report.Goals {
+			names[goal.Name] = true
+		}
+		for _, c := range report.Copies {
+			names[c.Address[:max(0, strings.LastIndex(c.Address, "@"))]] = true
+		}
+	}
+	delete(names, "")
+	return slices.Collect(maps.Keys(names))
+}

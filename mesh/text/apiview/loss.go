@@ -1,0 +1,171 @@
+package apiview
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/effective"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/loss"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// History renders an account. It returns nil for an empty one.
+func (svc *Service) History(account loss.Account) *control.HistoryChange {
+	if len(account.Shares) == 0 {
+		return nil
+	}
+	shown := new(control.HistoryChange)
+	reaches := map[task.Settings]float64{}
+	outline := sharetree.Arrange(account.Shares, func(s loss.Share) (string, string) { return s.Pool, s.Name })
+	for i, share := range account.Shares {
+		change := control.ShareHistory{
+			Share: share.Name, PartOf: outline.Of(i).PartOf(), Gone: period(share.Gone), Filtered: period(share.Filtered),
+			LastCopy: share.LastCopy, Pins: snapshotNames(share.Pins),
+		}
+		for _, place := range share.Unread {
+			change.Unread = append(change.Unread, svc.place(place))
+		}
+		for _, d := range share.Deletions {
+			change.Places = append(change.Places, control.PlaceChange{
+				Place: svc.place(d.Place), Local: d.IsLocal, Settings: svc.settingsChange(d.Change, reaches),
+				Deleted: snapshotNames(d.Points), Unknown: d.MayLoseMore, Room: rooms[d.Thinning],
+			})
+		}
+		shown.Shares = append(shown.Shares, change)
+	}
+	return shown
+}
+
+var rooms = map[loss.Thinning]control.Room{loss.MakesRoom: control.RoomMade, loss.MakesNoRoom: control.RoomNotMade}
+
+func (svc *Service) place(p loss.Place) string {
+	return svc.Target(state.PolicyTarget{Appliance: p.Holder, Pool: p.Pool})
+}
+
+func period(p loss.Period) *control.Period {
+	if len(p) == 0 {
+		return nil
+	}
+	return &control.Period{Snapshots: int64(len(p)), From: p[0].Taken.UTC(), To: p[len(p)-1].Taken.UTC()}
+}
+
+func snapshotNames(points []loss.Point) (names []string) {
+	for _, p := range points {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
+// settingsChange returns nil for nil. reaches caches the results of Reach.
+func (svc *Service) settingsChange(c *loss.Change, reaches map[task.Settings]float64) *control.SettingsChange {
+	if c == nil {
+		return nil
+	}
+	for _, settings := range []task.Settings{c.Before, c.After} {
+		if _, isKnown := reaches[settings]; !isKnown {
+			reach, _ := svc.Reach(settings) // a task without a target has none
+			reaches[settings] = reach.Seconds()
+		}
+	}
+	shown := &control.SettingsChange{
+		Task: c.Task, Before: c.Before, After: c.After, BeforeSeconds: reaches[c.Before], AfterSeconds: reaches[c.After],
+	}
+	var flags []string
+	for _, s := range c.Kept {
+		shown.Kept = append(shown.Kept, s.Name)
+		flags = append(flags, s.Input(c.Wanted).Flags(c.Wanted)...)
+	}
+	if len(flags) > 0 {
+		shown.Hint = shell.Command("sudo btrmesh task edit %s ", c.Task) + strings.Join(flags, " ")
+	}
+	return shown
+}
+
+// Reach returns how far back the retention of a copy reaches once its task has run for long enough.
+func (svc *Service) Reach(settings task.Settings) (time.Duration, error) {
+	now := svc.Now().In(svc.Zone()).Truncate(time.Second)
+	history, err := setting.Outlook(settings.KeepTarget, settings, now)
+	if err != nil || history.Snapshots <= 1 {
+		return 0, err
+	}
+	return now.Sub(history.Oldest), nil
+}
+
+// Pruning renders an account in the form of earlier releases. It covers the tasks that counts accepts, and returns nil unless
+// their retention is reduced.
+func (svc *Service) Pruning(account loss.Account, counts func(task string) bool) *control.Pruning {
+	shown := &control.Pruning{Target: new(int64)}
+	var unkept []control.PrunedSnapshot
+	isReduced, isUnknown := false, false
+	for _, share := range account.Shares {
+		deletions := seq.Filter(share.Deletions, func(d loss.Deletion) bool { return d.Change == nil || counts(d.Change.Task) })
+		if !slices.ContainsFunc(deletions, reducesRetention) {
+			continue
+		}
+		isReduced = true
+		for _, d := range deletions {
+			if d.IsLocal {
+				shown.Source += int64(len(d.Points))
+			} else {
+				*shown.Target += int64(len(d.Points))
+				isUnknown = isUnknown || d.MayLoseMore
+			}
+			for _, p := range d.Points {
+				unkept = append(unkept, control.PrunedSnapshot{
+					Share: share.Name, Snapshot: p.Name, TakenAt: p.Taken.UTC(), Appliance: svc.Peers.NameOf(d.Holder), Pool: d.Pool,
+				})
+			}
+		}
+	}
+	if !isReduced {
+		return nil
+	}
+	if isUnknown {
+		shown.Target = nil
+	}
+	if len(unkept) > 0 {
+		slices.SortStableFunc(unkept, func(a, b control.PrunedSnapshot) int {
+			return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(a.Share, b.Share))
+		})
+		shown.Listed = &control.PrunedSnapshots{Oldest: unkept[:min(len(unkept), control.MaxPrunedSnapshots)]}
+	}
+	return shown
+}
+
+// AllTasks makes Pruning cover a whole account.
+func AllTasks(string) bool { return true }
+
+func reducesRetention(d loss.Deletion) bool {
+	c := d.Change
+	if c == nil {
+		return false
+	}
+	return !lifecycle.KeepsAll(c.After.KeepTarget, c.Before.KeepTarget) ||
+		!lifecycle.KeepsAll(c.After.SourceRetention(), c.Before.SourceRetention())
+}
+
+// Exceptions renders the tasks that deviate from their policy.
+func (svc *Service) Exceptions(deviations []policy.Deviation) (list []control.Exception) {
+	for _, d := range deviations {
+		t := d.Task
+		place := svc.place(loss.Place{Holder: t.Target, Pool: t.TargetPool})
+		shown := control.Exception{Share: t.Share, Pool: t.PoolName, Place: place, Task: t.Name}
+		for _, s := range d.From(effective.Exception, effective.History) {
+			shown.Settings = append(shown.Settings, control.SettingOrigin{
+				Name: s.Name, Value: s.Show(t.Settings, control.IEC), Origin: string(d.OriginOf(s)),
+			})
+		}
+		list = append(list, shown)
+	}
+	return list
+}

@@ -1,0 +1,168 @@
+package apiview
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/placement"
+	"btrmesh/mesh/text/say"
+	"btrmesh/state"
+)
+
+// Target names the target of a policy: "nas-b" or "nas-b:tank".
+func (svc *Service) Target(to state.PolicyTarget) string {
+	return svc.Peers.NameOf(to.Appliance) + say.Prefixed(":", to.Pool)
+}
+
+// onlyPoolOf returns the name of the only pool that a member has reported, or "".
+func (svc *Service) onlyPoolOf(member certs.ID) string {
+	pools := seq.Filter(svc.Inventory.ReportOf(member).Pools, func(p inventory.Pool) bool { return !model.IsVault(p.Name) })
+	if len(pools) != 1 {
+		return ""
+	}
+	return pools[0].Name
+}
+
+// Shortage says why a share lacks a copy, and which command ends that. Both are empty without a shortage.
+func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
+	s := g.Shortage
+	if s.Cause == placement.NoShortage {
+		return "", ""
+	}
+	holder := svc.Peers.NameOf(s.Holder)
+	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", holder, cmp.Or(s.Pool, svc.onlyPoolOf(s.Holder), "POOL"), svc.Name())
+	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
+		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
+			return "vault " + vault + " has not been added to this appliance",
+				step.RecoverFrom(step.Location).Remark(shell.Command("see the sheet of vault %s", vault)).String()
+		}
+		return "vault " + vault + " is not available", "btrmesh vault list"
+	}
+	switch s.Cause {
+	case placement.Drained:
+		return "no further appliance is available, and " + holder + " is drained",
+			shell.Command("sudo btrmesh appliance drain %s --undo", holder)
+	case placement.Untrusted:
+		return holder + " is not trusted with this appliance's files",
+			shell.Command("sudo btrmesh appliance trust %s  # its administrator can then read them", holder)
+	case placement.TargetGone:
+		return "a target of the policy was removed or drained",
+			shell.Command("sudo btrmesh policy edit %s --copies %s", g.Policy, strconv.Itoa(g.Wanted))
+	case placement.TaskDisabled:
+		return s.Task + " is disabled", shell.Command("sudo btrmesh task enable %s", s.Task)
+	case placement.Offline:
+		if svc.Peers.Get(s.Holder).Unreachable {
+			return holder + " is unreachable", svc.Unreachable(s.Holder).Hints[0]
+		}
+		return holder + " is offline", shell.Command("btrmesh ping %s", holder)
+	case placement.NotGranted:
+		if s.Holder == svc.Me { // which needs no grant
+			return "the backup disk" + say.Prefixed(" ", s.Pool) + " is not available", "btrmesh pool list  # mount the disk"
+		}
+		return holder + " has not granted a usable pool", allow
+	case placement.ShareRefused:
+		return holder + " does not accept this share", allow + shell.Command(" --add-share %s", g.Share.Name)
+	case placement.PartRefused:
+		return "the grant on " + holder + " comes from an older release and does not include nested subvolumes; list each one",
+			allow + shell.Command(" --add-share %s", g.Share.Name)
+	case placement.NoRoom:
+		return holder + " has no room for ~" + control.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
+	case placement.SamePool:
+		return "the share is in pool " + s.Pool + " itself, and a copy needs another disk",
+			shell.Command("btrmesh policy show %s  # name another target, or exclude the share, with policy edit", g.Policy)
+	case placement.KeysNotNamed:
+		return "it contains the keys of btrmesh, so it gets no further readable copy unless a policy names it",
+			shell.Command("sudo btrmesh task archive %s", s.Task)
+	case placement.Failed:
+		failure := control.AsError(s.Err)
+		return strings.TrimSuffix(failure.Msg, "."), cmp.Or(failure.Hints...)
+	default:
+		return "no further appliance is available", svc.furtherPlaceHint(g)
+	}
+}
+
+// furtherPlaceHint prefers a place that exists to an appliance that the owner may not have.
+func (svc *Service) furtherPlaceHint(g placement.Goal) string {
+	if len(svc.Peers.Others()) == 0 && g.Wanted == 1 {
+		if unused := svc.Destinations([]string{g.Share.PoolName}); len(unused) > 0 {
+			return say.ProtectHints(unused)[0] + shell.Command(" --policy %s", g.Policy)
+		}
+	}
+	return "sudo btrmesh pair invite"
+}
+
+// lacksPlace reports whether this appliance is known to have no pool or vault of that name.
+func (svc *Service) lacksPlace(name string) bool {
+	report := svc.Inventory.ReportOf(svc.Me)
+	return !report.At.IsZero() && !slices.ContainsFunc(report.Pools, func(p inventory.Pool) bool { return p.Name == name })
+}
+
+// PlacementReason says why a holder was chosen.
+func PlacementReason(r placement.Reason) string {
+	switch r {
+	case placement.Named:
+		return "the policy names it"
+	case placement.NamedButAway:
+		return "it is not mounted now; the copy starts when it is"
+	case placement.Successor:
+		return "you chose it"
+	case placement.HoldsParent:
+		return "it holds the enclosing share"
+	case placement.HasSnapshot:
+		return "it already has a snapshot"
+	case placement.NewSite:
+		return "it shares no site with the other copies"
+	default:
+		return "it has the most free space"
+	}
+}
+
+// KeysWarning warns about a readable copy of the share that contains the keys.
+func KeysWarning(share string) string {
+	return share + " contains the keys of btrmesh. Anyone who can read a copy in a pool can act as this appliance and open its vaults"
+}
+
+// SkipReason says why a policy leaves out a share.
+func SkipReason(r placement.SkipReason) string {
+	switch r {
+	case placement.Moved:
+		return "it has moved to another appliance"
+	case placement.NotUTF8:
+		return "its name is not UTF-8"
+	case placement.OnReplacement:
+		return "its disk has the label of a missing pool, and has not been adopted yet"
+	case placement.Swap:
+		return "it holds swap space"
+	case placement.OnVaultDisk:
+		return "it is on the disk that would hold its copy"
+	case placement.System:
+		return "it belongs to the operating system"
+	case placement.OwnState:
+		return "it is the state directory of btrmesh"
+	case placement.HoldsKeys:
+		return "it contains the keys of btrmesh, which a readable copy would expose"
+	case placement.RockstorReplica:
+		return "it is a copy that Rockstor's replication keeps replacing"
+	case placement.Transient:
+		return "it is a container layer"
+	case placement.Restored:
+		return "it is a restored copy"
+	case placement.Promoted:
+		return "it was promoted and has no task yet"
+	case placement.MovedAside:
+		return "another subvolume has taken its place"
+	case placement.InsideByProduct:
+		return "it is inside a share that is skipped"
+	default:
+		return "excluded"
+	}
+}

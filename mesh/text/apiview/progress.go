@@ -1,0 +1,96 @@
+package apiview
+
+import (
+	"slices"
+
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/progress"
+	"btrmesh/state"
+)
+
+// PlaceProgress renders the progress of the copies to a place.
+func (svc *Service) PlaceProgress(p progress.Place) control.PlaceProgress {
+	return control.PlaceProgress{
+		Source: svc.Name(), Appliance: svc.Peers.NameOf(p.Target.Appliance), Pool: p.Target.Pool, Paused: p.Paused,
+		Progress: control.Progress{
+			FirstCopy: p.FirstCopy, Running: p.Running, Waiting: p.Waiting, Unmeasured: p.Unmeasured, StartedAt: p.StartedAt,
+			DoneBytes: p.DoneBytes, TotalBytes: p.TotalBytes, BytesPerSecond: p.BytesPerSecond, RemainingSeconds: p.Remaining.Seconds(),
+		},
+	}
+}
+
+// placeProgressOf returns the progress of the place of an unfinished task, or nil.
+func (svc *Service) placeProgressOf(t state.Task) *control.PlaceProgress {
+	for _, p := range svc.Progress.Latest() {
+		if _, isUnfinished := p.LeftBytes[t.Name]; isUnfinished {
+			return new(svc.PlaceProgress(p))
+		}
+	}
+	return nil
+}
+
+// IncomingProgress returns the figures that other appliances report for their copies to self. For an earlier release,
+// it adds up the active runs.
+func IncomingProgress(self string, tasks []control.MeshTask) (places []control.PlaceProgress) {
+	isReported := map[int]bool{} // by index in places
+	for _, t := range tasks {
+		if t.Target != self || t.Progress == nil || !t.AsOf.IsZero() { // an old answer may show a run that has ended
+			continue
+		}
+		i := slices.IndexFunc(places, func(p control.PlaceProgress) bool { return p.Source == t.Appliance && p.Pool == t.TargetPool })
+		if i < 0 {
+			i = len(places)
+			places = append(places, control.PlaceProgress{Source: t.Appliance, Appliance: self, Pool: t.TargetPool})
+		}
+		switch {
+		case t.PlaceProgress != nil:
+			places[i].Progress = t.PlaceProgress.Progress
+			isReported[i] = true
+		case !isReported[i]:
+			places[i].Progress = addProgress(places[i].Progress, progressOfRun(t.Task))
+		}
+	}
+	return places
+}
+
+func progressOfRun(t control.Task) control.Progress {
+	run := t.Progress
+	p := control.Progress{
+		FirstCopy: t.LagSeconds == nil, Running: 1, StartedAt: run.Started,
+		DoneBytes: run.AppliedBytes, TotalBytes: max(run.AppliedBytes, run.EstimateBytes),
+	}
+	if run.EstimateBytes == 0 {
+		p.Unmeasured = 1
+	}
+	if run.BytesPerSecond != nil {
+		p.BytesPerSecond = *run.BytesPerSecond
+	}
+	return p
+}
+
+// TotalProgress sums up all places. It returns nil if no run is active.
+func TotalProgress(places []control.PlaceProgress) *control.Progress {
+	var sum control.Progress
+	for _, p := range places {
+		sum = addProgress(sum, p.Progress)
+	}
+	if sum.Running == 0 {
+		return nil
+	}
+	return &sum
+}
+
+func addProgress(sum, p control.Progress) control.Progress {
+	sum.FirstCopy = sum.FirstCopy || p.FirstCopy
+	sum.Running += p.Running
+	sum.Waiting += p.Waiting
+	sum.Unmeasured += p.Unmeasured
+	sum.DoneBytes += p.DoneBytes
+	sum.TotalBytes += p.TotalBytes
+	sum.BytesPerSecond += p.BytesPerSecond
+	sum.RemainingSeconds = max(sum.RemainingSeconds, p.RemainingSeconds)
+	if sum.StartedAt.IsZero() || p.StartedAt.Before(sum.StartedAt) {
+		sum.StartedAt = p.StartedAt
+	}
+	return sum
+}

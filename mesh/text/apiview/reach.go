@@ -1,0 +1,93 @@
+package apiview
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"btrmesh/certs"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/gateways"
+	"btrmesh/mesh/core/control"
+	"btrmesh/stream"
+	"btrmesh/stream/gateway"
+)
+
+// CodeUnreachable is the code of the condition that Unreachable returns.
+const CodeUnreachable = "appliance.unreachable"
+
+// Unreachable explains why a member that answers the others cannot be reached from here. It has at least one hint.
+func (svc *Service) Unreachable(id certs.ID) control.Condition {
+	name := svc.Peers.NameOf(id)
+	c := Condition(CodeUnreachable, name, control.Degraded, nil, "%s answers other members but cannot be reached from %s.", name, svc.Name())
+	isBehindNAT := svc.Peers.IsLikelyBehindNAT(id)
+	if isBehindNAT {
+		c.Text += " Both are probably behind NAT."
+	} else {
+		c.Text += " A firewall or a missing route may separate them."
+	}
+
+	candidate, hasCandidate := svc.Peers.PossibleGateway()
+	switch {
+	case len(svc.Peers.GatewaysOf(id)) > 0:
+		c.Text += fmt.Sprintf(" No gateway connects them: its TCP port may be closed, or %s may need an upgrade.", name)
+		c.Hints = []string{"btrmesh gateway status", svc.On(id, "btrmesh gateway status")}
+	case hasCandidate:
+		c.Hints = []string{svc.On(candidate, "sudo btrmesh gateway on")}
+	}
+	c.Hints = append(c.Hints, shell.Command("if it has a forwarded port or a VPN address: sudo btrmesh appliance address %s add HOST", name))
+	return c
+}
+
+// ExplainUnreachable gives the error of a request the cause and the hints of Unreachable, if that applies.
+func (svc *Service) ExplainUnreachable(id certs.ID, err error) error {
+	failure := *control.AsError(err)
+	if failure.Code != control.CodePeerUnreachable || !svc.Peers.Get(id).Unreachable {
+		return err
+	}
+	c := svc.Unreachable(id)
+	failure.Facts = append(slices.Clone(failure.Facts), c.Text)
+	failure.Hints = c.Hints
+	return &failure
+}
+
+// GatewayName returns the name of a gateway that is a member, or else its address.
+func (svc *Service) GatewayName(g gateways.Used) string {
+	if g.IsMember {
+		return svc.Peers.NameOf(g.ID)
+	}
+	return WithoutPort(g.Address)
+}
+
+// GatewayLost warns that this appliance cannot register at a gateway.
+func (svc *Service) GatewayLost(g gateways.Used) control.Condition {
+	name := svc.GatewayName(g)
+	hints := []string{"btrmesh gateway status"}
+	if errors.Is(g.Problem, gateway.ErrNotAdmitted) && !g.IsMember {
+		hints = []string{"for a new code, ask its operator to run: btrmesh gateway invite"}
+	}
+	if !g.IsMember {
+		hints = append(hints, step.Command(shell.Command("sudo btrmesh gateway leave %s", name)).AsLastResort().String())
+	}
+	return Condition("gateway.lost", name, control.Degraded, hints, "the gateway %s cannot be used: %s.", name, GatewayProblem(g.Problem))
+}
+
+// GatewayProblem says why a request to a gateway failed.
+func GatewayProblem(err error) string {
+	silent, isSilent := errors.AsType[*stream.UnreachableError](err)
+	other, isOther := errors.AsType[*certs.MismatchError](err)
+	switch {
+	case isSilent && silent.IsClosed():
+		return "its daemon answers, but the gateway is off"
+	case isSilent && len(silent.Tried) > 0:
+		return fmt.Sprintf("it does not answer at %s over TCP (%s)", silent.Tried[0].Addr, control.Plain(silent.Tried[0].Why))
+	case isSilent:
+		return "it has no known address"
+	case isOther:
+		return "another appliance, " + other.Shown.Short() + ", answers at its address"
+	case gateway.IsRefusal(err):
+		return err.Error()
+	}
+	return "the connection ended"
+}

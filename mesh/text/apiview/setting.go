@@ -1,0 +1,16 @@
+package apiview
+
+import (
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/state/task"
+)
+
+// SettingChanges describes each setting whose value differs: "limit", "off → 5.0 MiB/s".
+func SettingChanges(before, after task.Settings) []control.Fact {
+	var changes []control.Fact
+	for _, s := range setting.Changed(before, after) {
+		changes = append(changes, control.Fact{Name: s.Name, Text: s.Change(before, after, control.IEC)})
+	}
+	return changes
+}

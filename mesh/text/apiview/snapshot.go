@@ -1,0 +1,166 @@
+package apiview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/snapshots"
+	"btrmesh/mesh/commands/verify"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/facts/catalog"
+	"btrmesh/mesh/facts/lifecycle"
+)
+
+// Snapshots renders a list of snapshots.
+func (svc *Service) Snapshots(list []snapshots.Snapshot) []control.Snapshot {
+	shown := make([]control.Snapshot, len(list))
+	for i, s := range list {
+		shown[i] = control.Snapshot{Name: s.Name, UUID: s.Origin, TakenAt: s.Taken, Changes: (*control.Changes)(s.Changes)}
+		for _, c := range s.Copies {
+			shown[i].Copies = append(shown[i].Copies, svc.snapshotCopy(c))
+		}
+	}
+	return shown
+}
+
+func (svc *Service) snapshotCopy(c snapshots.Copy) control.SnapshotCopy {
+	shown := control.SnapshotCopy{
+		Appliance: svc.Peers.NameOf(c.Holder), Self: c.Holder == svc.Me, Pool: c.Pool, Replica: c.Replica,
+		KeptBy: c.KeptBy, Problem: c.Problem, Alarm: string(c.Alarm), MissingParts: c.MissingParts,
+	}
+	switch c.Condition {
+	case model.Damaged:
+		shown.Problem = "damaged"
+	case model.Suspect:
+		shown.Problem = "may be damaged"
+	default:
+	}
+	for _, p := range c.Pins {
+		shown.Pins = append(shown.Pins, pin(p))
+	}
+	return shown
+}
+
+func pin(p model.Pin) control.Pin {
+	return control.Pin{
+		Kind: control.PinKind(p.Kind), Note: p.Note, CreatedAt: p.CreatedAt, Until: p.Until, Files: p.Files, Lost: p.Lost, Alarm: p.Alarm,
+		Routine: p.Routine,
+	}
+}
+
+// SnapshotChange renders the result of a command on the snapshots of a share or replica.
+func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.SnapshotChange {
+	shown := control.SnapshotChange{
+		Share: subject, Appliance: svc.Name(), Snapshots: append([]string{}, c.Snapshots...), Unchanged: c.Unchanged,
+		History: svc.History(c.Loss),
+	}
+	if c.Pin != nil {
+		shown.Pin = new(pin(*c.Pin))
+	}
+	for _, o := range c.Objections {
+		warning := fmt.Sprintf("%s is kept: %s", o.Snapshot, o.Reason)
+		switch {
+		case o.Overruled && o.Reason == catalog.Guarded:
+			warning = o.Snapshot + " precedes a mass change; its copies in other places stay"
+		case o.Overruled:
+			warning = o.Snapshot + " may be the last copy of its share"
+		}
+		shown.Warnings = append(shown.Warnings, warning)
+	}
+	return shown
+}
+
+// PinHints returns, for each target of a local share, the command that pins a snapshot there.
+func (svc *Service) PinHints(share btrfs.UUID, snapshot string, terms control.PinTerms) (hints []string) {
+	inv := svc.Inventory.Current()
+	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
+		if t.Share.Subvolume != share || t.Kind != lifecycle.Replicate || !t.Phase.Runs() {
+			continue
+		}
+		replica, _ := inv.Copy(t.Route())
+		address := cmp.Or(replica.Address, t.ShareName+"@"+svc.Name())
+		if _, isVault := model.VaultOf(t.TargetPool); isVault { // the short address is ambiguous once a second vault has a copy
+			address = strings.TrimSuffix(address, ":"+t.TargetPool) + ":" + t.TargetPool
+		}
+		hints = append(hints, svc.On(t.Target, pinCommand(address, snapshot, terms)))
+	}
+	return hints
+}
+
+// PinChange renders a new pin, with the commands that extend it to the other copies of its snapshot.
+func (svc *Service) PinChange(subject string, c snapshots.Change, terms control.PinTerms) control.SnapshotChange {
+	shown := svc.SnapshotChange(subject, c)
+	for _, held := range c.Copies {
+		if held.IsPinnedAsLongAs(*c.Pin) {
+			shown.PinnedIn = append(shown.PinnedIn, svc.Peers.NameOf(held.Holder)+":"+held.Pool)
+		} else {
+			shown.Hints = append(shown.Hints, svc.On(held.Holder, pinCommand(held.Replica, c.Snapshots[0], terms)))
+		}
+	}
+	for _, gap := range c.Gaps {
+		shown.Warnings = append(shown.Warnings, fmt.Sprintf("the pin does not cover %s:%s: %s", gap.Appliance, gap.Pool, gap.Reason))
+	}
+	return shown
+}
+
+// UnpinChange renders the removal of a pin, with the commands that remove those of the snapshot's copies.
+func (svc *Service) UnpinChange(subject string, c snapshots.Change) control.SnapshotChange {
+	shown := svc.SnapshotChange(subject, c)
+	for _, held := range c.Copies {
+		if slices.ContainsFunc(held.Pins, func(p model.Pin) bool { return p.Kind == model.PinManual }) {
+			shown.Warnings = append(shown.Warnings, fmt.Sprintf("its copy in %s:%s stays pinned", svc.Peers.NameOf(held.Holder), held.Pool))
+			shown.Hints = append(shown.Hints, svc.On(held.Holder, shell.Command("sudo btrmesh snapshot unpin %s %s", held.Replica, c.Snapshots[0])))
+		}
+	}
+	for _, gap := range c.Gaps {
+		shown.Warnings = append(shown.Warnings, fmt.Sprintf("any pin in %s:%s stays: %s", gap.Appliance, gap.Pool, gap.Reason))
+	}
+	return shown
+}
+
+func pinCommand(address, snapshot string, terms control.PinTerms) string {
+	command := shell.Command("sudo btrmesh snapshot pin %s %s", address, snapshot)
+	if terms.ForSeconds > 0 {
+		command += " --for " + input.SecondsText(terms.ForSeconds)
+	}
+	if terms.Note != "" {
+		command += shell.Command(" --note %s", terms.Note)
+	}
+	return command
+}
+
+// DeletionPlan renders the dry run of a deletion.
+func DeletionPlan(c control.SnapshotChange) *control.Plan {
+	count := control.Count(int64(len(c.Snapshots)), "snapshot")
+	p := &control.Plan{Would: fmt.Sprintf("delete %s of %s on %s", count, c.Share, c.Appliance)}
+	for _, name := range c.Snapshots {
+		p.Actions = append(p.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: name})
+	}
+	for _, warning := range c.Warnings {
+		p.Facts = append(p.Facts, control.Fact{Name: "warning", Text: warning})
+	}
+	return p
+}
+
+// Verification renders the result of a verification.
+func Verification(r verify.Result) *control.Verification {
+	shown := &control.Verification{Snapshots: r.Unmodified, Compared: r.Compared, ReadBytes: r.ReadBytes, Repair: control.Repair(r.Repair)}
+	shown.Tested = r.Tested
+	for _, inner := range r.Nested {
+		shown.Nested = append(shown.Nested, control.NestedVerification{
+			Replica: inner.Replica, Compared: inner.Compared, Repair: control.Repair(inner.Repair),
+		})
+	}
+	for _, s := range r.Modified {
+		shown.Spoilt = append(shown.Spoilt, Condition("replica.snapshot_spoilt", s.Name, control.Note,
+			[]string{shell.Command("when you no longer need it: sudo btrfs subvolume delete %s", s.Path)},
+			"the older snapshot %s changed after it was received: %s. The newest is intact.", s.Name, s.Problem))
+	}
+	return shown
+}

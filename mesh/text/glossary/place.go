@@ -1,0 +1,89 @@
+// Package glossary names places and counts shares as their owner does. Pages, terminals and alerts use it. JSON and piped
+// output keep the addresses of places, and count each nested subvolume.
+package glossary
+
+import (
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs/snapshot/model"
+)
+
+// Vault names a vault for the owner of the appliance self: "cloud", or "cloud of nas-b" if another appliance writes it.
+func Vault(self, appliance, vault string) string {
+	if appliance == self {
+		return vault
+	}
+	return vault + " of " + appliance
+}
+
+// Address names a place for a terminal, where a pool keeps the address that commands take. It changes nothing if self is empty.
+func Address(self, address string) string {
+	appliance, pool, _ := strings.Cut(address, ":")
+	if vault, isVault := model.VaultOf(pool); isVault && self != "" {
+		return Vault(self, appliance, vault)
+	}
+	return address
+}
+
+// Addresses applies Address to a list.
+func Addresses(self string, addresses []string) (names []string) {
+	for _, address := range addresses {
+		names = append(names, Address(self, address))
+	}
+	return names
+}
+
+// Appliance is a present or former member of the mesh.
+type Appliance struct {
+	Pools  []string // without vaults
+	Former string   // its own name, if it was removed and another appliance has that name too
+}
+
+// Glossary has the names in a mesh. The zero value knows none.
+type Glossary struct {
+	Self       string               // the appliance whose owner reads the text
+	Appliances map[string]Appliance // by the name that the daemon uses
+	Shares     func() []string      // may be nil
+}
+
+// Appliance names an appliance for a page.
+func (g Glossary) Appliance(name string) string {
+	if former := g.Appliances[name].Former; former != "" {
+		return "the former " + former
+	}
+	return name
+}
+
+// Place names APPLIANCE or APPLIANCE:POOL for a page. It omits the pool of an appliance that has no other.
+func (g Glossary) Place(address string) string {
+	appliance, pool, _ := strings.Cut(address, ":")
+	vault, isVault := model.VaultOf(pool)
+	switch {
+	case isVault:
+		return Vault(g.Self, g.Appliance(appliance), vault)
+	case pool == "", slices.Equal(g.Appliances[appliance].Pools, []string{pool}):
+		return g.Appliance(appliance)
+	case appliance == g.Self:
+		return pool
+	}
+	return g.Appliance(appliance) + " (" + pool + ")"
+}
+
+// Replica names SHARE@SOURCE or SHARE@SOURCE:POOL for a page.
+func (g Glossary) Replica(address string) string {
+	at := strings.LastIndex(address, "@")
+	if at <= 0 {
+		return address
+	}
+	share := address[:at]
+	source, pool, _ := strings.Cut(address[at+1:], ":")
+	vault, isVault := model.VaultOf(pool)
+	switch {
+	case isVault && source == g.Self:
+		return share + " in " + vault
+	case pool != "":
+		return share + " from " + g.Appliance(source) + " in " + vault
+	}
+	return share + " from " + g.Appliance(source)
+}

@@ -1,0 +1,82 @@
+package say
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+)
+
+// FileRestored states the outcome of a restore of files, without a final period.
+func FileRestored(r control.FileRestore) string {
+	switch {
+	case r.Unchanged:
+		return r.To + " is the same as its newest version, so there is nothing to restore"
+	case r.MissingOnly && r.MissingPaths == 0 && r.SkippedMoved:
+		return "Nothing was restored in " + r.To + ", because its missing files were only moved"
+	case r.MissingOnly && r.MissingPaths == 0 && !r.SinceAt.IsZero():
+		return "Nothing has gone missing in " + r.To + " since then"
+	case r.MissingOnly && r.MissingPaths == 0:
+		return "Nothing is missing in " + r.To
+	case r.MissingOnly:
+		return "Restored " + control.Count(r.MissingPaths, "missing path") + " in " + r.To
+	}
+	return "Restored " + r.To
+}
+
+// UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
+func UndoRestore(r control.FileRestore) string {
+	if r.SavedFolder != "" {
+		return step.RollBack(r.To, r.SavedSnapshot).Remark("returns the whole folder").String()
+	}
+	if r.MissingOnly {
+		return step.RollBack(r.SavedShare, r.SavedSnapshot).Remark("returns the whole share").String()
+	}
+	return shell.Command("sudo btrmesh restore %s --at %s --overwrite", r.To, r.SavedSnapshot)
+}
+
+// SomePaths lists the first of count paths on one line.
+func SomePaths(first []string, count int64) string {
+	text := strings.Join(first, ", ")
+	if more := count - int64(len(first)); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// PathsLeft names the paths that an overwrite has kept.
+func PathsLeft(r control.FileRestore) string {
+	return control.Count(r.LeftPaths, "newer path") + ": " + SomePaths(r.Left, r.LeftPaths)
+}
+
+// PathsMoved introduces the list of Moves.
+func PathsMoved(r control.FileRestore) string {
+	if r.SkippedMoved {
+		return "Only moved, and therefore left out"
+	}
+	return "Of those, only moved"
+}
+
+// Moves says where the first moved paths have gone.
+func Moves(r control.FileRestore) (moves []string) {
+	for _, m := range r.Moved {
+		moves = append(moves, m.Path+" to "+m.MovedTo)
+	}
+	return moves
+}
+
+// RemoveLeft returns the hint that removes those paths. r.CanRollBack must be set.
+func RemoveLeft(r control.FileRestore) string {
+	return step.RollBack(r.To, r.Snapshot).Intro("for exactly that state").String()
+}
+
+// Deleted says when a group of paths was deleted.
+func Deleted(d control.Deletion, format func(time.Time) string) string {
+	if d.GoneAt.IsZero() {
+		return "Deleted after " + format(d.LastSeenAt)
+	}
+	return "Deleted between " + format(d.LastSeenAt) + " and " + format(d.GoneAt)
+}

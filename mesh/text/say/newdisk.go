@@ -1,0 +1,56 @@
+package say
+
+import (
+	"fmt"
+	"strings"
+
+	"btrmesh/mesh/core/control"
+)
+
+// DiskMove lists the shares that continue on a new disk, those that do not, and what each place gets again.
+func (s Style) DiskMove(m control.DiskMove) (facts []control.Fact) {
+	add := func(name, format string, args ...any) {
+		facts = append(facts, control.Fact{Name: name, Text: fmt.Sprintf(format, args...)})
+	}
+	var continued []string
+	for _, share := range m.Shares {
+		if share.Problem == "" {
+			continued = append(continued, share.Share)
+		}
+	}
+	if len(continued) > 0 {
+		add("continue", "%s", someNames(continued))
+	}
+	for _, share := range m.Shares {
+		switch {
+		case share.Problem != "":
+			add("leave out", "%s: %s", share.Share, share.Problem)
+			add("hint", "%s", share.Hint)
+		case share.Lacks > 0:
+			add("warning", "%s lacks %s of its snapshot of %s, such as %s. That snapshot is kept, with an alarm.",
+				share.Share, control.Count(share.Lacks, "file"), s.Moment(share.TakenAt), strings.Join(share.Samples, ", "))
+		}
+	}
+	for _, place := range m.Places {
+		name := "send"
+		if !place.Fits() {
+			name = "warning"
+		}
+		add(name, "%s", s.resend(place))
+	}
+	return append(facts, s.formerDiskHistory(m.History)...)
+}
+
+func (s Style) resend(r control.Resend) string {
+	size := s.Units.Size(r.Bytes)
+	switch {
+	case r.IsVault:
+		return r.Place + " gets only the data that it lacks, after about " + size + " have been read"
+	case r.RoomBytes == nil:
+		return r.Place + " gets about " + size + "; its free space is unknown"
+	case r.Fits():
+		return r.Place + " gets about " + size + ", and has room for " + s.Units.Size(*r.RoomBytes)
+	default:
+		return r.Place + " would get about " + size + ", but has room for only " + s.Units.Size(*r.RoomBytes) + "; its copies will stop"
+	}
+}

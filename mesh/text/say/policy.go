@@ -1,0 +1,172 @@
+package say
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/core/control"
+)
+
+// Selection describes the shares of a policy: "all except tmp".
+func Selection(p control.Policy) string {
+	return cmp.Or(strings.Join(p.Shares, ", "), "all") + Prefixed(" except ", strings.Join(p.Exclude, ", "))
+}
+
+// Targets describes where a policy puts copies: "nas-b, nas-c" or "any 2".
+func Targets(p control.Policy) string {
+	return cmp.Or(strings.Join(p.To, ", "), fmt.Sprintf("any %d", p.Copies))
+}
+
+// PolicyChange lists the effects of a change to a policy.
+func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
+	facts := slices.Concat(s.Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
+	facts = slices.Concat(facts, IgnoredFiles(c.Ignored, s.Units.Size), Warnings(c.Policy.Warnings), archivedTasks(c.Archived))
+	if c.Prunes != nil {
+		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
+	}
+	return s.forOwner(append(facts, s.EditedHistory(c.History)...), c.History)
+}
+
+// forOwner applies OnlyChanges unless a script reads the facts.
+func (s Style) forOwner(facts []control.Fact, h *control.HistoryChange) []control.Fact {
+	if s.Owner == "" {
+		return facts
+	}
+	return OnlyChanges(facts, h)
+}
+
+// Warnings makes a fact of each warning.
+func Warnings(warnings []string) (facts []control.Fact) {
+	for _, warning := range warnings {
+		facts = append(facts, control.Fact{Name: "warning", Text: warning})
+	}
+	return facts
+}
+
+// Holders lists the appliances that a policy may send to, and marks those that were just accepted.
+func Holders(p control.Policy, accepted []string) []control.Fact {
+	if len(p.Holders) == 0 {
+		return nil
+	}
+	names := slices.Clone(p.Holders)
+	for i, name := range names {
+		if slices.Contains(accepted, name) {
+			names[i] += " (newly trusted)"
+		}
+	}
+	return []control.Fact{{Name: "holders", Text: strings.Join(names, ", ")}}
+}
+
+func archivedTasks(names []string) (facts []control.Fact) {
+	for _, name := range names {
+		facts = append(facts, control.Fact{Name: "archive", Text: name + "; its replica is kept"})
+	}
+	return facts
+}
+
+// TrustChange lists the effects of giving or withdrawing trust.
+func (s Style) TrustChange(c control.TrustChange) []control.Fact {
+	facts := slices.Concat([]control.Fact{{Name: "ID", Text: c.ID}}, s.placements(c.Placed), archivedTasks(c.Archived))
+	if len(c.Resumed) > 0 {
+		facts = append(facts, control.Fact{Name: "resume", Text: strings.Join(c.Resumed, ", ")})
+	}
+	for _, name := range c.Remaining {
+		warning := name + " still sends to " + c.Appliance + " because you named that target"
+		facts = append(facts, control.Fact{Name: "warning", Text: warning})
+	}
+	return facts
+}
+
+// PolicyLosses describes the effects of an edit that need confirmation: new holders, stopped tasks and deleted snapshots.
+func PolicyLosses(c control.PolicyChange) (losses []string) {
+	if len(c.Accepted) > 0 {
+		losses = append(losses, "This trusts "+strings.Join(c.Accepted, ", ")+" with readable copies of your shares.")
+	}
+	if len(c.Placed) > 0 {
+		for _, warning := range c.Policy.Warnings {
+			losses = append(losses, warning+".")
+		}
+	}
+	if len(c.Archived) > 0 {
+		losses = append(losses, fmt.Sprintf("This stops %s: %s.", control.Count(int64(len(c.Archived)), "task"), firstNames(c.Archived)))
+		for _, pattern := range c.Policy.Unmatched {
+			losses = append(losses, fmt.Sprintf("No share matches %q.", pattern))
+		}
+	}
+	if c.Prunes.MayDelete() {
+		losses = append(losses, Pruning(*c.Prunes))
+	}
+	return losses
+}
+
+// Drain lists the progress of a drain.
+func (s Style) Drain(d control.Drain) []control.Fact {
+	facts := slices.Concat(s.placements(d.Placed), Shortages(d.Blocked), SuccessorEffects(d))
+	if len(d.Remaining) > 0 {
+		facts = append(facts, control.Fact{Name: "to replace", Text: strings.Join(d.Remaining, ", ")})
+	} else {
+		facts = append(facts, control.Fact{Name: "to replace", Text: "nothing; no task of this appliance sends to " + d.Appliance})
+	}
+	for _, share := range d.Shares {
+		if share.State == control.DrainOnlyCopy {
+			facts = append(facts, control.Fact{Name: "warning", Text: "no place that stays has confirmed a copy of " + share.Share + " that is as new"})
+		}
+	}
+	others := "no other source depends on " + d.Appliance
+	if len(d.Dependants) > 0 {
+		others = d.Appliance + " is still needed by " + strings.Join(d.Dependants, ", ") + "; drain it there too"
+	}
+	return append(facts, control.Fact{Name: "others", Text: others})
+}
+
+// SuccessorEffects lists what the choice of a successor changes besides adding tasks.
+func SuccessorEffects(d control.Drain) (facts []control.Fact) {
+	const lasting = ", even if you stop the move later"
+	if d.TrustsSuccessor {
+		facts = append(facts, control.Fact{Name: "trust", Text: "all policies may then put copies on " + d.Successor + lasting})
+	}
+	if len(d.Policies) > 0 {
+		facts = append(facts, control.Fact{Name: "policy", Text: fmt.Sprintf(
+			"%s replaces %s in %s once no task sends to %[2]s; only an edit changes that back",
+			d.Successor, d.Appliance, strings.Join(d.Policies, ", "))})
+	}
+	if len(d.Superseded) > 0 {
+		facts = append(facts, control.Fact{Name: "stops", Text: strings.Join(d.Superseded, ", ") + ", in favour of " + d.Successor})
+	}
+	return facts
+}
+
+func (s Style) placements(list []control.Placement) (facts []control.Fact) {
+	for _, p := range list {
+		text := fmt.Sprintf("%s → %s, ~%s (%s)", p.Share, p.Target, s.Units.Size(p.EstimateBytes), p.Reason)
+		facts = append(facts, control.Fact{Name: "copy", Text: text})
+	}
+	return facts
+}
+
+// Shortages lists the shares that have too few targets, followed by each distinct hint.
+func Shortages(shares []control.PolicyShare) (facts []control.Fact) {
+	var hints []control.Fact
+	for _, share := range shares {
+		if share.Shortage != "" {
+			facts = append(facts, control.Fact{Name: "warning", Text: share.Share + " lacks a copy: " + share.Shortage})
+		}
+		if hint := (control.Fact{Name: "hint", Text: share.Hint}); share.Hint != "" && !slices.Contains(hints, hint) {
+			hints = append(hints, hint)
+		}
+	}
+	return append(facts, hints...)
+}
+
+// Skipped lists the shares that a policy leaves out, and its patterns that match nothing.
+func Skipped(p control.Policy) (facts []control.Fact) {
+	for _, pattern := range p.Unmatched {
+		facts = append(facts, control.Fact{Name: "note", Text: fmt.Sprintf("no share matches %q at present", pattern)})
+	}
+	for _, s := range p.Skipped {
+		facts = append(facts, control.Fact{Name: "skipped", Text: s.Share + ": " + s.Reason})
+	}
+	return facts
+}

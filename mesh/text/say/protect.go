@@ -1,0 +1,118 @@
+package say
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/sharecount"
+)
+
+// maxListedCopies is the number of new copies above which only their total is shown.
+const maxListedCopies = 12
+
+// Protected describes a policy and the effects of creating or extending it.
+func (s Style) Protected(p control.Protected) []control.Fact {
+	selected, _ := s.Selected(p.Policy)
+	facts := []control.Fact{
+		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), control.Count(selected, "share"))},
+		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
+		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
+	}
+	facts = append(facts, historyFacts(p)...)
+	if s.Owner != "" && p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
+		facts = append(facts, control.Fact{Name: "note", Text: "--every 1h is usual for a vault, because a provider may bill each copy"})
+	}
+	if p.Policy.Thins() {
+		facts = append(facts, control.Fact{Name: "when full", Text: "delete the oldest snapshots there, but keep " + p.Policy.MinimumHistory()})
+	}
+	if away := p.Policy.AwaySeconds; away > 0 {
+		facts = append(facts, control.Fact{Name: "away", Text: "a disk may be unplugged for " + control.Duration(time.Duration(away)*time.Second)})
+	}
+	for _, v := range p.Vaults {
+		if v.Created {
+			facts = append(facts, control.Fact{Name: "vault", Text: NewVault(v.Vault)})
+		}
+	}
+	facts = append(facts, OtherCopies(p)...)
+	words := LoadWords{Size: s.Units.Size, Span: control.Duration, Place: func(target string) string { return target }}
+	facts = append(facts, Loads(p.PolicyChange, words)...)
+	change := p.PolicyChange
+	if len(change.Placed) > maxListedCopies {
+		facts = append(facts, s.placementTotals(change.Placed)...)
+		change.Placed = nil
+	}
+	facts = append(facts, s.PolicyChange(change)...)
+	if len(p.OtherTasks) > 0 && s.Owner == "" { // a terminal has the caveat, with its remedy
+		facts = append(facts, control.Fact{Name: "warning", Text: "these tasks keep their own settings: " + firstNames(p.OtherTasks)})
+	}
+	facts = append(facts, Uncopied(p)...)
+	for _, vault := range p.UnconfirmedVaults {
+		if slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Vault.Name == vault }) { // its sheet follows
+			continue
+		}
+		text := shell.Command("the vault counts once you have entered its key: sudo btrmesh vault confirm %s", vault)
+		facts = append(facts, control.Fact{Name: "warning", Text: text})
+	}
+	return s.forOwner(facts, p.History)
+}
+
+// Uncopied lists the data that a policy cannot copy.
+func Uncopied(p control.Protected) (facts []control.Fact) {
+	for _, text := range p.Uncopied {
+		facts = append(facts, control.Fact{Name: "note", Text: text})
+	}
+	return facts
+}
+
+// OtherCopies says whose copies the disks of a policy have already.
+func OtherCopies(p control.Protected) (facts []control.Fact) {
+	for _, text := range p.OtherCopies {
+		facts = append(facts, control.Fact{Name: "found", Text: text})
+	}
+	return facts
+}
+
+// NewVault describes the vault that a disk without btrfs gets.
+func NewVault(v control.Vault) string {
+	return v.Name + ", new and encrypted, in " + v.Location + "; the disk's other files stay"
+}
+
+// maxProtectHints limits the places that hints suggest.
+const maxProtectHints = 3
+
+// ProtectHints returns the commands that copy all shares to the first few destinations.
+func ProtectHints(unused []control.Destination) (hints []string) {
+	for _, d := range unused[:min(len(unused), maxProtectHints)] {
+		hint := shell.Command("sudo btrmesh protect --to %s", d.To)
+		if d.Kind == control.DestinationVault { // its runs may be billed
+			hint += " --every 1h"
+		}
+		hints = append(hints, hint)
+	}
+	return hints
+}
+
+// placementTotals sums up the new copies in each place.
+func (s Style) placementTotals(list []control.Placement) []control.Fact {
+	var places []string
+	shares := map[string][]control.Placement{}
+	bytes := map[string]int64{}
+	for _, p := range list {
+		if !slices.Contains(places, p.Target) {
+			places = append(places, p.Target)
+		}
+		shares[p.Target] = append(shares[p.Target], p)
+		bytes[p.Target] += p.EstimateBytes
+	}
+	var facts []control.Fact
+	for _, place := range places {
+		names := shareNames(s, shares[place], sharecount.OfPlacement)
+		text := fmt.Sprintf("%s → %s, ~%s", control.Count(int64(len(names)), "share"), place, s.Units.Size(bytes[place]))
+		facts = append(facts, control.Fact{Name: "copy", Text: text})
+	}
+	return facts
+}

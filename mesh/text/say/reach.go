@@ -1,0 +1,45 @@
+package say
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"btrmesh/mesh/core/control"
+)
+
+// Reach is the shortest history in a place that is thinned when it is full.
+type Reach struct {
+	Appliance, Pool string
+	Share           string
+	OldestAt        time.Time
+}
+
+// Reaches returns the Reach of each place that a local task may thin, by name.
+func Reaches(st control.Status) []Reach {
+	copies := map[subvolume][]control.Copy{}
+	for _, p := range st.Protection {
+		copies[subvolume{p.Appliance, p.Pool, p.Share}] = p.Copies
+	}
+	var all []Reach
+	for _, t := range st.Send {
+		if !t.Enabled || !t.Thins() {
+			continue
+		}
+		for _, c := range copies[subvolume{st.Node.Appliance, t.Pool, t.Share}] {
+			if c.Appliance == t.Target && c.Pool == t.TargetPool && !c.OldestAt.IsZero() {
+				all = append(all, Reach{Appliance: c.Appliance, Pool: c.Pool, Share: t.Share, OldestAt: c.OldestAt})
+			}
+		}
+	}
+	byPlace := func(a, b Reach) int {
+		return cmp.Or(cmp.Compare(a.Appliance, b.Appliance), cmp.Compare(a.Pool, b.Pool))
+	}
+	slices.SortStableFunc(all, func(a, b Reach) int { return cmp.Or(byPlace(a, b), b.OldestAt.Compare(a.OldestAt)) })
+	return slices.CompactFunc(all, func(a, b Reach) bool { return byPlace(a, b) == 0 })
+}
+
+// Reach says how far back the history in a place reaches.
+func (s Style) Reach(r Reach) string {
+	return r.Appliance + ":" + r.Pool + " is thinned when full; its shortest history, of " + r.Share + ", reaches back to " + s.Moment(r.OldestAt) + "."
+}

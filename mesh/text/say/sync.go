@@ -1,0 +1,71 @@
+package say
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
+)
+
+// Synced sums up a sync, or its dry run, in one line per place. It leaves the failures to the error.
+func (s Style) Synced(result control.Sync) []string {
+	var places, away []string
+	shares := map[string][]control.SyncCopy{}
+	bytes := map[string]int64{}
+	for _, c := range result.Copies {
+		if c.Error != nil {
+			continue
+		}
+		if s.Owner != "" && hasFailedPart(result, c) { // for an owner, the part belongs to the share
+			continue
+		}
+		if c.Result == control.ResultAway {
+			away = append(away, c.Place)
+			continue
+		}
+		place := cmp.Or(c.Place, "local snapshots")
+		if shares[place] == nil {
+			places = append(places, place)
+		}
+		shares[place] = append(shares[place], c)
+		bytes[place] += c.Bytes
+	}
+	var lines []string
+	for _, place := range places {
+		names := shareNames(s, shares[place], sharecount.OfSyncCopy)
+		count := control.Count(int64(len(names)), "share")
+		switch {
+		case !result.Done:
+			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(names), place))
+		case bytes[place] == 0:
+			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date.", place, count))
+		default:
+			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date, %s copied.", place, count, s.Units.Size(bytes[place])))
+		}
+	}
+	for _, place := range result.Idle {
+		lines = append(lines, place+" can be unmounted and unplugged.")
+	}
+	slices.Sort(away)
+	for _, place := range slices.Compact(away) {
+		lines = append(lines, place+" is away and catches up when it is back.")
+	}
+	stopped := seq.Filter(result.Disabled, func(name string) bool { return !slices.Contains(result.Returned, name) })
+	if len(stopped) > 0 {
+		lines = append(lines, "Disabled tasks were left out: "+firstNames(stopped))
+	}
+	return lines
+}
+
+// hasFailedPart reports whether a subvolume in the same share as that of c has failed to reach the place of c.
+func hasFailedPart(result control.Sync, c control.SyncCopy) bool {
+	for _, parts := range sharecount.Group(result.Copies, sharecount.OfSyncCopy) {
+		if slices.Contains(parts, c) {
+			return slices.ContainsFunc(parts, func(part control.SyncCopy) bool { return part.Error != nil })
+		}
+	}
+	return false
+}

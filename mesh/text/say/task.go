@@ -1,0 +1,155 @@
+package say
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/sharecount"
+	"btrmesh/state/task"
+)
+
+// Task describes the state of a task: "sending 61%", "late: nas-c is offline".
+func (s Style) Task(t control.Task) string {
+	switch {
+	case t.State == control.StateSending:
+		return string(t.State) + percent(t.Progress)
+	case t.Phase == task.Archived:
+		return string(t.Phase)
+	case t.State == control.StateDisabled && !t.ChangedAt.IsZero():
+		return string(t.State) + " " + s.Day(t.ChangedAt)
+	}
+	return withReason(t.State, t.Reason)
+}
+
+// Outlook is like Task but adds the time of the next run: "ok, next in 2m56s".
+func (s Style) Outlook(t control.Task, now time.Time) string {
+	if t.State == control.StateSending && t.Progress != nil {
+		return string(t.State) + " " + s.Advance(*t.Progress)
+	}
+	text := s.Task(t)
+	if t.NextAt.IsZero() || !t.Enabled || t.State == control.StatePaused {
+		return text
+	}
+	next := "next try in "
+	if t.State == control.StateOK {
+		next = "next in "
+	}
+	next += control.Duration(max(0, t.NextAt.Sub(now)))
+	if strings.Contains(text, next) {
+		return text
+	}
+	return text + ", " + next
+}
+
+// Replica describes the state of a replica.
+func Replica(r control.Replica) string {
+	if r.State == control.StateReceiving {
+		return string(r.State) + percent(r.Progress)
+	}
+	return withReason(r.State, r.Reason)
+}
+
+// withReason joins a state and its reason.
+func withReason[Word ~string](word Word, reason string) string {
+	if word == "paused" { // reads "paused until 22:00"
+		return string(word) + Prefixed(" ", reason)
+	}
+	return string(word) + Prefixed(": ", reason)
+}
+
+// Settings returns the settings of a task as labelled values.
+func (s Style) Settings(t control.TaskSettings) []control.Fact {
+	var facts []control.Fact
+	for _, one := range setting.All {
+		if one.Kind != setting.Omission || one.IsSet(t) {
+			facts = append(facts, control.Fact{Name: one.Name, Text: one.Show(t, s.Units)})
+		}
+	}
+	return facts
+}
+
+// summary lists the settings that include accepts, each after its name.
+func (s Style) summary(t control.TaskSettings, include func(setting.Setting) bool) []string {
+	var notes []string
+	for _, one := range setting.All {
+		if include(one) {
+			notes = append(notes, one.Name+" "+one.Show(t, s.Units))
+		}
+	}
+	return notes
+}
+
+// Pace lists the settings other than interval and retention: "limit off", "window any time".
+func (s Style) Pace(t control.TaskSettings) []string {
+	return s.summary(t, func(one setting.Setting) bool {
+		isOptional := one.Kind == setting.Option || one.Kind == setting.Omission
+		return one.Kind == setting.Bound || (isOptional && one.IsSet(t))
+	})
+}
+
+// Bounds lists the bandwidth limit and the time window of a task, if they are set.
+func (s Style) Bounds(t control.TaskSettings) []string {
+	return s.summary(t, func(one setting.Setting) bool { return one.Kind == setting.Bound && one.IsSet(t) })
+}
+
+// Preview describes the task that a dry run would add.
+func (s Style) Preview(t control.TaskPreview) []control.Fact {
+	may := ", " + t.Source + " may not write"
+	if t.Granted {
+		may = ", " + t.Source + " may write" + s.Size(" (quota %s)", t.QuotaBytes)
+	}
+	facts := []control.Fact{
+		{Name: "share", Text: t.Share + ", pool " + t.Pool + s.Size(", %s referenced", t.ReferencedBytes)},
+		{Name: "target", Text: t.Target + ", pool " + t.TargetPool + s.Size(", %s free", t.FreeBytes) + may},
+		{Name: "frequency", Text: s.Settings(t.TaskSettings)[0].Text + "; keep " + Retention(t.TaskSettings, false)},
+	}
+	hasPace := slices.ContainsFunc(setting.All, func(one setting.Setting) bool {
+		return (one.Kind == setting.Bound || one.Kind == setting.Option) && one.IsSet(t.TaskSettings)
+	})
+	if hasPace {
+		facts = append(facts, control.Fact{Name: "pace", Text: strings.Join(s.Pace(t.TaskSettings), ", ")})
+	}
+	if t.Base != "" {
+		facts = append(facts, control.Fact{Name: "base", Text: t.Base + ", which another tool has replicated"})
+	}
+	if t.FirstKind == "" {
+		return facts
+	}
+	return append(facts, control.Fact{
+		Name: "first run",
+		Text: t.FirstKind + s.Size(", ~%s", t.EstimateBytes) + Prefixed(", starts ", t.Starts),
+	})
+}
+
+// firstNames lists up to five names and counts the rest.
+func firstNames(names []string) string {
+	const limit = 5
+	if len(names) <= limit {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+}
+
+// Verdict says whether all data is safe, which shares have no task, and when a restore was last tried.
+func (s Style) Verdict(v control.Verdict, now time.Time) []string {
+	if v.Text == "" {
+		return nil
+	}
+	lines := []string{v.Text}
+	if s.Owner != "" {
+		lines[0] = cmp.Or(v.Headline, v.Text)
+		v.WithoutTask = sharecount.WithoutTask(v)
+	}
+	if len(v.WithoutTask) > 0 {
+		lines = append(lines, "not replicated: "+firstNames(v.WithoutTask))
+	}
+	if !v.RestoreTestedAt.IsZero() {
+		lines = append(lines, "last restore test "+control.Ago(now.Sub(v.RestoreTestedAt)))
+	}
+	return lines
+}

@@ -1,0 +1,32 @@
+package warning
+
+import (
+	"slices"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/policy"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/coverage"
+	"btrmesh/mesh/text/apiview"
+)
+
+// usedByProduct returns the warning about a finding of the kind ByProductChanged. It returns false if a policy has taken
+// the subvolume since.
+func (svc *Service) usedByProduct(f coverage.Finding) (control.Condition, bool) {
+	all := svc.ByProducts()
+	i := slices.IndexFunc(all, func(b policy.ByProduct) bool { return b.Share.UUID == f.Other.UUID })
+	if i < 0 {
+		return control.Condition{}, false
+	}
+	b := all[i]
+	dismissal := f.Dismissal()
+	hints := []string{
+		svc.View.KeepHint(b),
+		shell.Command("sudo btrmesh notice dismiss %s %s  # if those files need no copy", dismissal.Code, dismissal.Subject),
+		excludeHint(b.Policy, f.Other.Address()) + "  # if later files there need none either",
+	}
+	c := apiview.Condition(dismissal.Code, dismissal.Subject, control.Degraded, hints,
+		"%s: %s.", apiview.FindingText(f), apiview.SkipReason(b.Reason))
+	c.Scope.Evidence = dismissal.Text
+	return c, true
+}

@@ -1,0 +1,193 @@
+package warning
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/state"
+)
+
+// Codes of conditions that other code refers to.
+const (
+	CodeServiceOff = "service.off"
+	codeOffline    = "appliance.offline"
+	codePoolGone   = "pool.gone"
+	codeTaskLate   = "task.late"
+
+	codeRejects   = "appliance.rejects"
+	codeStateFull = "state.full"
+	codeBacklog   = "backlog.incomplete"
+)
+
+// conditions says what is not as it should be on this appliance, apart from its tasks.
+func (svc *Service) conditions(ctx context.Context, appliances []control.Appliance) ([]control.Condition, error) {
+	list := slices.Concat(svc.storeConditions(), svc.Peers.ListenConditions(), svc.Limitations, svc.rejections(), svc.restoreTests())
+	on, err := svc.Store.ServiceOn()
+	if !on {
+		list = append(list, apiview.Condition(CodeServiceOff, "", control.Degraded, []string{"sudo btrmesh service on"},
+			"the replication service is off on %s.", svc.Name()))
+	}
+	disks, more := svc.poolConditions(ctx)
+	list = slices.Concat(list, disks, svc.vaultConditions(), svc.guestConditions(ctx), svc.conversionConditions())
+	for _, d := range svc.View.Duplicates() {
+		list = append(list, d.Condition())
+	}
+	for _, h := range svc.View.HeldRemovals() {
+		list = append(list, h.Condition())
+	}
+	for _, p := range appliances {
+		list = append(list, applianceConditions(p, svc.Now(), svc.Zone())...)
+	}
+	list = append(list, svc.Noted()...)
+	return list, errors.Join(err, more)
+}
+
+// WorstFirst sorts conditions by level, in place.
+func WorstFirst(list []control.Condition) []control.Condition {
+	levels := []string{control.Critical, control.Degraded, control.Note}
+	slices.SortStableFunc(list, func(a, b control.Condition) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) })
+	return list
+}
+
+// storeConditions reports a full state disk, and damaged database files that were moved aside
+// and not yet deleted.
+func (svc *Service) storeConditions() (list []control.Condition) {
+	if full, ok := errors.AsType[*state.FullError](svc.Store.Writable()); ok {
+		e := runs.StateFull(full)
+		list = append(list, apiview.Condition(codeStateFull, "", control.Critical, e.Hints, "%s", e.Msg))
+	}
+	if svc.StateDir == "" {
+		return list
+	}
+	aside, err := state.Aside(svc.StateDir)
+	if err != nil {
+		svc.Log.Error("damaged files of the state not found", "err", err)
+	}
+	for _, path := range aside {
+		list = append(list, apiview.Condition("state.damaged", path, control.Degraded,
+			[]string{shell.Command("when you no longer need them: sudo rm -r %s", path)},
+			"the state of %s was damaged. Tasks and grants were restored, but some history is lost. The damaged files are in %s.",
+			svc.Name(), path))
+	}
+	return list
+}
+
+// rejectionGrace is how long a member may fail to recognise this appliance. News of a join takes a
+// few seconds to spread.
+const rejectionGrace = time.Minute
+
+// rejections reports the members that reject this appliance, unless it knows that it was
+// removed.
+func (svc *Service) rejections() (list []control.Condition) {
+	if !svc.Members.Has(svc.Me) {
+		return nil
+	}
+	for _, m := range svc.Peers.Others() {
+		v := svc.Peers.Get(m.ID)
+		switch {
+		case v.Rejected.IsZero():
+		case v.Rejection != "":
+			// The hint uses the ID, because the name may have been reused.
+			hint := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short())
+			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, []string{hint},
+				"%s no longer accepts %s as a member: %.500q.", m.Name, svc.Name(), v.Rejection))
+		case time.Since(v.Rejected) > rejectionGrace:
+			hints := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
+			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, hints,
+				"%s does not know %s as a member: it may have lost its state.", m.Name, svc.Name()))
+		}
+	}
+	return list
+}
+
+// restoreTestInterval is the time after a test restore at which the next one is due.
+const restoreTestInterval = 90 * 24 * time.Hour
+
+// restoreTestOverdue warns if the last test restore of any replica is too old. It does not warn if
+// there never was one.
+func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Condition) {
+	var last time.Time
+	for _, r := range all {
+		if r.RestoredAt.After(last) {
+			last = r.RestoredAt
+		}
+	}
+	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
+		list = append(list, apiview.Condition("restore.untested", "", control.Degraded,
+			[]string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
+			"The last test restore was %s.", control.Ago(now.Sub(last))))
+	}
+	return list
+}
+
+// restoreTestFailed reports the test restore that a copy failed, if there is one.
+func restoreTestFailed(test state.RestoreTest) []control.Condition {
+	if test.Path == "" {
+		return nil
+	}
+	return []control.Condition{apiview.Condition("restore.test_failed", "", control.Degraded, []string{"sudo btrmesh file test"},
+		"the copy on %s failed the test restore of %s. Repair that copy there, and repeat the test.", test.Location, control.Plain(test.Path))}
+}
+
+// restoreTests reports a failed test restore, and reminds the operator to test a restore.
+func (svc *Service) restoreTests() []control.Condition {
+	all, err := state.Read(svc.Store, (*state.Tx).Replicas)
+	if err != nil {
+		svc.Log.Error("replicas not read", "err", err)
+	}
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		svc.Log.Error("appliance not read", "err", err)
+	}
+	return append(restoreTestFailed(me.FailedRestoreTest), restoreTestOverdue(all, svc.Now())...)
+}
+
+// maxClockOffset is the clock difference that causes a warning, because it shifts task windows
+// and confuses histories.
+const maxClockOffset = time.Minute
+
+// minReinstallTime is how long a target is offline before its warning offers to replace it.
+const minReinstallTime = time.Hour
+
+// applianceConditions reports that an appliance is removed, incompatible or offline, or that
+// its clock differs.
+func applianceConditions(p control.Appliance, now time.Time, zone *time.Location) (list []control.Condition) {
+	if p.Self && p.Removal != nil && !p.Removal.Kept {
+		list = append(list, apiview.Condition("appliance.removed", p.Name, control.Critical,
+			[]string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
+			"%s was removed from the mesh by %s on %s. "+
+				"To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
+			p.Name, p.Removal.By, p.Removal.At.In(zone).Format(time.DateOnly)))
+	}
+	if !apiview.IsCompatible(p) {
+		list = append(list, apiview.IncompatibleCondition(p))
+	}
+	if p.State == control.Offline && !p.Away {
+		away := apiview.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)},
+			"%s is offline and was never seen.", p.Name)
+		if !p.LastSeenAt.IsZero() {
+			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
+		}
+		if p.Receives > 0 && !p.LastSeenAt.IsZero() && now.Sub(p.LastSeenAt) >= minReinstallTime {
+			away.Hints = append(away.Hints, step.InviteSuccessor(p.Name).Intro("if it is lost or was reinstalled").String())
+		}
+		list = append(list, away)
+	}
+	if p.ClockOffsetSeconds != nil && math.Abs(*p.ClockOffsetSeconds) >= maxClockOffset.Seconds() {
+		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
+		by := control.Duration(control.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
+		list = append(list, apiview.Condition("clock.differs", p.Name, control.Degraded,
+			[]string{"timedatectl", "on " + p.Name + ": timedatectl"},
+			"The clock of %s is %s %s this appliance's clock.", p.Name, by, how))
+	}
+	return list
+}

@@ -1,0 +1,33 @@
+package warning
+
+import (
+	"btrmesh/internal/machine/container"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/state"
+)
+
+const codeIsolatedVolume = "daemon.isolated_volume"
+
+// isolatedVolumes warns about each volume of the container that does not follow the mounts of the host.
+func (svc *Service) isolatedVolumes(me state.Appliance) (list []control.Condition) {
+	var places []string
+	for _, v := range svc.Pools.Places() {
+		places = append(places, v.Path)
+	}
+	volumes, err := container.IsolatedVolumes(places)
+	if err != nil {
+		svc.Log.Warn("volumes not checked", "err", err)
+	}
+	for _, path := range volumes {
+		hints := []string{
+			"add :rslave to that volume in compose.yaml, and create the container again",
+			"if it has that option already: sudo mount --make-rshared / && sudo systemctl restart btrmesh",
+			shell.Command("sudo btrmesh notice dismiss %s %s  # if its disks never change", codeIsolatedVolume, path),
+		}
+		list = append(list, dismissible(me, apiview.Condition(codeIsolatedVolume, path, control.Degraded, hints,
+			"new mounts in %s cannot reach the container. It misses a disk that you plug in, and keeps using one that you unmount.", path)))
+	}
+	return list
+}

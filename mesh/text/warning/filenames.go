@@ -1,0 +1,73 @@
+package warning
+
+import (
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/core/control"
+)
+
+// maxTracedShares limits the shares whose files one cause names.
+const maxTracedShares = 3
+
+// WithFileNames adds the folders and files of mass changes to a status. Only a client that may see the files of the shares may
+// get the result.
+func WithFileNames(st control.Status) control.Status {
+	st.Warnings = slices.Clone(st.Warnings)
+	for i, w := range st.Warnings {
+		st.Warnings[i].Text += describeTraces(w.Scope)
+		st.Warnings[i].Hints = withFolderHint(w.Hints, w.Scope.Folder)
+	}
+	st.Causes = slices.Clone(st.Causes)
+	for i, c := range st.Causes {
+		st.Causes[i] = causeWithFileNames(c)
+	}
+	return st
+}
+
+func causeWithFileNames(c control.Cause) control.Cause {
+	c.Alarms = slices.Clone(c.Alarms)
+	var described []string
+	for _, w := range c.Warnings {
+		if w.Scope.Traces == nil {
+			continue
+		}
+		c.Alarms[slices.Index(c.Alarms, *w.Scope.Alarm)].Traces = w.Scope.Traces
+		share := w.Scope.Alarm.Share
+		if !w.Scope.Earlier && len(described) < maxTracedShares && !slices.Contains(described, share) {
+			described = append(described, share)
+			c.Text += describeTraces(w.Scope)
+			c.Hints = withFolderHint(c.Hints, w.Scope.Folder)
+		}
+	}
+	return c
+}
+
+// describeTraces returns a sentence with a leading space, or "".
+func describeTraces(scope control.Scope) string {
+	t := scope.Traces
+	if t == nil {
+		return ""
+	}
+	folder := control.Plain(strings.TrimSuffix(scope.Alarm.Share+"/"+t.Folder, "/"))
+	switch {
+	case len(t.Examples) > 0:
+		var names []string
+		for _, example := range t.Examples {
+			names = append(names, control.Plain(strings.TrimPrefix(example, t.Folder+"/")))
+		}
+		return " The unreadable files in " + folder + " include " + strings.Join(names, ", ") + ". Their owner is " + t.Owner + "."
+	case t.Folder != "" && t.Confined:
+		return " All lost files of " + scope.Alarm.Share + " were in " + folder + "."
+	}
+	return ""
+}
+
+// withFolderHint puts the rollback of a folder before that of whole shares.
+func withFolderHint(hints []string, folder control.FolderHint) []string {
+	i := slices.IndexFunc(hints, func(hint string) bool { return slices.Contains(folder.Precedes, hint) })
+	if i < 0 {
+		return hints
+	}
+	return slices.Insert(slices.Clone(hints), i, folder.Hint)
+}

@@ -1,0 +1,42 @@
+package warning
+
+import (
+	"context"
+	"errors"
+
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/hosting"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/vault/host"
+)
+
+const codeGuestUnavailable = "guest.unavailable"
+
+// guestConditions reports the guests whose directories cannot be used.
+func (svc *Service) guestConditions(ctx context.Context) (list []control.Condition) {
+	for _, g := range svc.Hosting.Unavailable(ctx) {
+		list = append(list, unavailableGuest(g))
+	}
+	return list
+}
+
+func unavailableGuest(g hosting.Guest) control.Condition {
+	end := shell.Command("to stop hosting it: sudo btrmesh guest end %s", g.Name)
+	if readOnly, isReadOnly := errors.AsType[*hosting.ReadOnlyError](g.Problem); isReadOnly {
+		return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, append(fail.RemountHints(readOnly.MountPoint), end),
+			"the vault of guest %s cannot be written, because %v.", g.Name, readOnly)
+	}
+	if !errors.Is(g.Problem, host.ErrNotThere) {
+		return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo dmesg | tail", end},
+			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, control.Plain(g.Problem.Error()))
+	}
+	end = step.Command(shell.Command("sudo btrmesh guest end %s", g.Name)).AsLastResort().String()
+	hostAgain := shell.Command("if the disk was replaced: sudo btrmesh vault host %s --quota %s --min-keep %s",
+		g.Directory, input.SizeText(g.QuotaBytes), input.SecondsText(int64(g.MinKeep.Seconds())))
+	return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo mount -a", hostAgain, end},
+		"the vault of guest %s is not in %s; its disk may not be mounted.", g.Name, g.Directory)
+}

@@ -1,0 +1,145 @@
+package warning
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
+	"btrmesh/internal/machine/container"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/placement"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+const (
+	codeKeysExposed = "keys.exposed"
+	codeHoldsKeys   = "share.holds_keys"
+)
+
+// withheldForKeys warns about each share that has no copy because it contains the keys. A subvolume of the operating system
+// gets only a notice, since a policy for all shares would leave it out anyway.
+func (svc *Service) withheldForKeys(me state.Appliance) (list []control.Condition) {
+	for _, s := range svc.Withheld() {
+		if s.Reason != placement.HoldsKeys {
+			continue
+		}
+		subject := s.Share.PoolName + ":" + s.Share.Name
+		c := apiview.Condition(codeHoldsKeys, subject, control.Note, svc.holdsKeysHints(subject),
+			"%s is left out: %s.", s.Share.Name, apiview.SkipReason(s.Reason))
+		if !s.Share.System {
+			c.Level = control.Degraded
+			c = dismissible(me, c)
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// holdsKeysHints returns the commands that give a share an encrypted copy, or accept that it has none.
+func (svc *Service) holdsKeysHints(share string) []string {
+	encrypt := "btrmesh vault add --help  # a copy in a vault is encrypted"
+	if vaults := svc.VaultJobs.Vaults.All(); len(vaults) > 0 {
+		encrypt = shell.Command("sudo btrmesh protect %s --to %s --every 1h  # a copy in a vault is encrypted", share, vaults[0].Name())
+	}
+	hints := []string{encrypt}
+	if container.IsInside() {
+		hints = append(hints, "or stop the container, move its state to a subvolume of its own, and name that in compose.yaml")
+	}
+	return append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", codeHoldsKeys, share))
+}
+
+// trackKeys updates and returns the records of the subvolumes that have or had this appliance's keys.
+func (svc *Service) trackKeys(me state.Appliance, inv *inventory.Inventory) []state.KeyPlace {
+	tasks := inv.TasksOf(svc.Me)
+	places := health.TrackKeys(me.KeyPlaces, inv, tasks, svc.Now())
+	if reflect.DeepEqual(places, me.KeyPlaces) {
+		return places
+	}
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeAppliance(func(me *state.Appliance) { me.KeyPlaces = health.TrackKeys(me.KeyPlaces, inv, tasks, svc.Now()) })
+	})
+	if err != nil { // status must work on a full disk
+		svc.Log.Warn("copies of the keys not recorded", "err", err)
+	}
+	return places
+}
+
+// exposedKeys warns about each pool that has or gets a copy of this appliance's keys. A dismissed warning is a notice.
+func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
+	remedies := svc.exposures(svc.trackKeys(me, inv), inv)
+	for _, place := range slices.Sorted(maps.Keys(remedies)) {
+		hints := append(remedies[place],
+			shell.Command("sudo btrmesh notice dismiss %s %s  # if you trust everyone who can read it", codeKeysExposed, place))
+		c := apiview.Condition(codeKeysExposed, place, control.Degraded, hints,
+			"the copies on %s include the keys of %s, unencrypted. Anyone who can read them can act as %[2]s and open its vaults.",
+			place, svc.Name())
+		list = append(list, dismissible(me, c))
+	}
+	return list
+}
+
+// exposures returns the commands that end the exposure of the keys, by APPLIANCE:POOL.
+func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory) map[string][]string {
+	remedies := map[string][]string{}
+	add := func(holder certs.ID, pool, hint string) {
+		if at := svc.Peers.NameOf(holder) + ":" + pool; !slices.Contains(remedies[at], hint) {
+			remedies[at] = append(remedies[at], hint)
+		}
+	}
+	hasKeys := func(subvolume btrfs.UUID) bool {
+		i := state.IndexOfKeyPlace(places, subvolume)
+		return i >= 0 && places[i].LeftAt.IsZero()
+	}
+	report, _ := inv.Member(svc.Me)
+	for _, t := range inv.TasksOf(svc.Me) {
+		goesToPool := t.Kind == lifecycle.Replicate && !model.IsVault(t.TargetPool)
+		_, hasCopy := inv.Copy(t.Route())
+		if hasKeys(t.Share.Subvolume) && goesToPool && (t.Phase.Runs() || (hasCopy && t.Phase != task.Archived)) {
+			add(t.Target, t.TargetPool, stopHint(t, report.Policies))
+		}
+	}
+	for _, place := range places {
+		unlisted := slices.Clone(place.CopiedTo)
+		for _, c := range health.CopiesWithKeys(inv, place) {
+			hint := shell.Command("sudo btrmesh replica delete %s", c.Address)
+			if writer, _ := inv.Writer(c.Route()); writer.Phase.Runs() && !hasKeys(c.Share) {
+				hint = shell.Command("sudo btrmesh snapshot delete %s --before 'just now'  # after the next run; it keeps the newest", c.Address)
+			}
+			add(c.ID.Holder, c.PoolName, svc.View.On(c.ID.Holder, hint))
+			unlisted = slices.DeleteFunc(unlisted, func(at state.PolicyTarget) bool { return at.Appliance == c.ID.Holder && at.Pool == c.PoolName })
+		}
+		for _, at := range unlisted {
+			add(at.Appliance, at.Pool, svc.View.On(at.Appliance, "btrmesh replica list  # mount the pool, and delete the replica with the keys"))
+		}
+	}
+	return remedies
+}
+
+// stopHint returns the command that ends a task for good. A policy that names the share would replace an archived task.
+func stopHint(t inventory.Task, policies []state.Policy) string {
+	for _, p := range policies {
+		if p.Name == t.Policy && placement.Names(p, placement.Share{Name: t.ShareName, PoolName: t.PoolName}) {
+			return excludeHint(p, t.PoolName+":"+t.ShareName)
+		}
+	}
+	return shell.Command("sudo btrmesh task archive %s", t.Name)
+}
+
+// excludeHint returns the command that adds a share, given as POOL:NAME, to the exclusions of a policy.
+func excludeHint(p state.Policy, share string) string {
+	hint := []string{shell.Command("sudo btrmesh policy edit %s", p.Name)}
+	for _, pattern := range append(slices.Clone(p.Exclude), placement.Literal(share)) {
+		hint = append(hint, shell.Command("--exclude %s", pattern))
+	}
+	return strings.Join(hint, " ")
+}

@@ -1,0 +1,212 @@
+package warning
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// unreachable reports the members that answer only third members, and the gateways that cannot be used.
+func (svc *Service) unreachable() (list []control.Condition) {
+	for _, m := range svc.Peers.Others() {
+		if svc.Peers.Get(m.ID).Unreachable {
+			list = append(list, svc.View.Unreachable(m.ID))
+		}
+	}
+	for _, used := range svc.Gateways.Used() {
+		if used.Problem != nil && used.Elapsed() > gatewayGrace {
+			list = append(list, svc.View.GatewayLost(used))
+		}
+	}
+	return list
+}
+
+// gatewayGrace is how long a gateway may be away without a warning, as for a restart.
+const gatewayGrace = 2 * time.Minute
+
+// copyConditions reports the missing and unusable replicas that this appliance sends or holds.
+func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
+	for _, t := range inv.Tasks() {
+		source := t.Share.Appliance
+		if (source == svc.Me || t.Target == svc.Me) && t.Phase.Runs() && inv.Missing(t) {
+			hint := svc.View.On(source, shell.Command("sudo btrmesh task run %s --wait", t.Name))
+			missing := apiview.Condition("replica.missing", svc.replicaSubject(t.Route()), control.Degraded, []string{hint},
+				"the replica of %s is missing from %s:%s.", t.ShareName, svc.Peers.NameOf(t.Target), t.TargetPool)
+			missing.Scope = svc.replicaScope(missing.Code, t.Route(), t.ShareName, "are missing")
+			missing.Scope.CommonHints = []string{svc.View.On(source, syncHint)}
+			list = append(list, missing)
+		}
+	}
+	for _, c := range inv.Copies() {
+		involved := c.ID.Source == svc.Me || c.ID.Holder == svc.Me
+		if !involved || (c.State != inventory.Damaged && c.State != inventory.Modified) {
+			continue
+		}
+		var hints []string
+		t, hasWriter := inv.Writer(c.Route())
+		canSend := hasWriter && t.Phase.Runs() && t.Drift == "" && !c.SourceDamaged
+		if canSend && model.IsVault(c.PoolName) {
+			hints = append(hints, shell.Command("sudo btrmesh task run %s --wait", t.Name))
+		} else if canSend {
+			if c.State == inventory.Damaged && c.Repairable {
+				hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica repair %s", c.Address)))
+			}
+			hints = append(hints, svc.View.On(c.ID.Source, shell.Command("sudo btrmesh task run %s --full", t.Name)),
+				svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address)))
+		}
+		hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("btrmesh replica snapshots %s", c.Address)))
+		unusable := apiview.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
+			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State)
+		unusable.Scope = svc.replicaScope(unusable.Code, c.Route(), shareOf(inv, c), "are "+string(c.State)+" and do not count as copies")
+		unusable.Scope.Incident = true
+		isStopped := hasWriter && (t.Phase == task.Archived || t.Phase == task.Disabled)
+		if isStopped || (c.Archived && !hasWriter) {
+			unusable = dismissible(me, svc.withoutRepair(unusable, c))
+		}
+		list = append(list, unusable)
+	}
+	return list
+}
+
+// withoutRepair adds the ways to end the warning about a copy that no run will replace. It may still have intact files.
+func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) control.Condition {
+	const why = "  # no task will repair it; the remaining files stay"
+	accept := shell.Command("sudo btrmesh notice dismiss %s %s", warning.Code, warning.Subject) + why
+	remove := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica delete %s", c.Address))
+	// A check lists the damaged snapshots too, and it notices if the uploads of other shares have replaced the lost data.
+	if vault, isVault := model.VaultOf(c.PoolName); isVault {
+		warning.Hints = []string{shell.Command("sudo btrmesh vault check %s", vault)}
+	}
+	warning.Hints = append(warning.Hints, accept, remove)
+	// A dismissal lasts until the text changes, and must not cover the snapshots of later runs.
+	if c.SnapshotName != "" {
+		warning.Text += " Its newest snapshot is " + control.Plain(c.SnapshotName) + "."
+	}
+	warning.Scope.CommonHints = []string{
+		"btrmesh status --check  # shows the commands for each copy",
+		shell.Command("sudo btrmesh notice dismiss %s  # only for the copies that no task will repair", warning.Code),
+	}
+	return warning
+}
+
+func (svc *Service) replicaSubject(r inventory.Route) string {
+	return fmt.Sprintf("%s@%s on %s:%s", r.Key, svc.Peers.NameOf(r.Source), svc.Peers.NameOf(r.Target), r.Pool)
+}
+
+func (svc *Service) copySubject(c inventory.Copy) string {
+	if c.ID.Holder == svc.Me {
+		return c.Address
+	}
+	return svc.replicaSubject(c.Route())
+}
+
+// withShares adds a condition for each share that is not safe. If the list already
+// has the cause, it raises that condition to the level of the share instead, so
+// that one offline appliance does not raise an alert for every share.
+func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventory, shares []health.Protection) []control.Condition {
+	causes := len(list)
+	var unsafe, diverged, takenOver []unsafeShare
+	for _, p := range shares {
+		if p.Goal.Surplus != "" && p.CurrentCopies() > p.Goal.Wanted {
+			surplus := apiview.Condition("policy.surplus", p.Goal.Surplus, control.Note,
+				[]string{shell.Command("sudo btrmesh task archive %s", p.Goal.Surplus)},
+				"%s has %d copies, and policy %s wants %d.", p.Name, p.CurrentCopies(), p.Goal.Policy, p.Goal.Wanted)
+			surplus.Scope = noteScope(surplus.Code, p.Name, "shares have more copies than their policy wants")
+			list = append(list, surplus)
+		}
+		if p.Severity == health.OK {
+			continue
+		}
+		i := slices.IndexFunc(list[:causes], func(c control.Condition) bool { return svc.explains(c, inv, p) })
+		if i < 0 {
+			c := svc.View.ShareCondition(p)
+			c.CanWait = p.Severity != health.Critical
+			if slices.Contains(symptoms, p.Status) && p.Status != health.SourceOffline {
+				c.Hints = step.Append(c.Hints, svc.View.Adviser.ForAbsentPlaces(inv, p)...)
+			}
+			c.Scope = svc.shareScope(list[:causes], inv, p)
+			if p.Status == health.Diverged {
+				diverged = append(diverged, unsafeShare{p, len(list)})
+			}
+			if !c.Scope.Effect && len(svc.View.Adviser.ForTakenOver(p)) > 0 {
+				takenOver = append(takenOver, unsafeShare{p, len(list)})
+			}
+			unsafe = append(unsafe, unsafeShare{p, len(list)})
+			list = append(list, c)
+			continue
+		}
+		unsafe = append(unsafe, unsafeShare{p, i})
+		list[i].Scope.Shares = append(list[i].Scope.Shares, p.Name)
+		if p.Severity == health.Critical {
+			list[i].Level, list[i].CanWait = control.Critical, false
+		} else if p.Status == health.TooFewCopies && !isOnlyAbsence(list[i], p) { // shown, but only the cause raises an alert
+			c := svc.View.ShareCondition(p)
+			c.Level = control.Note
+			c.Scope = effectOf(list[i], control.Scope{})
+			list = append(list, c)
+		}
+	}
+	svc.scopeDiverged(list, diverged)
+	svc.scopeTakenOver(list, takenOver)
+	svc.scopeConsequences(list, unsafe)
+	return list
+}
+
+// isOnlyAbsence reports whether an absent member is all that p suffers from. A note would then only repeat the warning.
+func isOnlyAbsence(cause control.Condition, p health.Protection) bool {
+	isAbsence := cause.Code == codeOffline || cause.Code == apiview.CodeUnreachable
+	return isAbsence && !p.Goal.IsShort()
+}
+
+// explains reports whether c is a reason for the status of p.
+func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p health.Protection) bool {
+	isAboutCopy := func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy) }
+	if code, isAlarm := alarmCodes[p.Status]; isAlarm {
+		isOnSource := p.Share.Appliance == svc.Me && c.Subject == p.PoolName+":"+p.Name
+		return c.Code == code && (isOnSource || slices.ContainsFunc(p.Copies, isAboutCopy))
+	}
+	if p.Status == health.Uncovered {
+		return isFindingOf(c, inv, p)
+	}
+	if c.Level == control.Note || !slices.Contains(symptoms, p.Status) {
+		return false
+	}
+	local := p.Share.Appliance == svc.Me
+	return slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool {
+		switch kind, _, _ := strings.Cut(c.Code, "."); {
+		case c.Code == CodeServiceOff:
+			return (local || t.Target == svc.Me) && (p.Status == health.Late || p.Status == health.Pending)
+		case c.Code == codePoolGone:
+			return (local && c.Subject == t.PoolName) || (t.Target == svc.Me && c.Subject == t.TargetPool)
+		case c.Code == codeVaultUnconfirmed, c.Code == codeVaultUnchecked, c.Code == codeVaultInMemory:
+			return local && c.Subject == t.TargetPool
+		case c.Code == codeVaultOnSource:
+			return c.Subject == t.TargetPool && svc.copiesToOwnDisk(t)
+		case c.Code == inventory.CodeSameDisk:
+			return local && isAboutDiskOf(c, t)
+		case c.Code == codeOverdue:
+			return c.Subject == svc.Peers.NameOf(t.Target)+":"+t.TargetPool && (hasOnlyDisksAway(inv, p) || t.Due)
+		case c.Code == codeAllAway:
+			return c.Subject == svc.Peers.NameOf(p.Share.Appliance) && hasOnlyDisksAway(inv, p)
+		case kind == "appliance":
+			return c.Subject == svc.Peers.NameOf(t.Target) || c.Subject == svc.Peers.NameOf(p.Share.Appliance)
+		case kind == "task":
+			return local && c.Subject == t.Name
+		case kind == "replica":
+			return c.Subject == svc.replicaSubject(t.Route()) || slices.ContainsFunc(p.Copies, isAboutCopy)
+		default:
+			return false
+		}
+	})
+}

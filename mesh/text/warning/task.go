@@ -1,0 +1,135 @@
+package warning
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/text/apiview"
+)
+
+// withStandingFailures returns the tasks as they are judged: a failure takes the place of the present activity.
+// Only a newer refusal takes precedence.
+func withStandingFailures(tasks []control.Task) []control.Task {
+	tasks = slices.Clone(tasks)
+	for i := range tasks {
+		t := &tasks[i]
+		if t.Failure == nil || t.State == control.StateRefused {
+			continue
+		}
+		if t.Code != t.Failure.Code { // otherwise its hints are for that failure, and know the state of the share
+			t.Hints = t.Failure.Hints
+		}
+		if t.State == control.StateAway {
+			t.Hints = slices.Concat([]string{"first plug in " + t.Target + ":" + t.TargetPool}, t.Hints)
+		}
+		t.State = t.Failure.State
+		t.Code = t.Failure.Code
+		t.Reason = t.Failure.Reason
+	}
+	return tasks
+}
+
+// withTasks adds the late, failed and refused tasks to list. A task whose cause is already
+// listed is mentioned in that condition.
+func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UUID]bool) []control.Condition {
+	for i := range list {
+		list[i].CanWait = list[i].Level != control.Critical
+	}
+	effects := map[int][]control.Condition{}
+	for _, t := range tasks {
+		if t.Enabled && t.BacklogProblem != "" && !strings.HasSuffix(t.BacklogProblem, ": "+t.Reason) {
+			list = append(list, apiview.Condition(codeBacklog, t.Name, control.Degraded,
+				[]string{shell.Command("btrmesh snapshot list %s", t.Name)}, "%s cannot send, and %s.", t.Name, t.BacklogProblem))
+		}
+		own, ok := taskCondition(t)
+		if !ok {
+			continue
+		}
+		own.CanWait = safe[t.ShareUUID]
+		cause := slices.IndexFunc(list, func(c control.Condition) bool { return stops(c, t) })
+		if cause < 0 {
+			own.Text += ": " + cmp.Or(t.Reason, "the next run has started") + "."
+			list = append(list, own)
+			continue
+		}
+		effects[cause] = append(effects[cause], own)
+	}
+	for cause, of := range effects {
+		list[cause] = withEffects(list[cause], of)
+	}
+	return list
+}
+
+// maxEffects limits the tasks that one condition names.
+const maxEffects = 3
+
+// withEffects returns c with the texts of the task conditions that it causes, at the worst of
+// their levels.
+func withEffects(c control.Condition, effects []control.Condition) control.Condition {
+	text := []string{strings.TrimSuffix(c.Text, ".")}
+	c.Scope.Summary = text[0]
+	for i, e := range effects {
+		c.CanWait = c.CanWait && e.CanWait
+		if e.Level == control.Critical {
+			c.Level = control.Critical
+		}
+		if i < maxEffects {
+			text = append(text, e.Text)
+		}
+	}
+	if more := len(effects) - maxEffects; more > 0 {
+		text = append(text, control.Count(int64(more), "more task")+" affected")
+	}
+	c.Text = strings.Join(text, "; ") + "."
+	return c
+}
+
+// stops reports whether c prevents t from running.
+func stops(c control.Condition, t control.Task) bool {
+	if t.State == control.StateRefused || t.Progress != nil {
+		return false // it has a different problem, or is running
+	}
+	targetUnavailable := slices.Contains([]string{codeOffline, apiview.CodeUnreachable, apiview.CodeIncompatible}, c.Code) && c.Subject == t.Target
+	return c.Code == CodeServiceOff || targetUnavailable || c.Code == codePoolGone && c.Subject == t.Pool
+}
+
+// taskCondition returns the condition of a task, if it has one. The text lacks the reason and
+// the full stop.
+func taskCondition(t control.Task) (control.Condition, bool) {
+	c := control.Condition{Code: codeTaskLate, Subject: t.Name, Level: control.Degraded, Hints: t.Hints}
+	if len(c.Hints) == 0 {
+		c.Hints = []string{shell.Command("btrmesh task history %s", t.Name)}
+	}
+	lateness := apiview.Lateness(t)
+	if t.MayBeAway() { // overdueDisks reports the disk as a whole
+		lateness = health.OK
+	}
+	if lateness != health.OK {
+		c.Text = fmt.Sprintf("%s is late (lag %s, interval %s)", t.Name,
+			control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), input.SecondsText(t.EverySeconds))
+	}
+	switch {
+	case !t.Enabled:
+		return c, false
+	case t.State == control.StateRefused:
+		c.Code, c.Level, c.Text = CodeOf(t.Code), control.Critical, t.Name+" is refused"
+	case lateness == health.Critical:
+		c.Level = control.Critical
+	case t.State == control.StateFailed:
+		c.Code, c.Text = "task.failed", t.Name+" failed"
+	case t.State != control.StateLate || t.MayBeAway():
+		return c, false
+	}
+	return c, true
+}
+
+// CodeOf returns the condition code for a task that is refused with the given error code.
+func CodeOf(refusal string) string { return "task." + refusal }

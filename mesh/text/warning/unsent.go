@@ -1,0 +1,53 @@
+package warning
+
+import (
+	"slices"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/loss"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/text/apiview"
+)
+
+// uniqueWorkNotes reports the pinned states with work that the other appliance lacked when a failback or failover replaced them.
+func (svc *Service) uniqueWorkNotes(tree *sharetree.Tree) (notes []control.Condition) {
+	for _, t := range tree.TasksOf(svc.Me) {
+		for _, snapshot := range t.UniqueWork {
+			hints := []string{
+				svc.sourceAlarms(tree, t).restore(snapshot),
+				shell.Command("sudo btrmesh snapshot unpin %s %s  # once you have restored it", t.Name, snapshot),
+			}
+			note := apiview.Condition("snapshot.unsent_work", t.PoolName+":"+t.ShareName+" "+snapshot, control.Note, hints,
+				"snapshot %s of %s may have work that a failback or failover left out. It is kept until you unpin it.", snapshot, t.ShareName)
+			note.Scope = noteScope(note.Code, t.ShareName, "pinned snapshots may have work that a failback or failover left out")
+			if !slices.ContainsFunc(notes, func(c control.Condition) bool { return c.Subject == note.Subject }) { // tasks share snapshots
+				notes = append(notes, note)
+			}
+		}
+	}
+	return notes
+}
+
+// workLeftNotes reports the work that an undone failover has left on its stand-in, there and at its home.
+func (svc *Service) workLeftNotes(tree *sharetree.Tree) (notes []control.Condition) {
+	const code = "share.work_left"
+	for _, l := range loss.WorkLeft(tree) {
+		standIn := l.From.Appliance
+		if standIn != svc.Me && l.From.Home != svc.Me {
+			continue
+		}
+		subject := svc.Peers.NameOf(standIn) + ":" + l.From.Address()
+		hints := []string{
+			shell.Command("sudo btrmesh notice dismiss %s %s  # to keep it there", code, subject),
+			svc.View.On(standIn, shell.Command("sudo btrmesh tidy %s  # deletes it; first copy the files that you need", l.From.Operand())),
+		}
+		note := apiview.Condition(code, subject, control.Note, hints,
+			"the read-only %s on %s may have files from an undone failover that the live share lacks.", l.From.Name, svc.Peers.NameOf(standIn))
+		note.Scope = noteScope(code, l.From.Name, "read-only shares may have files from an undone failover that the live ones lack")
+		note.Scope.Evidence = l.WorkLeftAt.UTC().Format(time.RFC3339) // a dismissal does not cover the next failover
+		notes = append(notes, note)
+	}
+	return notes
+}

@@ -1,0 +1,31 @@
+package warning
+
+import (
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/text/apiview"
+)
+
+const codeUnverified = "replica.unverified"
+
+// unverifiedCopies returns a notice for each copy from or on this appliance whose data another tool has received, until
+// its holder has verified it.
+func (svc *Service) unverifiedCopies(shares []health.Protection) (list []control.Condition) {
+	for _, p := range shares {
+		for _, c := range p.Copies {
+			isOurs := c.ID.Source == svc.Me || c.ID.Holder == svc.Me
+			if !c.Unverified || !isOurs {
+				continue
+			}
+			place := svc.View.Place(c.Copy)
+			follow := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address))
+			note := apiview.Condition(codeUnverified, svc.copySubject(c.Copy), control.Note, []string{follow},
+				"the copy of %s in %s continues that of another tool, and is not verified yet. The verification starts by itself.",
+				p.Name, place)
+			note.Scope = noteScope(note.Code, p.Name, "copies that continue those of another tool are not verified yet")
+			list = append(list, note)
+		}
+	}
+	return list
+}

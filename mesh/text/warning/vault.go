@@ -1,0 +1,185 @@
+package warning
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/fail"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/mesh/text/apiview"
+	"btrmesh/state"
+	"btrmesh/vault/s3"
+)
+
+// Codes of the conditions that keep the copies in an available vault from counting.
+const (
+	codeVaultUnconfirmed = "vault.unconfirmed"
+	codeVaultUnchecked   = "vault.unchecked"
+	codeVaultInMemory    = "vault.in_memory"
+	codeVaultOnSource    = "vault.on_source"
+)
+
+// CodeVaultSlow is the code of the notice that a vault is late with an answer.
+const CodeVaultSlow = "vault.slow"
+
+// harmShownFor is how long repaired damage is reported, unless the owner checks the vault.
+const harmShownFor = 7 * 24 * time.Hour
+
+// vaultConditions reports the problems of the vaults. Their subject is the pool name.
+func (svc *Service) vaultConditions() (list []control.Condition) {
+	for _, broken := range svc.VaultJobs.Vaults.Broken() {
+		list = append(list, BrokenVault(broken))
+	}
+	for _, v := range svc.VaultJobs.Vaults.All() {
+		list = append(list, svc.VaultConditions(v)...)
+	}
+	return list
+}
+
+// BrokenVault reports a vault whose local files cannot be read.
+func BrokenVault(broken vaultpool.Broken) control.Condition {
+	addAgain := shell.Command("sudo btrmesh vault add %s LOCATION", broken.Name)
+	hints := step.Append([]string{addAgain}, step.ForgetVault(broken.Name))
+	return apiview.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, hints,
+		"the local settings of vault %s cannot be read: %s.", broken.Name, control.Plain(broken.Err.Error()))
+}
+
+// VaultConditions reports the problems of one vault.
+func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Condition) {
+	pool := v.View()
+	add := func(code, hint, format string, args ...any) {
+		list = append(list, apiview.Condition(code, pool.Name, control.Degraded, []string{hint}, format, args...))
+	}
+	isExcused := pool.IsUnplugged() && !pool.IsSilent() && svc.mayBeAway(pool)
+	if pool.Problem != "" && !isExcused {
+		list = append(list, apiview.Condition(codePoolGone, pool.Name, control.Degraded, pool.Hints, "%s.", pool.Problem))
+	}
+	if v.IsSlow() {
+		list = append(list, apiview.Condition(CodeVaultSlow, pool.Name, control.Note, nil, "vault %s has not answered yet.", v.Name()))
+	}
+	if pool.IsOpen() && pool.Evidence.InMemory {
+		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
+	}
+	list = append(list, svc.vaultOnSource(v)...)
+	switch state := v.State(); {
+	case state.KeyRevoked:
+		revoked := fail.VaultKeyRevoked(v.Name())
+		list = append(list, apiview.Condition(codeVaultUnconfirmed, pool.Name, control.Degraded, revoked.Hints, "%s", revoked.Msg))
+	case pool.Evidence.Unconfirmed && len(state.ChangingKeys) > 0:
+		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+			"vault %s does not count as a copy until you enter its new recovery key; the old key may still open it.", v.Name())
+	case pool.Evidence.Unconfirmed:
+		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+			"vault %s does not count as a copy until you enter its recovery key; without the key, nobody can read it.", v.Name())
+	}
+	check := shell.Command("sudo btrmesh vault check %s", v.Name())
+	checkErr, pruneErr := svc.VaultJobs.Failures(v)
+	switch {
+	case !pool.IsOpen():
+	case pool.Evidence.Unchecked && checkErr != nil:
+		list = append(list, apiview.Condition(codeVaultUnchecked, pool.Name, control.Degraded, retryHints(checkErr, check),
+			"vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr)))
+	case v.IsSuspect():
+		add(codeVaultUnchecked, check,
+			"vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
+	case v.AwaitsFirstCheck():
+		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked at its new location.", v.Name())
+	}
+	if pool.IsOpen() && pruneErr != nil {
+		prune := shell.Command("sudo btrmesh vault prune %s", v.Name())
+		list = append(list, apiview.Condition("vault.unpruned", pool.Name, control.Degraded, retryHints(pruneErr, prune),
+			"the space of deleted snapshots in vault %s cannot be reclaimed: %s.", v.Name(), reasonOf(pruneErr)))
+	}
+	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
+		add("vault.harmed", "when you have found the cause: "+check, "%s.", describeHarm(v.Name(), harm))
+		harmed := &list[len(list)-1]
+		harmed.Scope.Incident = true
+		if isExcused {
+			harmed.Hints = slices.Insert(harmed.Hints, 0, "first plug in "+svc.Name()+":"+pool.Name)
+			harmed.Hints = step.Append(harmed.Hints, step.ForgetVault(v.Name()))
+		}
+	}
+	return append(list, svc.bucketConditions(v)...)
+}
+
+// vaultOnSource reports an available vault that is on the disk of a share that it should protect.
+func (svc *Service) vaultOnSource(v *vaultpool.Vault) []control.Condition {
+	pool := v.View()
+	tasks := svc.View.Inventory.ReportOf(svc.Me).Tasks
+	i := slices.IndexFunc(tasks, func(t inventory.Task) bool { return t.TargetPool == pool.Name && svc.copiesToOwnDisk(t) })
+	if i < 0 || !pool.IsOpen() {
+		return nil
+	}
+	hints := []string{
+		"once its own disk is mounted there: " + syncHint,
+		shell.Command("once its files are on another disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+	}
+	return []control.Condition{apiview.Condition(codeVaultOnSource, pool.Name, control.Degraded, hints,
+		"vault %s does not count as a copy of the shares in pool %s, because %s is in that pool too.",
+		v.Name(), tasks[i].PoolName, control.Plain(pool.Path))}
+}
+
+// copiesToOwnDisk reports whether t is a running local task whose vault is on the file system of its share.
+func (svc *Service) copiesToOwnDisk(t inventory.Task) bool {
+	if t.Target != svc.Me || !t.Phase.Runs() {
+		return false
+	}
+	return slices.ContainsFunc(svc.VaultJobs.Vaults.All(), func(v *vaultpool.Vault) bool {
+		storedOn := v.State().StoredOn
+		return v.PoolName() == t.TargetPool && !storedOn.IsZero() && storedOn == t.Pool
+	})
+}
+
+// bucketConditions lets the owner accept the weaknesses that some providers cannot avoid. A bucket that never had
+// versions causes only a notice.
+func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
+	list := apiview.BucketConditions(v)
+	if len(list) == 0 {
+		return nil
+	}
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		svc.Log.Error("dismissed notices not read", "err", err)
+	}
+	_, reason := v.State().Protection.ResistsRoot()
+	isUnversioned := reason == s3.ReasonVersioningOff || reason == s3.ReasonUnknown
+	for i, c := range list {
+		if c.Code != apiview.CodeVaultExposed && c.Code != apiview.CodeVaultLocks {
+			continue
+		}
+		c.Hints = append(c.Hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to accept this", c.Code, c.Subject))
+		list[i] = dismissible(me, c)
+		if c.Code == apiview.CodeVaultExposed && isUnversioned {
+			list[i].Level = control.Note
+		}
+	}
+	return list
+}
+
+// retryHints returns the remedies for a failure, followed by the command that repeats the work.
+func retryHints(failure error, retry string) []string {
+	remedies := seq.Filter(control.AsError(failure).Hints, func(hint string) bool { return hint != retry })
+	return append(remedies, retry)
+}
+
+func reasonOf(err error) string { return strings.TrimSuffix(control.AsError(err).Msg, ".") }
+
+func describeHarm(vault string, harm vaultpool.Harm) string {
+	var losses []string
+	if harm.Files > 0 {
+		losses = append(losses, control.Count(int64(harm.Files), "missing or altered file"))
+	}
+	if harm.LostSnapshots > 0 {
+		losses = append(losses, control.Count(int64(harm.LostSnapshots), "lost snapshot"))
+	}
+	return fmt.Sprintf("a check of vault %s found %s; whatever the shares still have is uploaded again", vault, strings.Join(losses, " and "))
+}

@@ -1,0 +1,230 @@
+package meshtest
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/mesh/core/control"
+)
+
+// FailOver promotes a replica and replicates the new share back. It returns the task that does so.
+func (m *Member) FailOver(replica string) control.Task {
+	m.T.Helper()
+	_, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: replica})
+	m.Check(err)
+	reversed, err := m.ReverseReplica(m.Ctx(), control.ReverseReplica{Replica: replica, EverySeconds: 300})
+	m.Check(err)
+	time.Sleep(10 * time.Second)
+	return *reversed.Task
+}
+
+func (m *Member) Promote(replica string) control.RestoredShare {
+	m.T.Helper()
+	done, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: replica})
+	m.Check(err)
+	return done
+}
+
+func (m *Member) Replace(lost string, successor *Member) {
+	m.T.Helper()
+	_, err := m.ReplaceAppliance(m.Ctx(), control.ReplaceAppliance{Appliance: lost, Successor: successor.Name})
+	m.Check(err)
+}
+
+func (m *Member) RecoverAll() error {
+	return m.Recover(m.Ctx(), control.Recover{}, func(o control.Operation) error {
+		if o.Error != nil {
+			return o.Error
+		}
+		return nil
+	})
+}
+
+// RestoreFromTask restores a snapshot of a task's share and returns the operation's error.
+func (m *Member) RestoreFromTask(req control.RestoreTask) error {
+	m.T.Helper()
+	var last control.Operation
+	err := m.RestoreTask(m.Ctx(), req, func(o control.Operation) error {
+		last = o
+		return nil
+	})
+	if err == nil && last.Error != nil {
+		return last.Error
+	}
+	return err
+}
+
+// WantNoShare checks that a restore has created nothing at name.
+func (m *Member) WantNoShare(name string) {
+	m.T.Helper()
+	if files, err := m.Fake.Files(name); err == nil {
+		m.T.Errorf("%s has the share %s with %q", m.Name, name, files)
+	}
+}
+
+// WantError checks the code of an error, and that its text contains each of the given words.
+func WantError(t *testing.T, err error, code string, words ...string) {
+	t.Helper()
+	WantCode(t, err, code)
+	for _, word := range words {
+		if err != nil && !strings.Contains(control.AsError(err).Text(), word) {
+			t.Errorf("the error lacks %q:\n%s", word, control.AsError(err).Text())
+		}
+	}
+}
+
+// RestoredFile returns the content that a restore of one file reads.
+func (m *Member) RestoredFile(req control.RestoreFile) (string, error) {
+	var content strings.Builder
+	download := control.DownloadFile{Path: req.Path, At: req.At, NoLimit: req.NoLimit}
+	err := m.DownloadFile(m.Ctx(), download, func(control.Attachment) io.Writer { return &content })
+	return content.String(), err
+}
+
+// LastOf returns a function that keeps the last item of a stream.
+func LastOf(last *control.ShareOperation) func(control.ShareOperation) error {
+	return func(o control.ShareOperation) error {
+		*last = o
+		return nil
+	}
+}
+
+// TryRollback returns the end of a rollback, with any refusal as its error.
+func (m *Member) TryRollback(req control.Rollback) (last control.ShareOperation) {
+	if err := m.Rollback(m.Ctx(), req, LastOf(&last)); err != nil {
+		last.Error = control.AsError(err)
+	}
+	return last
+}
+
+func (m *Member) Succeeds(o control.ShareOperation) control.ShareOperation {
+	m.T.Helper()
+	if o.Error != nil {
+		m.T.Fatalf("%s on %s: %s", o.Kind, m.Name, o.Error.Text())
+	}
+	return o
+}
+
+func (m *Member) WantRefusal(o control.ShareOperation, code string) {
+	m.T.Helper()
+	if o.Error == nil || o.Error.Code != code {
+		m.T.Fatalf("%s on %s ended with %+v, want %s", o.Kind, m.Name, o.Error, code)
+	}
+}
+
+func (m *Member) RollBack(share, to string) control.ShareChange {
+	m.T.Helper()
+	return m.Succeeds(m.TryRollback(control.Rollback{Shares: []string{share}, To: to})).Shares[0]
+}
+
+// MustHandOver starts the handover of a task's share and waits ten seconds.
+func (m *Member) MustHandOver(task string) {
+	m.T.Helper()
+	if _, err := m.HandOver(m.Ctx(), control.TaskRequest{Task: task}); err != nil {
+		m.T.Fatal(err)
+	}
+	time.Sleep(10 * time.Second)
+}
+
+func (m *Member) TryFailover(from *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.Failover(m.Ctx(), control.TakeOver{All: true, From: from.Name}, LastOf(&last)))
+	return last
+}
+
+func (m *Member) TryFailback(from *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.Failback(m.Ctx(), control.TakeOver{All: true, From: from.Name}, LastOf(&last)))
+	return last
+}
+
+func (m *Member) HandOverAll(to *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.HandOverShares(m.Ctx(), control.HandOverShares{All: true, To: to.Name}, LastOf(&last)))
+	return m.Succeeds(last)
+}
+
+// TryUndoFailover undoes the failover of all shares, and returns the last item of the operation.
+func (m *Member) TryUndoFailover(home *Member) (last control.ShareOperation) {
+	m.T.Helper()
+	m.Check(m.UndoFailover(m.Ctx(), control.TakeOver{All: true, From: home.Name}, LastOf(&last)))
+	return last
+}
+
+// TryRecover returns the end of a recovery.
+func (m *Member) TryRecover(scope control.RecoveryScope) (last control.Operation) {
+	m.T.Helper()
+	m.Check(m.Recover(m.Ctx(), control.Recover{Scope: &scope}, func(o control.Operation) error {
+		last = o
+		return nil
+	}))
+	return last
+}
+
+// MustRecover is like TryRecover, but fails the test on an error.
+func (m *Member) MustRecover(scope control.RecoveryScope) {
+	m.T.Helper()
+	if last := m.TryRecover(scope); last.Error != nil {
+		m.T.Fatalf("recover on %s: %s", m.Name, last.Error.Text())
+	}
+}
+
+// TryRecoveryTest returns the end of a rehearsed recovery.
+func (m *Member) TryRecoveryTest(scope control.RecoveryScope) (last control.RecoveryTest) {
+	m.T.Helper()
+	m.Check(m.TestRecovery(m.Ctx(), control.Recover{Scope: &scope}, func(t control.RecoveryTest) error {
+		last = t
+		return nil
+	}))
+	return last
+}
+
+// Reinstall gives m a new identity and an empty state. It keeps its name, its address and its disks.
+func (m *Member) Reinstall() {
+	m.T.Helper()
+	m.Halt()
+	m.Identity = m.Cluster.NewIdentity()
+	m.StateDir = m.T.TempDir()
+	m.LoseState()
+}
+
+// SucceedItself follows the manual after a reinstallation: other replaces the appliance of that name, and m recovers with the invite.
+func (m *Member) SucceedItself(other *Member) {
+	m.T.Helper()
+	replaced, err := other.ReplaceAppliance(other.Ctx(), control.ReplaceAppliance{Appliance: m.Name})
+	other.Check(err)
+	time.Sleep(time.Minute) // the policies act meanwhile
+	code, _ := other.NewInvite(control.CreateInvite{Replaces: replaced.ApplianceID})
+	joined, err := m.JoinVia(code, other)
+	m.Check(err)
+	m.MustRecover(control.RecoveryScope{Sender: joined.InviterID, Adopt: true})
+}
+
+// CopyToNewDisk swaps the disk of the pool for one to which the owner has copied the shares, outer ones first.
+func (m *Member) CopyToNewDisk(shares ...string) {
+	m.T.Helper()
+	m.Halt()
+	old := m.Fake
+	scratch := m.Volume.Scratch
+	m.Fake = m.Cluster.NewFake("tank")
+	m.Volume = NewVolume(m.Fake)
+	m.Volume.Scratch = scratch
+	m.Volume.MarkUnused()
+	for _, share := range shares {
+		files, err := old.Files(share)
+		m.Check(err)
+		m.NewShare(share, files)
+	}
+	m.Start()
+	time.Sleep(20 * time.Second)
+}
+
+// AdoptCopies runs pool adopt --copied.
+func (m *Member) AdoptCopies(dry bool) control.PoolAdoption {
+	m.T.Helper()
+	adoption, err := m.AdoptPool(m.Ctx(), control.AdoptPool{Pool: "tank", Copied: true, Dry: control.Dry{DryRun: dry}})
+	m.Check(err)
+	return adoption
+}
